@@ -1,5 +1,5 @@
 /** Named locks of tenure and of etcd behind the same few orders, so that both are measured by the same code. */
-import type { LocksAnswer } from "../src/ports/named-locks.ts";
+import type { LockListResponse } from "../src/ports/named-locks.ts";
 import type { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { type Answer, Connection } from "./call.ts";
@@ -51,7 +51,7 @@ export function locksOfGroup(group: LocalGroup): LockService {
     },
     async waiting(lock) {
       const ask = async (member: Sidecar): Promise<number> => {
-        const { waiting } = JSON.parse((await member.ask("GET", "/locks")).text) as LocksAnswer;
+        const { waiting } = JSON.parse((await member.ask("GET", "/locks")).text) as LockListResponse;
         return waiting.filter(({ name }) => name === lock).length;
       };
       const counts = await Promise.all(group.members.map(ask));

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterAnswer } from "../src/ports/application.ts";
+import type { ClusterResponse } from "../src/ports/application.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { cpuMs, pidOf } from "./footprint.ts";
@@ -68,7 +68,7 @@ class GapWatch {
   }
 }
 
-async function membersOf(group: LocalGroup): Promise<ClusterAnswer["members"]> {
+async function membersOf(group: LocalGroup): Promise<ClusterResponse["members"]> {
   return (await (await group.holder()).cluster()).members;
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { usableLeaseMs } from "../src/lease/timing.ts";
-import type { ClusterAnswer } from "../src/ports/application.ts";
+import type { ClusterResponse } from "../src/ports/application.ts";
 import { callTo, pauseMs } from "./call.ts";
 
 export const LEASE_MS = 2_000;
@@ -69,7 +69,7 @@ async function calm(group: LocalGroup): Promise<Sidecar> {
   await group.until("a calm group", async () => {
     const answers = await group.answers();
     const agreed = answers.length === group.members.length && answers.every((answer) => answer.name === holder.name);
-    const { trouble, members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as ClusterAnswer;
+    const { trouble, members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as ClusterResponse;
     return agreed && trouble === null && members.filter(({ voter }) => voter).length === group.members.length
       ? true
       : null;

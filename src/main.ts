@@ -7,15 +7,15 @@
 import { openSync, readSync } from "node:fs";
 import { hostname } from "node:os";
 import { type LockApi, startLockApi } from "./api/lock-api.ts";
-import { rehearseResignation, rehearseTenure } from "./api/rehearsal.ts";
+import { warmUpResign, warmUpLongPoll } from "./api/rehearsal.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { readSettings } from "./config/read-settings.ts";
 import type { Settings } from "./config/variables.ts";
 import { createDnsDiscovery } from "./discovery/dns-discovery.ts";
-import { earlierMetrics } from "./earlier/metrics.ts";
-import type { Inheritance } from "./earlier/understand.ts";
+import { legacyMetrics } from "./earlier/metrics.ts";
+import type { LegacyOptions } from "./earlier/understand.ts";
 import { openGroupLease } from "./group-lease/open.ts";
 import type { Announcer } from "./kubernetes/announcer.ts";
 import { isLockMessage } from "./locks/message.ts";
@@ -54,19 +54,19 @@ async function main(): Promise<void> {
   if (reading?.kind === "settings") return run(reading.settings);
   // A command, a fault, or how an earlier version was run. Loaded here, so that a sidecar has no memory for what it
   // never does.
-  const { understand } = await import("./earlier/understand.ts");
+  const { parseInvocation: understand } = await import("./earlier/understand.ts");
   const meaning = understand(argv, process.env, hostname());
   if (meaning.kind === "sidecar") return run(meaning.settings, meaning.inheritance);
-  if (meaning.kind === "command") return runForPeople(argv);
+  if (meaning.kind === "command") return runCli(argv);
   const { renderFaults } = await import("./cli/faults.ts");
   process.stderr.write(`${renderFaults(meaning.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
 }
 
-async function runForPeople(argv: readonly string[]): Promise<void> {
+async function runCli(argv: readonly string[]): Promise<void> {
   // A reader that has seen enough, such as `head`, is no fault.
   process.stdout.on("error", (error) => process.exit(systemCodeOf(error) === "EPIPE" ? 0 : EXIT_FAULT));
-  const { runEarlierCommand } = await import("./earlier/commands.ts");
+  const { runLegacyCommand: runEarlierCommand } = await import("./earlier/commands.ts");
   process.exitCode = await runEarlierCommand(argv, process.env, VERSION);
 }
 
@@ -93,7 +93,7 @@ function die(log: Log, error: unknown): never {
   process.exit(EXIT_FAULT);
 }
 
-async function run(settings: Settings, inheritance?: Inheritance): Promise<void> {
+async function run(settings: Settings, inheritance?: LegacyOptions): Promise<void> {
   const log = createLogObserver({ level: settings.logLevel, alsoAs: inheritance?.events });
   for (const { setting, instead } of inheritance?.ignored ?? [])
     log.observe({ kind: "settingIgnored", setting, instead });
@@ -106,7 +106,7 @@ async function run(settings: Settings, inheritance?: Inheritance): Promise<void>
   }
 }
 
-async function serve(settings: Settings, log: Log, inheritance?: Inheritance): Promise<void> {
+async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions): Promise<void> {
   const toStop = stopSignal();
   const clock = new SystemClock();
   // The metrics sample the node, and the node reports to the metrics: one of them has to come second.
@@ -121,7 +121,7 @@ async function serve(settings: Settings, log: Log, inheritance?: Inheritance): P
       members: () => overview.cluster().members,
       certificateNotAfterMs: () => transport.certificateNotAfterMs(),
     },
-    more: earlierMetrics(inheritance?.replicas ?? null),
+    more: legacyMetrics(inheritance?.replicas ?? null),
   });
   const faults = createPeerFaults(() => clock.monotonic());
   const observer = combineObservers([log, metrics, faults]);
@@ -206,8 +206,8 @@ function settle(settings: Settings, clock: SystemClock, api: LockApi): void {
     return "term" in frame && !isLockMessage(frame) ? frame : message;
   };
   const play = (): void => {
-    rehearseTenure(clock);
-    rehearseResignation(settings.httpHost, api.port)
+    warmUpLongPoll(clock);
+    warmUpResign(settings.httpHost, api.port)
       .then(() => warmUp(settings, carry))
       // Then it only takes longer.
       .catch(() => undefined);

@@ -3,7 +3,7 @@
  * src/earlier. The rest of the page is written by hand.
  */
 import { fileURLToPath } from "node:url";
-import { COMMANDS, EVENTS, FLAGS, GONE, METRICS } from "../../src/earlier/tables.ts";
+import { COMMANDS, EVENTS, FLAGS, REMOVED_SETTINGS, METRICS } from "../../src/earlier/tables.ts";
 
 export const UPGRADE_PAGE = fileURLToPath(new URL("../../docs/operations/upgrading.md", import.meta.url));
 
@@ -19,12 +19,14 @@ export function withEarlier(page: string): string {
 }
 
 function renderEarlier(): string {
-  const flags = [...FLAGS.keys()].filter((flag) => GONE.every(({ setting }) => FLAGS.get(flag) !== setting));
+  const flags = [...FLAGS.keys()].filter((flag) =>
+    REMOVED_SETTINGS.every(({ setting }) => FLAGS.get(flag) !== setting),
+  );
   const [first = "", ...more] = flags.map((flag) => `\`${flag}\``);
   return [
     "| before | today |",
     "| --- | --- |",
-    ...GONE.map(({ setting, instead }) => `| \`${setting}\` | Has no effect: ${instead}. |`),
+    ...REMOVED_SETTINGS.map(({ setting, instead }) => `| \`${setting}\` | Has no effect: ${instead}. |`),
     `| ${first}, ${more.join(", ")} | Each has a variable: \`${FLAGS.get("--name")}\` for \`--name\`. |`,
     ...Object.entries(COMMANDS).map(([command, today]) => `| \`${command}\` | ${today} |`),
     ...Object.entries(METRICS).map(([metric, today]) => `| \`${metric}\` | ${today} |`),

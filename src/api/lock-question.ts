@@ -4,8 +4,8 @@
  */
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
-import { LOCK_NEWS_MS, LOCK_PATIENCE_MS } from "../base/limits.ts";
-import type { LockNews, LockQuestion, NamedLocks } from "../ports/named-locks.ts";
+import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
+import type { LockNotification, LockRequest, NamedLocks } from "../ports/named-locks.ts";
 import type { LockQuery, LongPollQuery } from "./query.ts";
 import { sendError, sendLock, sendShare } from "./reply.ts";
 import type { Waiters } from "./waiters.ts";
@@ -18,9 +18,9 @@ interface Answer {
 }
 
 /** Throws as `Waiters.add` and `NamedLocks.ask` do. */
-export function askForLock(
+export function handleLockRequest(
   res: ServerResponse,
-  question: LockQuestion,
+  question: LockRequest,
   query: LockQuery,
   locks: NamedLocks,
   waiters: Waiters,
@@ -37,13 +37,13 @@ export function askForLock(
     const isInLine = question.wants === "lock" && !isLeader && reason !== "draining";
     return { isDue: index !== poll?.index && (isAnswered || isLeader), send, isInLine };
   };
-  answerOnceDue(res, question, query, ask, locks, waiters);
+  respondWhenReady(res, question, query, ask, locks, waiters);
 }
 
 /** The same for a share. */
-export function askForShare(
+export function handleShareRequest(
   res: ServerResponse,
-  question: LockQuestion,
+  question: LockRequest,
   poll: LongPollQuery | null,
   locks: NamedLocks,
   waiters: Waiters,
@@ -52,18 +52,18 @@ export function askForShare(
     const { answer, isAnswered } = locks.share(question);
     return { isDue: answer.index !== poll?.index && isAnswered, send: () => sendShare(res, answer), isInLine: false };
   };
-  answerOnceDue(res, question, { tryMs: null, poll }, ask, locks, waiters);
+  respondWhenReady(res, question, { tryMs: null, poll }, ask, locks, waiters);
 }
 
-function answerOnceDue(
+function respondWhenReady(
   res: ServerResponse,
-  question: LockQuestion,
+  question: LockRequest,
   { tryMs, poll }: LockQuery,
   ask: () => Answer,
   locks: NamedLocks,
   waiters: Waiters,
 ): void {
-  const waitMs = tryMs ?? poll?.waitMs ?? LOCK_PATIENCE_MS;
+  const waitMs = tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS;
   const first = ask();
   let isResting = poll !== null && first.isInLine;
   if ((first.isDue && !isResting) || waitMs === 0) return first.send();
@@ -87,7 +87,7 @@ function answerOnceDue(
   };
   const giveUp = (): void => (tryMs === null ? locks.suspend(question) : locks.leave(question));
   const changed = (): void => askAgain(false);
-  const isNews = (news: LockNews): boolean =>
+  const isNews = (news: LockNotification): boolean =>
     news === "turn" || news === "refusal" || (!isResting && (news === "change" || poll === null));
   const waiter = {
     changed,
@@ -107,7 +107,7 @@ function answerOnceDue(
     isResting = false;
     changed();
   };
-  const rest = isResting ? setTimeout(endRest, LOCK_NEWS_MS) : undefined;
+  const rest = isResting ? setTimeout(endRest, WAITER_NOTIFY_DELAY_MS) : undefined;
   const timer = setTimeout(() => askAgain(true), waitMs);
   res.once("close", () => {
     if (isOver) return;

@@ -12,10 +12,10 @@ import { readJson } from "./body.ts";
 import { createCallers } from "./callers.ts";
 import { fail } from "./failure.ts";
 import { refuseOtherOrigins } from "./host.ts";
-import { askForLock, askForShare } from "./lock-question.ts";
+import { handleLockRequest, handleShareRequest } from "./lock-question.ts";
 import { parseLockQuery, parseLongPoll } from "./query.ts";
 import { sendError, sendJson } from "./reply.ts";
-import { hasGivenUp, pathOf, queryOf } from "./request.ts";
+import { hasDisconnected, pathOf, queryOf } from "./request.ts";
 import { parseLockResignation, parseShare } from "./requests.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -53,15 +53,15 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
         parseName(given, (set) => isSetName(set, of)),
         of,
       );
-      return askForShare(res, { name, client, wants: more ? "lock" : "look" }, poll, locks, waiters);
+      return handleShareRequest(res, { name, client, wants: more ? "lock" : "look" }, poll, locks, waiters);
     }
     const [name, client] = [parseName(given, isLockName), callers.nameOf(req, query)];
     if (order === "leader") {
       const wants = req.method === "PUT" ? "lock" : "look";
-      return askForLock(res, { name, client, wants }, parseLockQuery(query), locks, waiters);
+      return handleLockRequest(res, { name, client, wants }, parseLockQuery(query), locks, waiters);
     }
     const { token, keepMs } = parseLockResignation(await readJson(req));
-    if (await hasGivenUp(req)) return;
+    if (await hasDisconnected(req)) return;
     locks.resign(name, client, token, keepMs);
     sendJson(res, 200, { released: true });
   };

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { IncomingMessage, ServerResponse } from "node:http";
 import { connect, Socket } from "node:net";
 import { fencingToken, term } from "../base/types.ts";
-import type { LeaderAnswer } from "../ports/application.ts";
+import type { LeaderResponse } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import { longPoll } from "./long-poll.ts";
 import { createWaiters } from "./waiters.ts";
@@ -16,7 +16,7 @@ const REQUESTS = 10;
 const BODY = JSON.stringify({ token: 1 });
 const HEAD = ["POST /resign HTTP/1.0", "Host: localhost", "Content-Type: application/json"];
 const REQUEST = [...HEAD, `Content-Length: ${BODY.length}`, "", BODY].join("\r\n");
-const HELD: LeaderAnswer = {
+const HELD: LeaderResponse = {
   isLeader: true,
   name: "",
   self: "",
@@ -31,7 +31,7 @@ const HELD: LeaderAnswer = {
 };
 
 /** Gives up the lock at the API of this very process, under a token that is nobody's: nothing is given up. */
-export async function rehearseResignation(host: string, port: number): Promise<void> {
+export async function warmUpResign(host: string, port: number): Promise<void> {
   for (let nth = 0; nth < REQUESTS; nth += 1) {
     const socket = connect({ host, port });
     // Not ended: an application that hangs up gives up nothing.
@@ -44,7 +44,7 @@ export async function rehearseResignation(host: string, port: number): Promise<v
  * Tells an application that it holds, as the answer to a long poll. There is no connection that it could leave by.
  * Returns how often it did.
  */
-export function rehearseTenure(clock: Clock): number {
+export function warmUpLongPoll(clock: Clock): number {
   let index = 0;
   let answered = 0;
   let changed = (): void => undefined;

@@ -4,24 +4,24 @@ import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { ERRORS, type ErrorCode } from "../base/errors.ts";
-import type { LeaderAnswer } from "../ports/application.ts";
-import type { LockAnswer, ShareAnswer } from "../ports/named-locks.ts";
+import type { LeaderResponse } from "../ports/application.ts";
+import type { LockResponse, ShareResponse } from "../ports/named-locks.ts";
 
 /** The answer of `/leader`, computed at this moment. */
-export function sendLeader(res: ServerResponse, answer: LeaderAnswer): void {
+export function sendLeader(res: ServerResponse, answer: LeaderResponse): void {
   const token = answer.isLeader && answer.token !== null ? ["Fencing-Token", String(answer.token)] : [];
   sendJson(res, answer.isLeader ? 200 : 503, answer, token);
 }
 
 /** The answer of `/locks/NAME/leader`. The header with the time is for programs that read no JSON. */
-export function sendLock(res: ServerResponse, answer: LockAnswer): void {
+export function sendLock(res: ServerResponse, answer: LockResponse): void {
   const { isLeader, token, remainingMs } = answer;
   const headers = isLeader && token !== null ? ["Fencing-Token", `${token}`, "Remaining-Ms", `${remainingMs}`] : [];
   sendJson(res, isLeader ? 200 : 503, answer, headers);
 }
 
 /** The answer of `/shares/SET`. */
-export function sendShare(res: ServerResponse, answer: ShareAnswer): void {
+export function sendShare(res: ServerResponse, answer: ShareResponse): void {
   const { locks, remainingMs } = answer;
   const headers = locks.length > 0 ? ["Remaining-Ms", `${remainingMs}`] : [];
   sendJson(res, locks.length > 0 ? 200 : 503, answer, headers);

@@ -17,7 +17,7 @@ export function pathOf({ url = "" }: IncomingMessage): string {
  * Whether the client has closed its connection since it asked. One that did may have been told "leader" again, so that
  * its word is out of date. What came together with the request is seen one turn of the event loop later.
  */
-export function hasGivenUp({ socket }: IncomingMessage): Promise<boolean> {
+export function hasDisconnected({ socket }: IncomingMessage): Promise<boolean> {
   return new Promise((resolve) => {
     setImmediate(() => setImmediate(() => resolve(socket.destroyed)));
   });

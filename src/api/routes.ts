@@ -10,7 +10,7 @@ import type { Application, Overview } from "../ports/application.ts";
 import { readJson } from "./body.ts";
 import { createCallers } from "./callers.ts";
 import { fail } from "./failure.ts";
-import { hasGivenUp, queryOf } from "./request.ts";
+import { hasDisconnected, queryOf } from "./request.ts";
 import { refuseOtherOrigins } from "./host.ts";
 import { longPoll } from "./long-poll.ts";
 import { parseLongPoll } from "./query.ts";
@@ -42,7 +42,7 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
   // First, because a successor waits for it.
   at(app, "/resign", "POST").post(async (req, res) => {
     const { to, token } = parseResignation(await readJson(req));
-    if (await hasGivenUp(req)) return;
+    if (await hasDisconnected(req)) return;
     await application.resign(to, token);
     sendJson(res, 200, { released: true });
   });

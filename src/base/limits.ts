@@ -58,8 +58,8 @@ export const PEER_CONNECT_TIMEOUT_MS = 700;
  * Questions who listens at an address: how many at once, and how long each may take. A pod that starts calls every
  * address that the service lists before it founds a group.
  */
-export const MAX_PEER_QUESTIONS = 64;
-export const PEER_QUESTION_TIMEOUT_MS = 1_000;
+export const MAX_CONCURRENT_PROBES = 64;
+export const PROBE_TIMEOUT_MS = 1_000;
 /** Peers whose last address is remembered: above any real group. Others have the one in the configuration. */
 export const MAX_KNOWN_PEERS = 256;
 /** How long an orderly close may take to flush what was sent before the connection is cut. */
@@ -156,7 +156,7 @@ export const MAX_VOTERS = 5;
  * A silent member is removed after this, and an even number of voters is made odd. A pod that is replaced in a rolling
  * update is back sooner, and the group need not change twice for it.
  */
-export const MEMBER_PATIENCE_MS = 60_000;
+export const MEMBER_EVICTION_TIMEOUT_MS = 60_000;
 /**
  * How far above the end of its log a group reserves fencing tokens in the Lease. The reservation has to last through an
  * API server outage: half of it, which is always left, lets one lock be acquired 7,000 times a second for the default
@@ -233,27 +233,27 @@ export const MAX_LOCK_ROWS = 256;
 /** Processes of members that a leader knows of: all members, and as many that have restarted or left lately. */
 export const MAX_LOCK_PEERS = 2 * MAX_MEMBERS;
 /** Members waiting for one lock that a leader names to its successor: more cannot get it before they ask again. */
-export const MAX_LOCK_HEADS = 4;
+export const MAX_TRANSFERRED_WAITERS = 4;
 /**
  * Entries of the log that are held ready as tokens: one is used when a lock moves, and one serves all locks. Half of
  * them last for the time of a commit.
  */
 export const LOCK_TOKEN_RESERVE = 128;
 /** A process that has not asked for so long waits for a lock no more: longer than any pause between two requests. */
-export const LOCK_PATIENCE_MS = 2_000;
+export const WAITER_TIMEOUT_MS = 2_000;
 /**
  * Who stands in line for a lock hears of other holders no sooner than this after it has asked. All of a long queue
  * would ask again each time the lock moves on.
  */
-export const LOCK_NEWS_MS = 1_000;
+export const WAITER_NOTIFY_DELAY_MS = 1_000;
 /** Into how many locks a set is shared out at most: a quarter of all, and some KiB in each answer. */
 export const MAX_SHARED_LOCKS = 1_024;
 /**
  * A set is spread evenly once no process has come for so long, so that pods that start together cost no moves. Where
  * processes come all the time, it does not wait for longer than the second.
  */
-export const SHARE_REST_MS = 3_000;
-export const SHARE_WAIT_MS = 10_000;
+export const REBALANCE_DELAY_MS = 3_000;
+export const MAX_REBALANCE_DELAY_MS = 10_000;
 /** A lock that was given back is kept for nobody for an hour at most: longer than clocks differ. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
 

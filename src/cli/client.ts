@@ -9,13 +9,13 @@ import { COMMAND_TIMEOUT_MS, MAX_COMMAND_ANSWER_BYTES } from "../base/limits.ts"
 import { type Environment, readEnvironment } from "../config/environment.ts";
 import { VARIABLES } from "../config/variables.ts";
 import { exchange } from "../net/exchange.ts";
-import type { ClusterAnswer, HistoryAnswer } from "../ports/application.ts";
-import type { LocksAnswer } from "../ports/named-locks.ts";
+import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
+import type { LockListResponse } from "../ports/named-locks.ts";
 
 interface Answers {
-  readonly "/cluster": ClusterAnswer;
-  readonly "/history": HistoryAnswer;
-  readonly "/locks": LocksAnswer;
+  readonly "/cluster": ClusterResponse;
+  readonly "/history": HistoryResponse;
+  readonly "/locks": LockListResponse;
   readonly "/transfer": { readonly released: true };
   readonly "/resign": { readonly released: true };
   readonly "/init": { readonly formed: true };

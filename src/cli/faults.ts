@@ -4,18 +4,18 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import { MAX_GIVEN_LENGTH } from "../base/limits.ts";
-import type { Fault } from "../config/read-settings.ts";
+import type { ConfigError } from "../config/read-settings.ts";
 import { printable } from "./wrap.ts";
 
 const CODE: ErrorCode = "config_invalid";
 
 /** Without a line break at its end. */
-export function renderFaults(faults: readonly Fault[]): string {
+export function renderFaults(faults: readonly ConfigError[]): string {
   const count = faults.length === 1 ? "one fault" : `${faults.length} faults`;
   return [`tenure: ${CODE}: the configuration has ${count}`, ...faults.flatMap(linesOf)].join("\n");
 }
 
-function linesOf({ name, given, problem, allowed }: Fault): readonly string[] {
+function linesOf({ name, given, problem, allowed }: ConfigError): readonly string[] {
   const quoted = given === null ? "nothing" : JSON.stringify(short(given));
   return [`  ${short(name)}`, `    given:   ${quoted}`, `    problem: ${problem}`, `    allowed: ${allowed}`].map(
     printable,

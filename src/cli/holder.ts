@@ -1,5 +1,5 @@
 /** The holder of the lock as one sidecar knows it, put together from its answers to `/cluster` and `/history`. */
-import type { ClusterAnswer, HistoryAnswer } from "../ports/application.ts";
+import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
 
 export interface Holder {
   readonly name: string;
@@ -8,7 +8,7 @@ export interface Holder {
   readonly forMs: number | null;
 }
 
-export function holderOf({ standing, holderForMs }: ClusterAnswer, { tenures }: HistoryAnswer): Holder | null {
+export function holderOf({ standing, holderForMs }: ClusterResponse, { tenures }: HistoryResponse): Holder | null {
   const { name, isLeader, token } = standing;
   if (name === null) return null;
   const [newest] = tenures;

@@ -2,8 +2,8 @@
  * Named locks, as people look at them: one row for each, and one for all of a set, such as `orders/`. A lock that is
  * waited for and that nobody has comes first.
  */
-import type { GroupLock, LocksAnswer } from "../ports/named-locks.ts";
-import { span } from "./span.ts";
+import type { GroupLock, LockListResponse } from "../ports/named-locks.ts";
+import { formatElapsed } from "./span.ts";
 
 export const LOCK_TITLES = ["LOCK", "HELD BY", "WAITING"];
 
@@ -13,7 +13,7 @@ const SHOWN_ROWS = 20;
 const SHOWN_PODS = 3;
 
 /** In the leader's pod all locks of the group, in others what this pod has. */
-export function lockRows({ locks, held, self }: LocksAnswer): readonly (readonly string[])[] {
+export function lockRows({ locks, held, self }: LockListResponse): readonly (readonly string[])[] {
   const all =
     locks ?? held.map(({ name, token }) => ({ name, holder: self, token, keptMs: 0, waiting: [] }) satisfies GroupLock);
   const sets = Map.groupBy(all, ({ name }) => name.slice(0, name.lastIndexOf("/") + 1) || name);
@@ -39,9 +39,13 @@ export function isMissing({ holder, keptMs, waiting }: GroupLock): boolean {
 }
 
 function rowOf({ name, holder, keptMs, waiting }: GroupLock): readonly string[] {
-  const pods = waiting.slice(0, SHOWN_PODS).map((pod) => `${pod.name} (${span(pod.waitedMs)})`);
+  const pods = waiting.slice(0, SHOWN_PODS).map((pod) => `${pod.name} (${formatElapsed(pod.waitedMs)})`);
   const more = waiting.length > SHOWN_PODS ? [`and ${waiting.length - SHOWN_PODS} more`] : [];
-  return [name, holder ?? (keptMs > 0 ? `nobody for ${span(keptMs)}` : "nobody"), [...pods, ...more].join(", ") || "-"];
+  return [
+    name,
+    holder ?? (keptMs > 0 ? `nobody for ${formatElapsed(keptMs)}` : "nobody"),
+    [...pods, ...more].join(", ") || "-",
+  ];
 }
 
 /** `app-0 22, app-1 21` */

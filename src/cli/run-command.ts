@@ -6,7 +6,7 @@ import { parseArgs } from "node:util";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { SUCCESSOR_WATCH_MS } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
-import type { LocksAnswer } from "../ports/named-locks.ts";
+import type { LockListResponse } from "../ports/named-locks.ts";
 import { ask } from "./client.ts";
 import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
@@ -96,7 +96,7 @@ async function showStatus(env: Environment, asJson: boolean): Promise<number> {
 }
 
 /** Undefined: the sidecar is of an earlier version, which has no named locks. */
-async function askForLocks(env: Environment): Promise<LocksAnswer | undefined> {
+async function askForLocks(env: Environment): Promise<LockListResponse | undefined> {
   try {
     return await ask(env, "/locks");
   } catch (error) {

@@ -13,7 +13,7 @@ const UNITS = [
 ] as const;
 
 /** `durationMs` from 0 up: "17 ms", "12 s", "3 min 5 s", "3 h", "5 d 2 h". */
-export function span(durationMs: number): string {
+export function formatElapsed(durationMs: number): string {
   const at = UNITS.findIndex(({ ms }) => durationMs >= ms);
   const unit = UNITS[at];
   if (unit === undefined) return `${Math.floor(durationMs)} ms`;

@@ -4,13 +4,13 @@
  * Says what this pod sees, and nothing as certain that it only heard of; fits 80 columns as long as names are short.
  */
 import { styleText } from "node:util";
-import type { ClusterAnswer, ClusterMember, HistoryAnswer, PastTenure, Reason } from "../ports/application.ts";
-import type { LocksAnswer } from "../ports/named-locks.ts";
+import type { ClusterResponse, ClusterMember, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
+import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_TITLES, lockRows } from "./locks.ts";
-import { span } from "./span.ts";
+import { formatElapsed } from "./span.ts";
 import { renderTable } from "./table.ts";
-import { troublesOf } from "./trouble.ts";
+import { diagnose } from "./trouble.ts";
 import { printable, TERMINAL_WIDTH, wrapped } from "./wrap.ts";
 
 const LABEL_WIDTH = 10;
@@ -19,7 +19,11 @@ const INDENT = " ".repeat(LABEL_WIDTH);
 const SHOWN_TENURES = 5;
 
 /** @param locks undefined: the sidecar knows none */
-export function renderStatus(cluster: ClusterAnswer, history: HistoryAnswer, locks: LocksAnswer | undefined): string {
+export function renderStatus(
+  cluster: ClusterResponse,
+  history: HistoryResponse,
+  locks: LockListResponse | undefined,
+): string {
   const holder = holderOf(cluster, history);
   const lines = [
     `group     ${cluster.group}, term ${cluster.term}`,
@@ -36,7 +40,7 @@ export function renderStatus(cluster: ClusterAnswer, history: HistoryAnswer, loc
       history.tenures.slice(0, SHOWN_TENURES).map((tenure) => tenureRow(tenure, holder !== null)),
     ),
   ].map(printable);
-  for (const { kind, text, hints } of troublesOf(cluster)) {
+  for (const { kind, text, hints } of diagnose(cluster)) {
     const words = wrapped(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
     lines.push("", styleText(kind === "trouble" ? "red" : "yellow", kind.padEnd(LABEL_WIDTH) + words));
     lines.push(...hints.map((hint, at) => `${at === 0 ? "try       " : INDENT}${printable(hint)}`));
@@ -44,7 +48,7 @@ export function renderStatus(cluster: ClusterAnswer, history: HistoryAnswer, loc
   return lines.join("\n");
 }
 
-function lockLines(answer: LocksAnswer): readonly string[] {
+function lockLines(answer: LockListResponse): readonly string[] {
   const { locks, held, waiting, leader } = answer;
   // Another pod knows more than what this one has.
   const hasMore = locks === null && leader !== null && held.length + waiting.length > 0;
@@ -56,10 +60,10 @@ function tableBelow(titles: readonly string[], rows: readonly (readonly string[]
   return rows.length === 0 ? [] : ["", ...renderTable([titles, ...rows])];
 }
 
-function groupLeaseLine({ groupLease: { leftMs, trouble } }: ClusterAnswer): string {
+function groupLeaseLine({ groupLease: { leftMs, trouble } }: ClusterResponse): string {
   if (leftMs === null) return "has no group lease yet, so it can have no holder";
   if (leftMs <= 0) return "its group lease has ended, so it can have no holder";
-  return `its group lease runs for ${span(leftMs)}${trouble === null ? "" : ", and is not renewed"}`;
+  return `its group lease runs for ${formatElapsed(leftMs)}${trouble === null ? "" : ", and is not renewed"}`;
 }
 
 function holderLine(holder: Holder | null, self: string): string {
@@ -67,11 +71,11 @@ function holderLine(holder: Holder | null, self: string): string {
   const isSelf = holder.name === self;
   const token = holder.token === null ? "" : `, token ${holder.token}`;
   // A pod that has joined since does not know when the other one began.
-  const time = holder.forMs === null ? "" : `, ${isSelf ? "held" : "known"} for ${span(holder.forMs)}`;
+  const time = holder.forMs === null ? "" : `, ${isSelf ? "held" : "known"} for ${formatElapsed(holder.forMs)}`;
   return `${holder.name}${isSelf ? " (this pod)" : ""}${token}${time}`;
 }
 
-function standingLine({ standing: { reason, remainingMs, client }, leaseDurationMs }: ClusterAnswer): string {
+function standingLine({ standing: { reason, remainingMs, client }, leaseDurationMs }: ClusterResponse): string {
   const user = client === null ? "" : ` for its process ${client}`;
   const texts: Readonly<Record<Reason, string>> = {
     holder: `holds the lock${user}; ${remainingMs} ms of its lease of ${leaseDurationMs} ms are left`,
@@ -93,7 +97,7 @@ export const MEMBER_TITLES = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "M
 export function memberRow(member: ClusterMember, holder: string | null): readonly string[] {
   const { name, role, voter, self, connected, lastContactMs, version, matchIndex, eligible } = member;
   const words = [role, ...(name === holder ? ["holder"] : []), ...(eligible === false ? ["ineligible"] : [])];
-  const lost = lastContactMs === null ? "never" : `lost, ${span(lastContactMs)} ago`;
+  const lost = lastContactMs === null ? "never" : `lost, ${formatElapsed(lastContactMs)} ago`;
   const contact = self ? "this pod" : connected ? "connected" : lost;
   return [name, words.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
 }
@@ -104,5 +108,10 @@ function tenureRow({ token, name, end, firstSeenMs, lastSeenMs }: PastTenure, is
   const isSeen = firstSeenMs !== null && lastSeenMs !== null;
   // The log does not know that a lease has run out.
   const how = end === "current" && !isHeld ? "lapsed" : end;
-  return [String(token), name, how, isSeen ? `${span(firstSeenMs)} ago, for ${span(firstSeenMs - lastSeenMs)}` : "-"];
+  return [
+    String(token),
+    name,
+    how,
+    isSeen ? `${formatElapsed(firstSeenMs)} ago, for ${formatElapsed(firstSeenMs - lastSeenMs)}` : "-",
+  ];
 }

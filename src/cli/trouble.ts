@@ -3,12 +3,12 @@
  *
  * Nothing is said of a healthy group. Every hint can be typed as it stands, with the right namespace.
  */
-import type { ClusterAnswer } from "../ports/application.ts";
+import type { ClusterResponse } from "../ports/application.ts";
 
 /** How the program is started, in the image (whose working directory holds `dist`) as in a clone. */
 export const PROGRAM = "node dist/main.js";
 
-export interface Trouble {
+export interface Diagnosis {
   /** A note: somebody wished it so, or it passes. */
   readonly kind: "trouble" | "note";
   readonly text: string;
@@ -18,7 +18,7 @@ export interface Trouble {
 /** Hints for so many pods; more would hide the rest. */
 const MAX_HINTED_PODS = 3;
 
-export function troublesOf(cluster: ClusterAnswer): readonly Trouble[] {
+export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [ofPeers, ofGroup, ofNobody, ofGroupLease, ofThisPod, ofVersions].flatMap((look) => look(cluster) ?? []);
 }
 
@@ -28,7 +28,7 @@ function logsOf(pod: string): string {
 }
 
 /** First, because the others may follow from it. */
-function ofPeers({ faults = [] }: ClusterAnswer): Trouble | null {
+function ofPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
   // Both ends of a pair dial, so one address may be known by its pod's name, too.
   const isNamed = (peer: string): boolean => faults.some(({ message }) => message.startsWith(`${peer}:`));
   const [first, ...more] = faults.filter(({ peer }) => !isNamed(peer));
@@ -39,7 +39,7 @@ function ofPeers({ faults = [] }: ClusterAnswer): Trouble | null {
 }
 
 /** Everybody is there, and nobody holds. */
-function ofNobody({ holder, leader, trouble, members, self, standing }: ClusterAnswer): Trouble | null {
+function ofNobody({ holder, leader, trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
   if (holder !== null || leader === null || trouble !== null || standing.reason === "waiting") return null;
   const unwilling = members.filter(({ eligible }) => eligible === false).map(({ name }) => name);
   // A leader of 0.3.0 or earlier tells nobody.
@@ -55,7 +55,7 @@ function ofNobody({ holder, leader, trouble, members, self, standing }: ClusterA
   };
 }
 
-function ofGroup({ trouble, members, self, standing }: ClusterAnswer): Trouble | null {
+function ofGroup({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
   const silent = members.filter(({ connected }) => !connected).map(({ name }) => name);
   if (trouble !== null) {
     const pods = silent.slice(0, MAX_HINTED_PODS).flatMap((name) => [`kubectl get pod ${name} -o wide`, logsOf(name)]);
@@ -67,13 +67,13 @@ function ofGroup({ trouble, members, self, standing }: ClusterAnswer): Trouble |
   return { kind: "trouble", text: `not connected from here: ${silent.join(", ")}`, hints };
 }
 
-function ofGroupLease({ groupLease, self, trouble }: ClusterAnswer): Trouble | null {
+function ofGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagnosis | null {
   // It stands in the cluster's own trouble, too, where nothing else does.
   if (groupLease.trouble === null || trouble?.includes(groupLease.trouble) === true) return null;
   return { kind: "trouble", text: `the group lease is not renewed: ${groupLease.trouble}`, hints: [logsOf(self)] };
 }
 
-function ofThisPod({ standing: { reason }, self }: ClusterAnswer): Trouble | null {
+function ofThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
   if (reason === "draining") {
     const text =
       "this pod's application has been told to stop, and has not confirmed it. The lease is kept for it until it " +
@@ -85,7 +85,7 @@ function ofThisPod({ standing: { reason }, self }: ClusterAnswer): Trouble | nul
   return { kind: "note", text, hints: [] };
 }
 
-function ofVersions({ members }: ClusterAnswer): Trouble | null {
+function ofVersions({ members }: ClusterResponse): Diagnosis | null {
   const known = members.filter(({ version }) => version !== null);
   const byVersion = [...Map.groupBy(known, ({ version }) => version)];
   if (byVersion.length < 2) return null;

@@ -5,7 +5,7 @@
 import { LATENESS_WINDOW_MS } from "../base/limits.ts";
 import type { MonotonicMs } from "../base/types.ts";
 
-export class Lateness {
+export class TimerLag {
   readonly #timers: { readonly at: MonotonicMs; readonly lateMs: number }[] = [];
 
   /** A timer that was due at `due` ran at `at`. */

@@ -9,7 +9,7 @@ import { TenureError } from "../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HolderClock } from "./holder-clock.ts";
-import { Lateness } from "./lateness.ts";
+import { TimerLag } from "./lateness.ts";
 
 const NS_PER_MS = 1_000_000;
 const EPOCH_2025_MS = Date.UTC(2025, 0, 1);
@@ -22,7 +22,7 @@ const UPTIME_BYTES = 64;
 
 export class SystemClock implements Clock {
   readonly #holder = new HolderClock();
-  readonly #lateness = new Lateness();
+  readonly #lateness = new TimerLag();
   readonly #uptimeFile: number | null;
   readonly #buffer = Buffer.alloc(UPTIME_BYTES);
   #last = monotonicMs(0);

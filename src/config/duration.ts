@@ -2,7 +2,7 @@
  * Durations as users write them: `250ms`, `2s`, `1.5s`, `1m`, `1h`. A bare number is refused, because it means seconds
  * to one reader and milliseconds to the next.
  */
-import { type Kind, must } from "./kind.ts";
+import { type SettingType, must } from "./kind.ts";
 
 const UNITS = [
   ["h", 3_600_000],
@@ -12,7 +12,7 @@ const UNITS = [
 ] as const;
 
 /** In ms. Both bounds are included; 0 is allowed only where `minMs` is 0. `stepMs`: 1,000 for whole seconds. */
-export function duration(minMs: number, maxMs: number, stepMs: 1 | 1_000 = 1): Kind<number> {
+export function duration(minMs: number, maxMs: number, stepMs: 1 | 1_000 = 1): SettingType<number> {
   const least = minMs === 0 ? "0" : formatDuration(minMs);
   const units = "with its unit: ms, s, m or h";
   return {

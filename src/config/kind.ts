@@ -3,7 +3,7 @@
  */
 import { MAX_PATH_BYTES } from "../base/limits.ts";
 
-export interface Kind<T> {
+export interface SettingType<T> {
   /** What is allowed, to stand after "allowed:". */
   readonly allowed: string;
   /** Accepts exactly what `allowed` says; throws what is wrong with any other text. */
@@ -15,7 +15,7 @@ export function must(condition: boolean, problem: string): asserts condition {
 }
 
 /** One of a few words, written exactly so. */
-export function choice<const T extends string>(words: readonly T[]): Kind<T> {
+export function choice<const T extends string>(words: readonly T[]): SettingType<T> {
   return {
     allowed: `${words.slice(0, -1).join(", ")} or ${words.slice(-1).join("")}`,
     parse(text) {
@@ -26,13 +26,13 @@ export function choice<const T extends string>(words: readonly T[]): Kind<T> {
   };
 }
 
-export const truth: Kind<boolean> = {
+export const booleanType: SettingType<boolean> = {
   allowed: "true or false",
   parse: (text) => choice(["true", "false"]).parse(text) === "true",
 };
 
 /** A whole number in decimal digits, both bounds included. */
-export function integer(min: number, max: number): Kind<number> {
+export function integer(min: number, max: number): SettingType<number> {
   return {
     allowed: `a whole number from ${min} to ${max}`,
     parse(text) {
@@ -45,7 +45,7 @@ export function integer(min: number, max: number): Kind<number> {
 }
 
 /** A decimal fraction between two bounds, neither included. */
-export function fractionBetween(min: number, max: number): Kind<number> {
+export function fractionBetween(min: number, max: number): SettingType<number> {
   return {
     allowed: `a decimal number above ${min} and below ${max}, such as 0.10 for 10 %`,
     parse(text) {
@@ -58,7 +58,7 @@ export function fractionBetween(min: number, max: number): Kind<number> {
 }
 
 /** A path of the file system, absolute or from the working directory. */
-export function path(what: string, maxBytes: number = MAX_PATH_BYTES): Kind<string> {
+export function path(what: string, maxBytes: number = MAX_PATH_BYTES): SettingType<string> {
   return {
     allowed: `${what}, of at most ${maxBytes} bytes`,
     parse(text) {

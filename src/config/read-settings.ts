@@ -11,7 +11,7 @@ import { firstLabel, KEYS, VARIABLES } from "./variables.ts";
 import type { Draft, Key, Settings, Variable } from "./variables.ts";
 
 /** One thing that is wrong with a configuration, in the words of the person who has to mend it. */
-export interface Fault {
+export interface ConfigError {
   /** The variable. */
   readonly name: string;
   /** As it was written; null: nothing. */
@@ -22,7 +22,7 @@ export interface Fault {
 
 export type Reading =
   | { readonly kind: "settings"; readonly settings: Settings }
-  | { readonly kind: "faults"; readonly faults: readonly Fault[] };
+  | { readonly kind: "faults"; readonly faults: readonly ConfigError[] };
 
 export function readSettings(env: Environment, hostname: string): Reading {
   const { given, unknown } = readEnvironment(env);
@@ -43,7 +43,7 @@ export function readSettings(env: Environment, hostname: string): Reading {
   return { kind: "settings", settings: draft };
 }
 
-function faultOf(name: string, given: string | undefined, problem: string, allowed: string): Fault {
+function faultOf(name: string, given: string | undefined, problem: string, allowed: string): ConfigError {
   return { name, given: given ?? null, problem, allowed };
 }
 
@@ -53,7 +53,7 @@ function read<K extends Key>(
   { name, kind, default: fallback }: Variable<Settings[K]>,
   given: string | undefined,
   draft: Draft,
-): readonly Fault[] {
+): readonly ConfigError[] {
   const text = given ?? fallback.text;
   if (text === undefined && fallback.derive === undefined) {
     return [faultOf(name, text, "required, but not set", kind.allowed)];

@@ -5,7 +5,7 @@
 import * as limits from "../base/limits.ts";
 import type { GroupLeasePlace } from "../group-lease/open.ts";
 import { duration } from "./duration.ts";
-import { choice, fractionBetween, integer, path, truth, type Kind } from "./kind.ts";
+import { choice, fractionBetween, integer, path, booleanType, type SettingType } from "./kind.ts";
 import { dnsServer, dnsName, groupLeasePlace, host, loopbackHost, port, serviceName, uid } from "./network-kinds.ts";
 
 /** What defaults follow from, as far as it is sound. */
@@ -26,7 +26,7 @@ export interface Default<T> {
 
 export interface Variable<T> {
   readonly name: `TENURE_${string}`;
-  readonly kind: Kind<T>;
+  readonly kind: SettingType<T>;
   readonly default: Default<T>;
   /** What it does: sentences without a closing reference to its default or its bounds. */
   readonly description: string;
@@ -232,7 +232,7 @@ export const VARIABLES = {
   }),
   insecurePeers: setting({
     name: "TENURE_INSECURE_PEERS",
-    kind: truth,
+    kind: booleanType,
     default: text("false"),
     description:
       "Disables TLS between peers, so anyone who can reach the peer port can join the group. Use it only for testing " +

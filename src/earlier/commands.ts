@@ -8,7 +8,7 @@ import { MEMBER_TITLES, memberRow } from "../cli/status.ts";
 import { renderTable } from "../cli/table.ts";
 import { printable } from "../cli/wrap.ts";
 import type { Environment } from "../config/environment.ts";
-import { COMMANDS, type EarlierCommand, FLAGS } from "./tables.ts";
+import { COMMANDS, type LegacyCommand, FLAGS } from "./tables.ts";
 
 /** Where the sidecar listens. */
 const ADDRESS_FLAGS: ReadonlySet<string> = new Set(["--http-host", "--http-port", "--http-socket"]);
@@ -23,7 +23,7 @@ const OPTIONS = {
 const SHOWN_ID_LENGTH = 12;
 
 /** Resolves to the exit status. */
-export async function runEarlierCommand(argv: readonly string[], env: Environment, version: string): Promise<number> {
+export async function runLegacyCommand(argv: readonly string[], env: Environment, version: string): Promise<number> {
   const { words, address } = takeAddress(argv);
   const [command = "", ...args] = words;
   const there = { ...env, ...address };
@@ -35,7 +35,7 @@ export async function runEarlierCommand(argv: readonly string[], env: Environmen
 }
 
 /** Those that ask the sidecar. */
-type Question = Exclude<EarlierCommand, "run">;
+type Question = Exclude<LegacyCommand, "run">;
 
 function isEarlier(command: string): command is Question {
   return command !== "run" && Object.hasOwn(COMMANDS, command);

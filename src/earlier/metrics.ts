@@ -3,7 +3,7 @@ import type { MoreMetrics } from "../ops/metrics.ts";
 import { METRICS } from "./tables.ts";
 
 /** @param replicas as TENURE_REPLICAS says, or null */
-export function earlierMetrics(replicas: number | null): MoreMetrics {
+export function legacyMetrics(replicas: number | null): MoreMetrics {
   return (make) => {
     const size = make.gauge("tenure_replicas", METRICS.tenure_replicas);
     make.gauge("tenure_rescue_needed", METRICS.tenure_rescue_needed).set(0);

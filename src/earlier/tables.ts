@@ -7,7 +7,7 @@ import type { NodeEvent } from "../ports/observer.ts";
 export type Variable = `TENURE_${string}`;
 
 /** Settings without an effect. Each is told in one line of the log. */
-export const GONE = [
+export const REMOVED_SETTINGS = [
   { setting: "TENURE_REPLICAS", instead: "pods join by themselves, one after the other" },
   { setting: "TENURE_STORAGE", instead: "a member lasts as long as its pod: the data directory is an emptyDir" },
 ] as const satisfies readonly { readonly setting: Variable; readonly instead: string }[];
@@ -39,7 +39,7 @@ export const COMMANDS = {
   init: "Is refused: pods form a group by themselves.",
   rescue: "Is refused: a new group takes the place of one that has lost its majority, by itself.",
 } as const;
-export type EarlierCommand = keyof typeof COMMANDS;
+export type LegacyCommand = keyof typeof COMMANDS;
 
 /** Metrics that say nothing about a group of today. */
 export const METRICS = {

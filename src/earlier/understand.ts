@@ -4,14 +4,14 @@
  */
 import type { Environment } from "../config/environment.ts";
 import { integer } from "../config/kind.ts";
-import { type Fault, readSettings } from "../config/read-settings.ts";
+import { type ConfigError, readSettings } from "../config/read-settings.ts";
 import type { Settings } from "../config/variables.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import { shareDirectory } from "./group-directory.ts";
-import { BARE_FLAG, EVENTS, FLAGS, GONE, VALUES, type Variable } from "./tables.ts";
+import { BARE_FLAG, EVENTS, FLAGS, REMOVED_SETTINGS, VALUES, type Variable } from "./tables.ts";
 
 /** What a sidecar with settings of an earlier version does beside its work. */
-export interface Inheritance {
+export interface LegacyOptions {
   /** Settings without an effect. */
   readonly ignored: readonly { readonly setting: string; readonly instead: string }[];
   /** The former names of events. */
@@ -27,12 +27,12 @@ const OTHER_FLAGS: ReadonlySet<string> = new Set(["--help", "-h", "--version", "
 /** What TENURE_REPLICAS could be. */
 const MAX_REPLICAS = 50;
 
-export type Meaning =
+export type Invocation =
   | { readonly kind: "command" }
-  | { readonly kind: "faults"; readonly faults: readonly Fault[] }
-  | { readonly kind: "sidecar"; readonly settings: Settings; readonly inheritance: Inheritance };
+  | { readonly kind: "faults"; readonly faults: readonly ConfigError[] }
+  | { readonly kind: "sidecar"; readonly settings: Settings; readonly inheritance: LegacyOptions };
 
-export function understand(argv: readonly string[], env: Environment, hostname: string): Meaning {
+export function parseInvocation(argv: readonly string[], env: Environment, hostname: string): Invocation {
   const [first = "run"] = argv;
   const isSidecar = first === "run" || FLAGS.has(nameOf(first));
   if (!isSidecar || argv.some((word) => OTHER_FLAGS.has(word))) return { kind: "command" };
@@ -43,14 +43,14 @@ export function understand(argv: readonly string[], env: Environment, hostname: 
   const needsDirectory = replicas !== null && !isInPod && (env["TENURE_GROUP_LEASE"] ?? "") === "";
   // The directory follows from the other settings, so they are read first.
   const reading = readSettings(
-    { ...today(texts), ...(needsDirectory ? { TENURE_GROUP_LEASE: "file:." } : {}) },
+    { ...migrateSettings(texts), ...(needsDirectory ? { TENURE_GROUP_LEASE: "file:." } : {}) },
     hostname,
   );
   if (reading.kind === "faults" || faults.length > 0) {
     return { kind: "faults", faults: [...faults, ...(reading.kind === "faults" ? reading.faults : [])] };
   }
   const { settings } = reading;
-  const ignored = GONE.filter(({ setting }) => (texts[setting] ?? "") !== "");
+  const ignored = REMOVED_SETTINGS.filter(({ setting }) => (texts[setting] ?? "") !== "");
   const inheritance = { ignored, events: replicas === null ? {} : EVENTS, replicas };
   if (!needsDirectory) return { kind: "sidecar", settings, inheritance };
   const { path, guard } = shareDirectory(settings, replicas);
@@ -68,12 +68,12 @@ function replicasOf(texts: Environment): number | null {
 }
 
 /** The settings that there still are, with their values as they are written today. */
-function today(texts: Environment): Environment {
-  const kept = Object.entries(texts).filter(([name]) => GONE.every(({ setting }) => setting !== name));
-  return Object.fromEntries(kept.map(([name, text = ""]) => [name, asToday(name, text)]));
+function migrateSettings(texts: Environment): Environment {
+  const kept = Object.entries(texts).filter(([name]) => REMOVED_SETTINGS.every(({ setting }) => setting !== name));
+  return Object.fromEntries(kept.map(([name, text = ""]) => [name, migrateValue(name, text)]));
 }
 
-function asToday(name: string, text: string): string {
+function migrateValue(name: string, text: string): string {
   const value = VALUES.find(({ of, was }) => of.test(name) && was.test(text));
   return value === undefined ? text : text.replace(value.was, value.is);
 }
@@ -81,10 +81,10 @@ function asToday(name: string, text: string): string {
 /** `--flag=value` or `--flag value`; the last of equal flags wins, and an empty one counts as not given. */
 function readFlags(argv: readonly string[]): {
   readonly given: Readonly<Partial<Record<Variable, string>>>;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ConfigError[];
 } {
   const given: Partial<Record<Variable, string>> = {};
-  const faults: Fault[] = [];
+  const faults: ConfigError[] = [];
   const words = argv.values();
   for (const word of words) {
     const flag = nameOf(word);

@@ -6,7 +6,7 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents } from "./election-events.ts";
 import { updateLeaderService } from "./leader-service.ts";
-import { repeat } from "./repeater.ts";
+import { startReconcileLoop } from "./repeater.ts";
 
 export interface AnnouncerOptions {
   /** Null: there is none. */
@@ -51,8 +51,8 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     });
     return connected;
   };
-  const follow = (where: string, work: () => Promise<void>): ReturnType<typeof repeat> =>
-    repeat(work, (error) => {
+  const follow = (where: string, work: () => Promise<void>): ReturnType<typeof startReconcileLoop> =>
+    startReconcileLoop(work, (error) => {
       const isKnown = error instanceof TenureError;
       // Somebody else was first, which the next look takes into account.
       if (isKnown && error.code === "kubernetes_conflict") return;
@@ -60,7 +60,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
       failed(isKnown ? error : new TenureError("internal", messageOf(error), { cause: error }), where);
     });
 
-  const followers: ReturnType<typeof repeat>[] = [];
+  const followers: ReturnType<typeof startReconcileLoop>[] = [];
   if (service !== null) {
     const update = async (): Promise<void> => {
       await updateLeaderService({ ...options, api, name: service });

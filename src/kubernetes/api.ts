@@ -11,8 +11,8 @@ import {
   MAX_KUBERNETES_ANSWER_BYTES,
   MAX_LOG_TEXT_LENGTH,
 } from "../base/limits.ts";
-import { exchange, type HttpAnswer } from "../net/exchange.ts";
-import { askPatiently, type Send } from "./patience.ts";
+import { exchange, type HttpResponse } from "../net/exchange.ts";
+import { sendHedged, type Send } from "./patience.ts";
 
 /** Paths begin at the server's root, such as `/api/v1/namespaces/default/secrets/app`. */
 export interface KubernetesApi {
@@ -50,7 +50,7 @@ export async function connectToKubernetes({
 
   const ask = async (method: string, path: string, body?: object, type = "application/json"): Promise<unknown> => {
     const what = `${method} ${path}`;
-    let answer: HttpAnswer;
+    let answer: HttpResponse;
     try {
       const config = readConfig();
       const options: RequestOptions = { headers: { accept: "application/json", "content-type": type } };
@@ -60,7 +60,7 @@ export async function connectToKubernetes({
         const sent = request(url, { ...options, method, agent: isRepeated ? false : agent, signal });
         return exchange(sent, body, MAX_KUBERNETES_ANSWER_BYTES);
       };
-      answer = await askPatiently(send, timeoutMs);
+      answer = await sendHedged(send, timeoutMs);
     } catch (error) {
       throw new TenureError("kubernetes_unreachable", `${what}: ${messageOf(error)}`, { cause: error });
     }
@@ -82,7 +82,7 @@ export async function connectToKubernetes({
 
 const Refusal = v.object({ kind: v.literal("Status"), message: v.string() });
 
-function read(what: string, { status, text }: HttpAnswer): unknown {
+function read(what: string, { status, text }: HttpResponse): unknown {
   let value: unknown;
   try {
     value = JSON.parse(text);

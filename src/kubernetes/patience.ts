@@ -6,15 +6,15 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { KUBERNETES_REPEAT_MS } from "../base/limits.ts";
 import { clockMs } from "../net/clock-ms.ts";
-import type { HttpAnswer } from "../net/exchange.ts";
+import type { HttpResponse } from "../net/exchange.ts";
 
 const TOO_MANY_REQUESTS = 429;
 
 /** Sends the request, and gives up at the signal. `isRepeated`: the connection of an earlier one may be dead. */
-export type Send = (signal: AbortSignal, isRepeated: boolean) => Promise<HttpAnswer>;
+export type Send = (signal: AbortSignal, isRepeated: boolean) => Promise<HttpResponse>;
 
 /** Comes back when the server says so, if that is within the time limit. */
-export async function askPatiently(send: Send, timeoutMs: number): Promise<HttpAnswer> {
+export async function sendHedged(send: Send, timeoutMs: number): Promise<HttpResponse> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const endMs = clockMs() + timeoutMs;
   for (;;) {
@@ -27,8 +27,8 @@ export async function askPatiently(send: Send, timeoutMs: number): Promise<HttpA
 }
 
 /** Rejects when there is nothing left to wait for. */
-async function firstAnswer(send: Send, timeout: AbortSignal): Promise<HttpAnswer> {
-  const { promise, resolve, reject } = Promise.withResolvers<HttpAnswer>();
+async function firstAnswer(send: Send, timeout: AbortSignal): Promise<HttpResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
   const answered = new AbortController();
   const signal = AbortSignal.any([timeout, answered.signal]);
   let waiting = 0;

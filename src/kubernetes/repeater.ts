@@ -2,7 +2,7 @@
  * Does a piece of work from time to time, never twice at once: soon when it is asked to, and again after a pause that
  * grows when it has failed. Nobody ever waits for it.
  */
-export interface Repeater {
+export interface ReconcileLoop {
   /** Something has changed: do it after this delay, whatever was planned. */
   readonly again: (delayMs: number) => void;
   readonly stop: () => void;
@@ -12,7 +12,7 @@ export interface Repeater {
 const EVERY_MS = 30_000;
 const FIRST_RETRY_MS = 200;
 
-export function repeat(work: () => Promise<void>, failed: (error: unknown) => void): Repeater {
+export function startReconcileLoop(work: () => Promise<void>, failed: (error: unknown) => void): ReconcileLoop {
   let timer: NodeJS.Timeout | undefined;
   let isRunning = false;
   let isStopped = false;

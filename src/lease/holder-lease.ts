@@ -16,7 +16,7 @@ interface Round {
 }
 
 /** What a leader before this one has handed over with the term (L7). */
-export interface Inheritance {
+export interface TransferredLease {
   /** Its last round. */
   readonly round: number;
   /** How long its lease would have run; null: it was over. */
@@ -36,7 +36,7 @@ export class HolderLease {
   #known: { readonly voters: readonly MemberId[]; readonly start: HolderMs | null } | null = null;
 
   /** @param usableMs U, in ms */
-  constructor(self: MemberId, usableMs: number, inherited: Inheritance) {
+  constructor(self: MemberId, usableMs: number, inherited: TransferredLease) {
     assert(usableMs > 0, "the usable lease is positive");
     this.#self = self;
     this.#usableMs = usableMs;

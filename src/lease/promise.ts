@@ -14,7 +14,7 @@
 import { assert } from "../base/assert.ts";
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import { type MonotonicMs, monotonicMs } from "../base/types.ts";
-import { lockSpanMs } from "./timing.ts";
+import { namedLockTtlMs } from "./timing.ts";
 
 export class VoterPromise {
   #deadline: MonotonicMs;
@@ -54,7 +54,7 @@ export class VoterPromise {
     assert(leaseDurationMs > 0, "a promise lasts");
     this.#deadline = monotonicMs(Math.max(this.#deadline, now + leaseDurationMs));
     // Counted from now, not from the latest promise: the previous leader may have continued without this node.
-    if (leaseDurationMs < this.#latestMs) this.#extendLongGrants(now, lockSpanMs(this.#latestMs));
+    if (leaseDurationMs < this.#latestMs) this.#extendLongGrants(now, namedLockTtlMs(this.#latestMs));
     this.#latestMs = leaseDurationMs;
     const neededMs = Math.max(leaseDurationMs, leaseCovering(this.#longGrantsEnd - now));
     // Every change is a disk write, so the duration falls in steps.
@@ -81,6 +81,6 @@ export class VoterPromise {
 /** The shortest lease duration whose named locks last `remainingMs`. A restart derives the bound from it again. */
 function leaseCovering(remainingMs: number): number {
   // Rounded to microseconds first, so that a floating-point error does not add a millisecond.
-  const exactMs = Math.round((remainingMs / lockSpanMs(1)) * 1_000) / 1_000;
+  const exactMs = Math.round((remainingMs / namedLockTtlMs(1)) * 1_000) / 1_000;
   return Math.min(Math.ceil(exactMs), MAX_LEASE_DURATION_MS);
 }

@@ -8,7 +8,7 @@
 import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/types.ts";
 
-export class Tenancy {
+export class ClaimState {
   #claim: LogIndex | null = null;
   #secured = false;
   #held = false;

@@ -28,6 +28,6 @@ export function usableLeaseMs(leaseDurationMs: number, clockDrift: number): numb
  * S, in ms: the part that D plays for the group's own lock, S plays for named locks. It is long enough for them to
  * outlive their leader: its lease, an election, and a heartbeat of the next one.
  */
-export function lockSpanMs(leaseDurationMs: number): number {
+export function namedLockTtlMs(leaseDurationMs: number): number {
   return 2.5 * leaseDurationMs;
 }

@@ -7,7 +7,7 @@ import type { HolderMs, Now } from "../base/types.ts";
 import type { LeadingView } from "../raft/leadership-view.ts";
 
 /** N2: while its own lease and the group lease run, its wait (L5) is over, and an entry of its own is committed. */
-export function mayAnswer(leads: LeadingView, now: Now): boolean {
+export function mayGrant(leads: LeadingView, now: Now): boolean {
   const { waitUntil, leaseEnd, groupLeaseEnd, commitIndex, firstIndex, acceptedAt } = leads;
   if (now.monotonicMs < waitUntil || commitIndex < firstIndex || acceptedAt === null) return false;
   return leaseEnd !== null && now.holderMs < leaseEnd && groupLeaseEnd !== null && now.holderMs < groupLeaseEnd;
@@ -22,7 +22,7 @@ export function mayAnswer(leads: LeadingView, now: Now): boolean {
  * @param heardAt when the leader heard that word
  * @param usableMs what may be used of S
  */
-export function goodForMs({ acceptedAt, groupLeaseEnd }: LeadingView, heardAt: HolderMs, usableMs: number): number {
+export function grantTtlMs({ acceptedAt, groupLeaseEnd }: LeadingView, heardAt: HolderMs, usableMs: number): number {
   if (acceptedAt === null || groupLeaseEnd === null) return 0;
   return Math.min(heardAt + usableMs, acceptedAt + usableMs, groupLeaseEnd) - heardAt;
 }

@@ -6,11 +6,11 @@
  */
 import { type MemberId, type MonotonicMs, monotonicMs, type Now, type Term } from "../base/types.ts";
 import { soonestOfMajority } from "../lease/majority.ts";
-import { lockSpanMs } from "../lease/timing.ts";
+import { namedLockTtlMs } from "../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../raft/leadership-view.ts";
 
 /** What a voter reports to a new leader: until when answers of earlier terms may count that rest on its promises. */
-export class EarlierAnswers {
+export class PriorGrantBound {
   readonly #startEnd: MonotonicMs;
   /** What the leader of that term has said of those before it. */
   #told: { readonly term: Term; readonly until: MonotonicMs } | null = null;
@@ -22,7 +22,7 @@ export class EarlierAnswers {
    * group, it does not know any more
    */
   constructor(startedAt: Now, leaseDurationMs: number) {
-    this.#startEnd = monotonicMs(startedAt.monotonicMs + lockSpanMs(leaseDurationMs));
+    this.#startEnd = monotonicMs(startedAt.monotonicMs + namedLockTtlMs(leaseDurationMs));
   }
 
   /** A leader tells how long that takes. This voter may have come since, or an earlier leader had a longer D. */
@@ -35,14 +35,14 @@ export class EarlierAnswers {
   }
 
   end({ term, earlierPromiseEnd, largestPromiseMs, longGrantsEnd }: LeadershipView): MonotonicMs {
-    const promised = earlierPromiseEnd + lockSpanMs(largestPromiseMs) - largestPromiseMs;
+    const promised = earlierPromiseEnd + namedLockTtlMs(largestPromiseMs) - largestPromiseMs;
     const told = this.#told !== null && this.#told.term < term ? this.#told.until : promised;
     return monotonicMs(Math.max(promised, longGrantsEnd, this.#startEnd, told, this.#toldBefore ?? promised));
   }
 }
 
 /** A new leader's grace period: the time in which it grants no lock whose previous holder it does not know. */
-export class Closing {
+export class GracePeriod {
   /** The voters when this leadership began. A grant of an earlier leader cannot depend on those that joined later. */
   readonly #initialVoters: readonly MemberId[];
   readonly #latestEnd: MonotonicMs;

@@ -80,7 +80,7 @@ export type LockReason =
   | "too-many-locks";
 
 /** What one process hears of one lock at one moment. */
-export interface LockStanding {
+export interface LockStatus {
   readonly isLeader: boolean;
   /** The pod that has the lock, as far as this one knows; null: nobody, or unknown. */
   readonly holder: string | null;
@@ -100,7 +100,7 @@ export interface LockStanding {
 }
 
 /** What one process hears of its share of a set at one moment. */
-export interface ShareStanding {
+export interface ShareStatus {
   readonly locks: readonly { readonly name: string; readonly token: FencingToken; readonly wanted: boolean }[];
   /** What is left for all of them, in whole ms; 0 without any. */
   readonly remainingMs: number;
@@ -124,7 +124,7 @@ export interface LocalHold {
   readonly token: FencingToken;
   readonly client: string;
   /** The last deadline that the process was told, on CLOCK_MONOTONIC; null: none yet. */
-  readonly toldUntil: MonotonicMs | null;
+  readonly issuedDeadline: MonotonicMs | null;
   /** It gets no further deadline, and must be released. */
   readonly isDraining: boolean;
 }

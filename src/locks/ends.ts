@@ -4,7 +4,7 @@
  */
 import type { HolderMs } from "../base/types.ts";
 
-export class AnswerEnds {
+export class RenewalExpiries {
   #count = 0;
   /** In the order in which they came, without those that a later one outlives: so the last one ends first. */
   readonly #ends: { readonly number: number; readonly end: HolderMs }[] = [];

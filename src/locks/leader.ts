@@ -4,7 +4,7 @@
  *
  * All of it ends with the leadership. The next leader gets the table with a handover, or asks the members.
  */
-import { MAX_LOCK_HEADS } from "../base/limits.ts";
+import { MAX_TRANSFERRED_WAITERS } from "../base/limits.ts";
 import {
   type FencingToken,
   type LogIndex,
@@ -15,22 +15,22 @@ import {
   type Now,
   type Term,
 } from "../base/types.ts";
-import { lockSpanMs } from "../lease/timing.ts";
+import { namedLockTtlMs } from "../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../raft/leadership-view.ts";
-import { goodForMs, mayAnswer } from "./answer.ts";
-import { Closing } from "./closing.ts";
+import { grantTtlMs, mayGrant } from "./answer.ts";
+import { GracePeriod } from "./closing.ts";
 import type { TableLine } from "./effect.ts";
-import type { LockAsk, LockAskRow, LockTable, LockTellRow } from "./message.ts";
+import type { LockReport, LockReportRow, LockTableChunk, LockUpdateRow } from "./message.ts";
 import type { LockOutbox } from "./outbox.ts";
-import { Peer } from "./peer.ts";
-import type { Spans } from "./spans.ts";
+import { MemberSession } from "./peer.ts";
+import type { LockTiming } from "./spans.ts";
 import { readTable, writeTable } from "./succession.ts";
-import { type Lock, Table } from "./table.ts";
-import { Tokens } from "./tokens.ts";
+import { type LockEntry, LockTable } from "./table.ts";
+import { TokenAllocator } from "./tokens.ts";
 
 export interface LeaderOptions {
   readonly self: Member;
-  readonly spans: Spans;
+  readonly spans: LockTiming;
   readonly maxLocks: number;
   readonly tokenOf: (index: LogIndex) => FencingToken;
 }
@@ -39,103 +39,104 @@ export class LockLeader {
   readonly term: Term;
   readonly firstRound: number;
   readonly #options: LeaderOptions;
-  readonly #life: number;
-  readonly #table: Table;
-  readonly #tokens: Tokens;
-  readonly #closing: Closing;
-  #isOpen = false;
+  readonly #bootId: number;
+  readonly #table: LockTable;
+  readonly #tokens: TokenAllocator;
+  readonly #gracePeriod: GracePeriod;
+  #isGraceOver = false;
   /** The leader before this one has handed over, and its table may still come; null: it has, or nobody waits for it. */
   #awaitsTableUntil: MonotonicMs | null;
   /** By identity and life. */
-  readonly #peers = new Map<string, Peer>();
+  readonly #sessions = new Map<string, MemberSession>();
   /** The present process of each member that has asked. */
-  readonly #present = new Map<MemberId, Peer>();
+  readonly #currentSessions = new Map<MemberId, MemberSession>();
   /** To be told something at once. */
-  readonly #due = new Set<Peer>();
+  readonly #due = new Set<MemberSession>();
   /** Somebody may get them now. */
-  readonly #movable = new Set<Lock>();
+  readonly #grantable = new Set<LockEntry>();
   /** What was asked before the table came. */
-  readonly #early: { readonly from: Member; readonly ask: LockAsk; readonly at: Now }[] = [];
+  readonly #bufferedReports: { readonly from: Member; readonly ask: LockReport; readonly at: Now }[] = [];
   /** N4, for those who may have had an answer of an earlier leader. */
-  readonly #earlierFreeAt: MonotonicMs;
+  readonly #priorGrantsExpireAt: MonotonicMs;
 
   constructor(options: LeaderOptions, view: LeadershipView, leads: LeadingView, now: Now) {
     const { leaseDurationMs } = options.spans;
     this.#options = options;
-    this.#table = new Table(options.maxLocks);
-    this.#life = view.life;
+    this.#table = new LockTable(options.maxLocks);
+    this.#bootId = view.bootId;
     this.term = view.term;
     this.firstRound = leads.firstRound;
-    this.#tokens = new Tokens(leads);
-    const longestMs = lockSpanMs(Math.max(leaseDurationMs, view.largestPromiseMs));
-    this.#earlierFreeAt = monotonicMs(now.monotonicMs + longestMs);
-    this.#closing = new Closing(leads, this.#earlierFreeAt);
+    this.#tokens = new TokenAllocator(leads);
+    const longestMs = namedLockTtlMs(Math.max(leaseDurationMs, view.largestPromiseMs));
+    this.#priorGrantsExpireAt = monotonicMs(now.monotonicMs + longestMs);
+    this.#gracePeriod = new GracePeriod(leads, this.#priorGrantsExpireAt);
     this.#awaitsTableUntil = leads.tookOver ? monotonicMs(now.monotonicMs + leaseDurationMs / 2) : null;
   }
 
   /** The whole table of the leader before. */
-  inherit(parts: readonly LockTable[], now: Now): void {
+  importTable(parts: readonly LockTableChunk[], now: Now): void {
     if (!this.#awaitsTable) return;
     const closedMs = parts[0]?.closedMs ?? null;
-    if (closedMs !== null) this.#closing.endAt(monotonicMs(now.monotonicMs + closedMs));
-    readTable(parts, this.#table, ({ member, life }) => this.#peerOf(member, life), now);
-    for (const peer of this.#peers.values()) for (const lock of peer.holds) peer.mustHear(lock);
+    if (closedMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + closedMs));
+    readTable(parts, this.#table, ({ member, life }) => this.#sessionOf(member, life), now);
+    for (const peer of this.#sessions.values()) for (const lock of peer.holds) peer.enqueue(lock);
     this.#begin();
   }
 
   /** The table for a successor. Its sender answers nobody any more. */
-  bequeath(round: number, now: Now): readonly LockTable[] {
-    return this.#awaitsTable ? [] : writeTable(this.#table, this.#closing.until, { term: this.term, round }, now);
+  exportTable(round: number, now: Now): readonly LockTableChunk[] {
+    return this.#awaitsTable ? [] : writeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, now);
   }
 
   /** @param at when it came in */
-  hear(from: Member, ask: LockAsk, at: Now): void {
+  onReport(from: Member, ask: LockReport, at: Now): void {
     const { word, rows } = ask;
     if (ask.term !== this.term || ask.round < this.firstRound) return;
-    if (this.#awaitsTable) return void this.#early.push({ from, ask, at });
-    const peer = this.#peerOf(from, word.life);
+    if (this.#awaitsTable) return void this.#bufferedReports.push({ from, ask, at });
+    const peer = this.#sessionOf(from, word.life);
     // N7: it was said before something that is known already.
-    if (peer.askedAt !== null && word.at < peer.askedAt) return;
-    peer.askedAt = word.at;
-    peer.heard(word, at.holderMs);
-    peer.confirms(ask.heard);
-    const wasKnown = this.#closing.until !== null;
-    this.#closing.report(from.id, ask.promisedMs, at);
+    if (peer.lastReportAt !== null && word.at < peer.lastReportAt) return;
+    peer.lastReportAt = word.at;
+    peer.recordContact(word, at.holderMs);
+    peer.onAck(ask.heard);
+    const wasKnown = this.#gracePeriod.until !== null;
+    this.#gracePeriod.report(from.id, ask.promisedMs, at);
     // Everybody hears how long it takes, and tells the next leader.
-    if (!wasKnown && this.#closing.until !== null) for (const each of this.#present.values()) this.#due.add(each);
-    for (const row of rows) this.#hearRow(peer, row, at);
-    for (const row of ask.shares ?? []) peer.mustHear(this.#table.ask(peer, row, at));
+    if (!wasKnown && this.#gracePeriod.until !== null)
+      for (const each of this.#currentSessions.values()) this.#due.add(each);
+    for (const row of rows) this.#applyRow(peer, row, at);
+    for (const row of ask.shares ?? []) peer.enqueue(this.#table.ask(peer, row, at));
     this.#due.add(peer);
   }
 
   /** What time and the core have changed. */
-  look(leads: LeadingView, now: Now): void {
+  tick(leads: LeadingView, now: Now): void {
     if (this.#awaitsTableUntil !== null && now.monotonicMs >= this.#awaitsTableUntil) this.#begin();
-    this.#closing.setVoters(leads.voters);
+    this.#gracePeriod.setVoters(leads.voters);
     this.#table.endKept(now);
     this.#table.refuseExcess(now);
-    for (const peer of this.#peers.values()) this.#lookAt(peer, leads, now);
+    for (const peer of this.#sessions.values()) this.#tickSession(peer, leads, now);
     for (const lock of this.#table.forgetIdle(monotonicMs(now.monotonicMs - this.#options.spans.spanMs))) {
       // A later request creates a new entry for the name. Granting the old entry too would give the lock two holders.
-      this.#movable.delete(lock);
+      this.#grantable.delete(lock);
       if (lock.index !== null) this.#tokens.forget(lock.index);
     }
-    for (const lock of this.#table.wanted) this.#movable.add(lock);
+    for (const lock of this.#table.wanted) this.#grantable.add(lock);
     this.#table.retryIncomplete();
   }
 
   /** Answers all that wait for it, if that is allowed at this moment (N2). */
-  answer(leads: LeadingView, now: Now, out: LockOutbox): void {
-    if (this.#awaitsTable || !mayAnswer(leads, now)) return;
-    if (!this.#isOpen && this.#closing.isOver(now)) this.#open();
-    for (const set of this.#table.agree(this.#isOpen, (peer) => this.#isHere(peer, now), now)) {
-      for (const { peer } of set.askers) peer.mustHear(set);
-      for (const lock of set.locks) this.#movable.add(lock);
+  grantAndRenew(leads: LeadingView, now: Now, out: LockOutbox): void {
+    if (this.#awaitsTable || !mayGrant(leads, now)) return;
+    if (!this.#isGraceOver && this.#gracePeriod.isOver(now)) this.#endGracePeriod();
+    for (const set of this.#table.resolveSetSizes(this.#isGraceOver, (peer) => this.#isHere(peer, now), now)) {
+      for (const { peer } of set.requesters) peer.enqueue(set);
+      for (const lock of set.locks) this.#grantable.add(lock);
     }
-    for (const lock of this.#movable) this.#give(lock, leads, now);
-    this.#movable.clear();
-    for (const lock of this.#table.spread((peer) => this.#isHere(peer, now), now)) lock.holder?.peer.mustHear(lock);
-    for (const peer of this.#due) this.#tell(peer, leads, now, out);
+    for (const lock of this.#grantable) this.#grant(lock, leads, now);
+    this.#grantable.clear();
+    for (const lock of this.#table.rebalance((peer) => this.#isHere(peer, now), now)) lock.holder?.peer.enqueue(lock);
+    for (const peer of this.#due) this.#sendUpdate(peer, leads, now, out);
     this.#due.clear();
   }
 
@@ -150,8 +151,8 @@ export class LockLeader {
       if (end !== null && end > now.monotonicMs) next = Math.min(next, end);
     };
     consider(this.#awaitsTableUntil);
-    if (!this.#isOpen) consider(this.#closing.until);
-    for (const { holds, freeAt } of this.#peers.values()) if (holds.size > 0) consider(freeAt);
+    if (!this.#isGraceOver) consider(this.#gracePeriod.until);
+    for (const { holds, leaseExpiresAt: freeAt } of this.#sessions.values()) if (holds.size > 0) consider(freeAt);
     consider(this.#table.nextKeptUntil);
     consider(this.#table.nextRestAt);
     return next === Infinity ? null : monotonicMs(next);
@@ -162,7 +163,7 @@ export class LockLeader {
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, interests } = lock;
       // Who asks for a share waits for the free locks of its set.
-      const askers = set.isAskedFor(lock) && holder === null ? set.askers.slice(0, MAX_LOCK_HEADS) : [];
+      const askers = set.isAskedFor(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
       const waiting = [...interests, ...askers.map(({ peer, since }) => [peer, since] as const)]
         .flatMap(([{ member }, since]) => (since === null ? [] : [{ name: member.name, since }]))
         .toSorted((a, b) => a.since - b.since);
@@ -185,67 +186,68 @@ export class LockLeader {
   /** The table has come, or nobody waits for it any more. */
   #begin(): void {
     this.#awaitsTableUntil = null;
-    for (const { from, ask, at } of this.#early.splice(0)) this.hear(from, ask, at);
+    for (const { from, ask, at } of this.#bufferedReports.splice(0)) this.onReport(from, ask, at);
   }
 
   /** N8: another life is another process, and takes the place of the one before. */
-  #peerOf(member: Member, life: number): Peer {
+  #sessionOf(member: Member, life: number): MemberSession {
     const key = `${member.id}/${life}`;
-    const peer = this.#peers.get(key) ?? new Peer(member, life, this.#earlierFreeAt);
-    this.#peers.set(key, peer);
-    this.#present.set(member.id, peer);
+    const peer = this.#sessions.get(key) ?? new MemberSession(member, life, this.#priorGrantsExpireAt);
+    this.#sessions.set(key, peer);
+    this.#currentSessions.set(member.id, peer);
     return peer;
   }
 
-  #hearRow(peer: Peer, row: LockAskRow, now: Now): void {
+  #applyRow(peer: MemberSession, row: LockReportRow, now: Now): void {
     const { name, held, looks, waitedMs } = row;
     const lock = this.#table.admit(name, held);
-    if (lock === null && (looks || waitedMs !== null)) return peer.refuse(name);
+    if (lock === null && (looks || waitedMs !== null)) return peer.enqueueRefusal(name);
     peer.withdrawRefusal(name);
     if (lock === null) return;
-    if (this.#table.hear(lock, peer, row, now)) this.#announce(lock);
-    peer.mustHear(lock);
-    this.#movable.add(lock);
+    if (this.#table.applyReport(lock, peer, row, now)) this.#announce(lock);
+    peer.enqueue(lock);
+    this.#grantable.add(lock);
   }
 
-  #lookAt(peer: Peer, leads: LeadingView, now: Now): void {
+  #tickSession(peer: MemberSession, leads: LeadingView, now: Now): void {
     const { self, spans } = this.#options;
     const { member } = peer;
-    const isPresent = peer === this.#present.get(member.id);
+    const isPresent = peer === this.#currentSessions.get(member.id);
     if (isPresent) {
-      const said = { word: { life: this.#life, at: now.holderMs }, at: now.holderMs };
-      const newest = member.id === self.id ? said : leads.wordOf(member.id);
-      if (newest !== null) peer.heard(newest.word, newest.at);
-      peer.sayAgain(now, 2 * spans.heartbeatMs);
-      if (peer.isDue(now, spans.heartbeatMs)) this.#due.add(peer);
+      const said = { word: { life: this.#bootId, at: now.holderMs }, at: now.holderMs };
+      const newest = member.id === self.id ? said : leads.lastContactOf(member.id);
+      if (newest !== null) peer.recordContact(newest.word, newest.at);
+      peer.checkAckTimeout(now, 2 * spans.heartbeatMs);
+      if (peer.isUpdateDue(now, spans.heartbeatMs)) this.#due.add(peer);
     }
     // N4: also when it is no member any more. Until the table is open, an earlier leader's answer may last longer.
-    if (this.#isOpen && now.monotonicMs >= peer.freeAt) {
+    if (this.#isGraceOver && now.monotonicMs >= peer.leaseExpiresAt) {
       for (const lock of this.#table.freeAll(peer, now)) this.#announce(lock);
     }
-    if (peer.holds.size > 0 || now.monotonicMs < peer.freeAt || (isPresent && leads.hasMember(member.id))) return;
+    if (peer.holds.size > 0 || now.monotonicMs < peer.leaseExpiresAt || (isPresent && leads.hasMember(member.id)))
+      return;
     this.#table.forget(peer, now);
-    this.#peers.delete(`${member.id}/${peer.life}`);
-    if (isPresent) this.#present.delete(member.id);
+    this.#sessions.delete(`${member.id}/${peer.bootId}`);
+    if (isPresent) this.#currentSessions.delete(member.id);
     this.#due.delete(peer);
   }
 
   /** Every answer of earlier leaders has ended: who has nothing of what is here has nothing (N5). */
-  #open(): void {
-    this.#isOpen = true;
+  #endGracePeriod(): void {
+    this.#isGraceOver = true;
     this.#table.open();
     for (const lock of this.#table.locks) if (lock.holder === null) this.#announce(lock);
-    for (const lock of this.#table.wanted) this.#movable.add(lock);
+    for (const lock of this.#table.wanted) this.#grantable.add(lock);
   }
 
   /** Its row is another than before, for all who want to know. */
-  #announce(lock: Lock): void {
-    for (const peer of lock.interests.keys()) peer.mustHear(lock);
+  #announce(lock: LockEntry): void {
+    for (const peer of lock.interests.keys()) peer.enqueue(lock);
   }
 
   /** A free lock goes to who is next (P1), under a token that no holder has had. */
-  #give(lock: Lock, leads: LeadingView, now: Now): void {
-    const isFree = lock.holder === null && lock.kept === null && (this.#isOpen || lock.isKnown);
+  #grant(lock: LockEntry, leads: LeadingView, now: Now): void {
+    const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
     const next = isFree ? lock.set.next(lock, (peer) => this.#isHere(peer, now), now) : null;
     const index = next === null ? null : this.#tokens.next(lock.index, leads);
     if (next === null || index === null) return;
@@ -253,36 +255,36 @@ export class LockLeader {
     // Its process that waited has it. Whether another one waits there, it says soon.
     if (next.seat === null) lock.interests.set(next.peer, null);
     this.#announce(lock);
-    next.peer.gets(lock);
+    next.peer.enqueueGrant(lock);
     this.#due.add(next.peer);
   }
 
   /** One that is silent would have the lock for S, and nobody would use it. */
-  #isHere(peer: Peer, now: Now): boolean {
-    const { word, member } = peer;
+  #isHere(peer: MemberSession, now: Now): boolean {
+    const { lastContact: word, member } = peer;
     const isRecent = word !== null && now.holderMs - word.at < this.#options.spans.leaseDurationMs;
-    return isRecent && peer === this.#present.get(member.id);
+    return isRecent && peer === this.#currentSessions.get(member.id);
   }
 
-  #tell(peer: Peer, leads: LeadingView, now: Now, out: LockOutbox): void {
-    const { word } = peer;
+  #sendUpdate(peer: MemberSession, leads: LeadingView, now: Now, out: LockOutbox): void {
+    const { lastContact: word } = peer;
     if (word === null) return;
     const { spanMs, usableMs } = this.#options.spans;
-    const span = goodForMs(leads, word.at, usableMs);
+    const span = grantTtlMs(leads, word.at, usableMs);
     if (span <= 0) return;
     const { term, firstRound } = this;
-    const until = this.#isOpen ? now.monotonicMs : this.#closing.until;
+    const until = this.#isGraceOver ? now.monotonicMs : this.#gracePeriod.until;
     const closedMs = until === null ? null : Math.max(0, until - now.monotonicMs);
     do {
-      const news = peer.nextTell(word.word, (name) => this.#rowOf(name, peer), now);
-      const answer = { heard: peer.askedAt, word: word.word, goodForMs: span, closedMs };
+      const news = peer.nextUpdate(word.word, (name) => this.#rowOf(name, peer), now);
+      const answer = { heard: peer.lastReportAt, word: word.word, goodForMs: span, closedMs };
       out.send(peer.member, { kind: "lockTell", term, firstRound, ...news, ...answer });
-    } while (peer.hasNews);
-    peer.freeAt = monotonicMs(Math.max(peer.freeAt, now.monotonicMs + spanMs));
+    } while (peer.hasSendable);
+    peer.leaseExpiresAt = monotonicMs(Math.max(peer.leaseExpiresAt, now.monotonicMs + spanMs));
   }
 
   /** Null: nobody can say yet who has it, or this peer is about to get it. */
-  #rowOf(name: string, peer: Peer): LockTellRow | null {
+  #rowOf(name: string, peer: MemberSession): LockUpdateRow | null {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
     const { holder, token, kept, interests, isKnown } = lock;
@@ -295,6 +297,6 @@ export class LockLeader {
     }
     if (kept !== null) return { ...row, holder: kept.by };
     const isWaiting = (interests.get(peer) ?? null) !== null;
-    return isWaiting || !(this.#isOpen || isKnown) ? null : { ...row, holder: null };
+    return isWaiting || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
   }
 }

@@ -1,15 +1,15 @@
 /** One lock as this pod knows it: which of its processes has it or waits for it, and what the leader has said of it. */
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
-import type { LocalHold, LockReason, LockStanding } from "./effect.ts";
+import type { LocalHold, LockReason, LockStatus } from "./effect.ts";
 import type { LocalShare } from "./local-share.ts";
-import type { LockAskRow, LockTellRow } from "./message.ts";
-import type { Talk } from "./talk.ts";
+import type { LockReportRow, LockUpdateRow } from "./message.ts";
+import type { LeaderSession } from "./talk.ts";
 
 export interface Hold {
   /** Null: kept for nobody. */
   client: string | null;
   /** N6: the leadership that has confirmed it by name, after so many answers. */
-  confirmedBy: Talk;
+  confirmedBy: LeaderSession;
   confirmedAfter: number;
   /** It does not end before then, whatever that one says. */
   until: HolderMs;
@@ -29,11 +29,11 @@ export interface Hold {
 
 /** N1: when it ends, unless an answer prolongs it before. */
 export function endOf({ until, confirmedBy, confirmedAfter }: Hold): HolderMs {
-  return holderMs(Math.max(until, confirmedBy.ends.after(confirmedAfter) ?? until));
+  return holderMs(Math.max(until, confirmedBy.renewals.after(confirmedAfter) ?? until));
 }
 
 /** The process that gets the lock. */
-export interface Taker {
+export interface LocalGrantee {
   readonly client: string;
   /** When it began to wait. */
   readonly since: MonotonicMs;
@@ -42,11 +42,11 @@ export interface Taker {
 }
 
 /** A process that waits for the lock or looks at it. */
-interface Asker {
+interface Waiter {
   readonly wants: "lock" | "look";
   readonly since: MonotonicMs;
   /** When the leader was first told so; null: not yet. */
-  saidAt: HolderMs | null;
+  reportedAt: HolderMs | null;
   /** It keeps its place in the queue but is passed over. */
   isSuspended: boolean;
 }
@@ -57,7 +57,7 @@ export class LocalLock {
   token: FencingToken | null = null;
   hold: Hold | null = null;
   /** When the last hold ended, and which leadership had confirmed that one. */
-  ended: { readonly at: HolderMs; readonly confirmedBy: Talk } | null = null;
+  ended: { readonly at: HolderMs; readonly confirmedBy: LeaderSession } | null = null;
   /** After a lapse, its process may still act by what it was told. Nobody here asks for the lock before then. */
   blockedUntil: MonotonicMs | null = null;
   /** The leader is to keep it for nobody until then. */
@@ -70,47 +70,47 @@ export class LocalLock {
   answeredAt: HolderMs | null = null;
   version = 0;
   /** In the order in which they came. */
-  readonly #askers = new Map<string, Asker>();
+  readonly #waiters = new Map<string, Waiter>();
 
   constructor(name: string) {
     this.name = name;
   }
 
   /** Returns false if nothing has changed that the leader needs to know. */
-  ask(client: string, wants: Asker["wants"], now: Now): boolean {
-    const known = this.#askers.get(client);
+  addWaiter(client: string, wants: Waiter["wants"], now: Now): boolean {
+    const known = this.#waiters.get(client);
     if (known?.wants === wants) {
       if (!known.isSuspended) return false;
       known.isSuspended = false;
       if (this.first?.client !== client) return false;
-      known.saidAt = null;
+      known.reportedAt = null;
       return true;
     }
     // Who looked before, and wants it now, is the last in line.
-    this.#askers.delete(client);
-    this.#askers.set(client, { wants, since: now.monotonicMs, saidAt: null, isSuspended: false });
+    this.#waiters.delete(client);
+    this.#waiters.set(client, { wants, since: now.monotonicMs, reportedAt: null, isSuspended: false });
     return true;
   }
 
   /** Returns true if the client was first in the queue, which is the only one that the leader knows of. */
   suspend(client: string): boolean {
     const wasFirst = this.first?.client === client;
-    const asker = this.#askers.get(client);
+    const asker = this.#waiters.get(client);
     if (asker !== undefined) asker.isSuspended = true;
     return wasFirst;
   }
 
-  leave(client: string): boolean {
-    return this.#askers.delete(client);
+  removeWaiter(client: string): boolean {
+    return this.#waiters.delete(client);
   }
 
-  get isAskedFor(): boolean {
-    return this.#askers.size > 0;
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
   }
 
   /** The process that waits longest, and since when; null: none. */
-  get first(): Taker | null {
-    for (const [client, { wants, since, isSuspended }] of this.#askers) {
+  get first(): LocalGrantee | null {
+    for (const [client, { wants, since, isSuspended }] of this.#waiters) {
       if (wants === "lock" && !isSuspended) return { client, since, share: null };
     }
     return null;
@@ -121,7 +121,7 @@ export class LocalLock {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
     const { client, toldUntil, isDraining } = hold;
-    return { name, askedAs: hold.share?.name ?? name, token, client, toldUntil, isDraining };
+    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline: toldUntil, isDraining };
   }
 
   isBlocked(now: Now): boolean {
@@ -129,12 +129,14 @@ export class LocalLock {
   }
 
   /** The leader has heard that ask, and says who has the lock. True: for somebody this is the first answer. */
-  hear({ holder, refused }: LockTellRow, heard: HolderMs | null): boolean {
+  applyUpdate({ holder, refused }: LockUpdateRow, heard: HolderMs | null): boolean {
     Object.assign(this, { holder, isKnown: !refused, isRefused: refused });
     const before = this.answeredAt ?? -Infinity;
     if (heard === null || heard <= before) return false;
     this.answeredAt = heard;
-    return [...this.#askers.values()].some(({ saidAt }) => saidAt !== null && saidAt > before && saidAt <= heard);
+    return [...this.#waiters.values()].some(
+      ({ reportedAt: saidAt }) => saidAt !== null && saidAt > before && saidAt <= heard,
+    );
   }
 
   /** What its processes hear of it, but for the time that is left. */
@@ -143,8 +145,8 @@ export class LocalLock {
   }
 
   /** How things are, for the leader; they are said now. */
-  say(talk: Talk, isEligible: boolean, now: Now): LockAskRow {
-    for (const asker of this.#askers.values()) asker.saidAt ??= now.holderMs;
+  toReportRow(talk: LeaderSession, isEligible: boolean, now: Now): LockReportRow {
+    for (const asker of this.#waiters.values()) asker.reportedAt ??= now.holderMs;
     const { name, token, hold, ended, keepUntil } = this;
     const since = isEligible && !this.isBlocked(now) ? this.first?.since : undefined;
     return {
@@ -154,15 +156,15 @@ export class LocalLock {
       renewed: (hold ?? ended)?.confirmedBy === talk,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
       waitedMs: since === undefined ? null : now.monotonicMs - since,
-      looks: this.#askers.size > 0,
+      looks: this.#waiters.size > 0,
       ...(hold !== null && hold.share !== null && { seat: hold.share.seat }),
     };
   }
 
   /** What that process hears. A deadline that it is told is noted. */
-  tell(client: string, isEligible: boolean, now: Now): LockStanding {
+  issueStatus(client: string, isEligible: boolean, now: Now): LockStatus {
     const hold = this.hold !== null && now.holderMs < endOf(this.hold) ? this.hold : null;
-    const saidAt = this.#askers.get(client)?.saidAt ?? null;
+    const saidAt = this.#waiters.get(client)?.reportedAt ?? null;
     const isAnswered = hold !== null || (saidAt !== null && this.answeredAt !== null && this.answeredAt >= saidAt);
     const about = { holder: this.holder, client: hold?.client ?? null, isAnswered, version: this.version };
     if (hold === null || hold.client !== client || hold.isDraining) {
@@ -177,10 +179,10 @@ export class LocalLock {
   }
 
   /** It is that process's now. */
-  take({ client, share }: Taker, isWanted: boolean, confirmedBy: Talk, now: Now): void {
+  acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession, now: Now): void {
     const rest = { keptUntil: null, toldUntil: null, isWanted, isDraining: false };
-    this.leave(client);
-    const confirmedAfter = confirmedBy.ends.count;
+    this.removeWaiter(client);
+    const confirmedAfter = confirmedBy.renewals.count;
     this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...rest };
     share?.holds.add(this);
   }

@@ -1,25 +1,25 @@
 /** What one process of this pod has of a set, and what the leader has said to its question. */
 import { type HolderMs, holderMs, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
-import type { ShareStanding } from "./effect.ts";
+import type { ShareStatus } from "./effect.ts";
 import { endOf, type LocalLock } from "./local-lock.ts";
-import type { Seat, ShareAskRow, ShareTellRow } from "./message.ts";
+import type { Assignee, ShareReportRow, ShareUpdateRow } from "./message.ts";
 
 export class LocalShare {
   readonly client: string;
   /** See `shareName`. */
   readonly name: string;
   readonly set: string;
-  readonly seat: Seat;
+  readonly seat: Assignee;
   readonly holds = new Set<LocalLock>();
   /** When it began to ask; null: it does not. */
   since: MonotonicMs | null = null;
   /** When the leader was first told so, and the newest ask that the leader had heard as it answered. */
-  #saidAt: HolderMs | null = null;
+  #reportedAt: HolderMs | null = null;
   #answeredAt: HolderMs | null = null;
   /** What the leader has said of the set; null: nothing yet. */
-  #row: ShareTellRow | null = null;
+  #row: ShareUpdateRow | null = null;
 
-  constructor(name: string, set: string, seat: Seat) {
+  constructor(name: string, set: string, seat: Assignee) {
     this.name = name;
     this.set = set;
     this.seat = seat;
@@ -30,13 +30,13 @@ export class LocalShare {
   ask(now: Now): boolean {
     if (this.since !== null) return false;
     this.since = now.monotonicMs;
-    this.#saidAt = null;
+    this.#reportedAt = null;
     this.#row = null;
     return true;
   }
 
   /** @param heard the newest ask that the leader has taken in. @returns what is new to the process; null: nothing */
-  hear(row: ShareTellRow, heard: HolderMs | null): "change" | "answer" | null {
+  applyUpdate(row: ShareUpdateRow, heard: HolderMs | null): "change" | "answer" | null {
     const [reason, wasAnswered] = [this.#reason, this.#isAnswered];
     this.#row = row;
     if (heard !== null) this.#answeredAt = holderMs(Math.max(this.#answeredAt ?? heard, heard));
@@ -50,14 +50,14 @@ export class LocalShare {
   }
 
   /** How things are, for the leader; they are said now. */
-  say(mayHold: boolean, now: Now): ShareAskRow {
-    this.#saidAt ??= now.holderMs;
+  toReportRow(mayHold: boolean, now: Now): ShareReportRow {
+    this.#reportedAt ??= now.holderMs;
     const waitedMs = this.since === null || !mayHold ? null : now.monotonicMs - this.since;
     return { set: this.set, ...this.seat, waitedMs };
   }
 
   /** What its process hears. One deadline holds for all its locks, and is noted. */
-  tell(isEligible: boolean, now: Now): ShareStanding {
+  issueStatus(isEligible: boolean, now: Now): ShareStatus {
     const held = [...this.holds].flatMap(({ name, token, hold }) =>
       token !== null && hold?.isDraining === false && now.holderMs < endOf(hold) ? [{ name, token, hold }] : [],
     );
@@ -74,10 +74,10 @@ export class LocalShare {
   }
 
   get #isAnswered(): boolean {
-    return this.#row !== null && this.#saidAt !== null && (this.#answeredAt ?? -Infinity) >= this.#saidAt;
+    return this.#row !== null && this.#reportedAt !== null && (this.#answeredAt ?? -Infinity) >= this.#reportedAt;
   }
 
-  get #reason(): ShareStanding["reason"] {
+  get #reason(): ShareStatus["reason"] {
     if (this.#row === null) return "unknown";
     if (this.#row.refused) return "too-many-locks";
     return this.#row.of === null || this.#row.of === this.seat.of ? "waiting" : "other-size";

@@ -1,12 +1,12 @@
 /** The shares that processes of this pod ask for, beside the locks that they ask for by name. */
 import type { Now } from "../base/types.ts";
-import type { ShareStanding } from "./effect.ts";
-import type { LocalLock, Taker } from "./local-lock.ts";
+import type { ShareStatus } from "./effect.ts";
+import type { LocalLock, LocalGrantee } from "./local-lock.ts";
 import { LocalShare } from "./local-share.ts";
-import type { LockTell, Seat, ShareAskRow } from "./message.ts";
+import type { LockUpdate, Assignee, ShareReportRow } from "./message.ts";
 import { readShareName, setOf, shareName } from "./name.ts";
 import type { LockOutbox } from "./outbox.ts";
-import type { Talk, Topic } from "./talk.ts";
+import type { LeaderSession, ReportItem } from "./talk.ts";
 
 export class LocalShares {
   readonly #shares = new Map<string, LocalShare>();
@@ -15,29 +15,29 @@ export class LocalShares {
   #isEligible = true;
 
   /** False: that is the name of a lock. */
-  ask(name: string, client: string, wants: "lock" | "look", talk: Talk | null, now: Now): boolean {
+  ask(name: string, client: string, wants: "lock" | "look", talk: LeaderSession | null, now: Now): boolean {
     const asked = readShareName(name);
     if (asked === null) return false;
     const key = keyOf(name, client);
     const share = this.#shares.get(key) ?? new LocalShare(name, asked.set, { client, of: asked.of });
     this.#shares.set(key, share);
     if (wants === "look") this.leave(name, client, talk);
-    else if (share.ask(now)) talk?.mustSay(share);
+    else if (share.ask(now)) talk?.enqueue(share);
     return true;
   }
 
   /** It keeps what it has. */
-  leave(name: string, client: string, talk: Talk | null): void {
+  leave(name: string, client: string, talk: LeaderSession | null): void {
     const share = this.#shares.get(keyOf(name, client));
     if (share === undefined) return;
     this.#left.add(share);
     if (share.since === null) return;
     share.since = null;
-    talk?.mustSay(share);
+    talk?.enqueue(share);
   }
 
   /** The process that asks for a share with that lock in it; null: it does so no more. */
-  taker(lock: string, seat: Seat, talk: Talk): Taker | null {
+  taker(lock: string, seat: Assignee, talk: LeaderSession): LocalGrantee | null {
     const name = shareName(lock.slice(0, lock.lastIndexOf("/")), seat.of);
     const key = keyOf(name, seat.client);
     const share = this.#shares.get(key) ?? new LocalShare(name, setOf(lock), seat);
@@ -45,7 +45,7 @@ export class LocalShares {
     // The leader does not know it yet, or has missed it: else it would give the lock to that process again and again.
     this.#shares.set(key, share);
     this.#left.add(share);
-    talk.mustSay(share);
+    talk.enqueue(share);
     return null;
   }
 
@@ -55,29 +55,29 @@ export class LocalShares {
   }
 
   /** Null: it has not asked for it. */
-  tell(name: string, client: string, now: Now): ShareStanding | null {
-    return this.#shares.get(keyOf(name, client))?.tell(this.#isEligible, now) ?? null;
+  issueStatus(name: string, client: string, now: Now): ShareStatus | null {
+    return this.#shares.get(keyOf(name, client))?.issueStatus(this.#isEligible, now) ?? null;
   }
 
-  hear({ shares = [], heard }: LockTell, out: LockOutbox): void {
+  applyUpdate({ shares = [], heard }: LockUpdate, out: LockOutbox): void {
     if (shares.length === 0) return;
     const rows = new Map(shares.map((row) => [row.set, row]));
     for (const share of this.#shares.values()) {
       const row = rows.get(share.set);
-      const news = row === undefined ? null : share.hear(row, heard);
+      const news = row === undefined ? null : share.applyUpdate(row, heard);
       if (news === "change") out.changed(share.name);
       if (news === "answer") out.answered(share.name);
     }
   }
 
   /** Whether their processes may get locks has changed: for those of one set, or for all. */
-  sayAgain(talk: Talk | null, set: string | null = null): void {
-    for (const share of this.#shares.values()) if (set === null || share.set === set) talk?.mustSay(share);
+  requeue(talk: LeaderSession | null, set: string | null = null): void {
+    for (const share of this.#shares.values()) if (set === null || share.set === set) talk?.enqueue(share);
   }
 
-  setEligible(isEligible: boolean, talk: Talk | null, out: LockOutbox): void {
+  setEligible(isEligible: boolean, talk: LeaderSession | null, out: LockOutbox): void {
     this.#isEligible = isEligible;
-    this.sayAgain(talk);
+    this.requeue(talk);
     for (const { name } of this.#shares.values()) out.changed(name);
   }
 
@@ -93,17 +93,21 @@ export class LocalShares {
    * @param blocked locks under which a process of this pod may still act by what it was told: it cannot get them again
    * yet, so nobody here asks for a share with them
    */
-  say(topics: readonly Topic[], blocked: Iterable<{ readonly name: string }>, now: Now): readonly ShareAskRow[] {
+  toReportRows(
+    topics: readonly ReportItem[],
+    blocked: Iterable<{ readonly name: string }>,
+    now: Now,
+  ): readonly ShareReportRow[] {
     const sets = new Set([...blocked].map(({ name }) => setOf(name)));
     const shares = topics.filter((topic) => topic instanceof LocalShare);
-    return shares.map((share) => share.say(this.#isEligible && !sets.has(share.set), now));
+    return shares.map((share) => share.toReportRow(this.#isEligible && !sets.has(share.set), now));
   }
 
   /** Forgets those that have nothing and do not ask, once the leader knows. */
-  tidy(talk: Talk | null): void {
+  prune(talk: LeaderSession | null): void {
     for (const share of this.#left) {
       const isBack = share.since !== null;
-      if (!isBack && (share.holds.size > 0 || talk?.isDoneWith(share) === false)) continue;
+      if (!isBack && (share.holds.size > 0 || talk?.isSynced(share) === false)) continue;
       this.#left.delete(share);
       if (!isBack) this.#shares.delete(keyOf(share.name, share.client));
     }

@@ -10,13 +10,13 @@ import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } f
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
-import type { LocalHold, LockEffects, LockInput, LockStanding, ShareStanding, TableLine } from "./effect.ts";
+import type { LocalHold, LockEffects, LockInput, LockStatus, ShareStatus, TableLine } from "./effect.ts";
 import { LockLeader } from "./leader.ts";
 import { LockMember } from "./member.ts";
 import type { LockMessage } from "./message.ts";
 import { LockOutbox } from "./outbox.ts";
-import { type Spans, spansOf } from "./spans.ts";
-import { Inheritance } from "./succession.ts";
+import { type LockTiming, lockTimingOf } from "./spans.ts";
+import { TableAssembler } from "./succession.ts";
 
 export interface LocksOptions {
   /** Asked at every use, so that no answer rests on a lease of yesterday. */
@@ -28,17 +28,17 @@ export interface LocksOptions {
   readonly startedAt: Now;
 }
 
-export class Locks {
+export class LockStateMachine {
   readonly #options: LocksOptions;
-  readonly #spans: Spans;
+  readonly #spans: LockTiming;
   readonly #member: LockMember;
-  readonly #inheritance = new Inheritance();
+  readonly #inheritance = new TableAssembler();
   /** While this node leads. */
   #leader: LockLeader | null = null;
 
   constructor(options: LocksOptions) {
     this.#options = options;
-    this.#spans = spansOf(options.timing);
+    this.#spans = lockTimingOf(options.timing);
     this.#member = new LockMember(this.#spans, options.startedAt);
   }
 
@@ -46,21 +46,21 @@ export class Locks {
     const { core, self } = this.#options;
     const view = core.leadershipView();
     const out = new LockOutbox(self);
-    this.#member.look(view, now, out);
+    this.#member.tick(view, now, out);
     this.#lead(view, now, out);
     this.#dispatch(input, view, now, out);
-    this.#converse(view, now, out);
+    this.#flush(view, now, out);
     return out.finish(view.leads === null ? 0 : (this.#leader?.missingTokens(view.leads, now) ?? 0));
   }
 
   /** What that process is told; a deadline that it is told counts until it has passed. */
-  tell(name: string, client: string, now: Now): LockStanding {
-    return this.#member.tell(name, client, now);
+  issueStatus(name: string, client: string, now: Now): LockStatus {
+    return this.#member.issueStatus(name, client, now);
   }
 
   /** The same of a share. Null: that process has not asked for it. */
-  tellShare(name: string, client: string, now: Now): ShareStanding | null {
-    return this.#member.shares.tell(name, client, now);
+  issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
+    return this.#member.shares.issueStatus(name, client, now);
   }
 
   /** The next instant at which a `look` would do something; null: none. A late one delays, it never endangers. */
@@ -107,34 +107,34 @@ export class Locks {
     if (old !== null && !isSame) {
       this.#leader = null;
       const isHandedOver = leads === null && handedOverTo !== null && old.term === term;
-      if (isHandedOver) for (const part of old.bequeath(round, now)) out.send(handedOverTo, part);
+      if (isHandedOver) for (const part of old.exportTable(round, now)) out.send(handedOverTo, part);
     }
     if (leads === null) return;
     const { self, core, maxLocks = MAX_LOCKS } = this.#options;
     const options = { self, spans: this.#spans, maxLocks, tokenOf: (index: LogIndex) => core.tokenOf(index) };
     const leader = isSame && old !== null ? old : new LockLeader(options, view, leads, now);
     this.#leader = leader;
-    const table = leads.tookOver ? this.#inheritance.whole(term, leads.firstRound - 1) : null;
-    if (table !== null) leader.inherit(table, now);
+    const table = leads.tookOver ? this.#inheritance.complete(term, leads.firstRound - 1) : null;
+    if (table !== null) leader.importTable(table, now);
   }
 
   #dispatch(input: LockInput, view: LeadershipView, now: Now, out: LockOutbox): void {
     const member = this.#member;
     switch (input.kind) {
       case "look":
-        if (view.leads !== null) this.#leader?.look(view.leads, now);
+        if (view.leads !== null) this.#leader?.tick(view.leads, now);
         return;
       case "message":
         assert(input.from.id !== this.#options.self.id, "a node sends nothing to itself");
         return this.#receive(input.from, input.message, view, now, out);
       case "ask":
-        return member.ask(input.name, input.client, input.wants, now);
+        return member.request(input.name, input.client, input.wants, now);
       case "suspend":
         return member.suspend(input.name, input.client);
       case "leave":
-        return member.leave(input.name, input.client);
+        return member.cancel(input.name, input.client);
       case "giveBack":
-        return member.giveBack(input.name, input.token, input.keepMs, now, out);
+        return member.release(input.name, input.token, input.keepMs, now, out);
       case "setEligible":
         return member.setEligible(input.eligible, out);
       case "stop":
@@ -147,9 +147,9 @@ export class Locks {
   #receive(from: Member, message: LockMessage, view: LeadershipView, now: Now, out: LockOutbox): void {
     switch (message.kind) {
       case "lockAsk":
-        return this.#leader?.hear(from, message, now);
+        return this.#leader?.onReport(from, message, now);
       case "lockTell":
-        return this.#member.hear(from, message, view, now, out);
+        return this.#member.onUpdate(from, message, view, now, out);
       case "lockTable":
         return this.#inheritance.take(message);
       default:
@@ -158,13 +158,13 @@ export class Locks {
   }
 
   /** Says and answers what is due. What this node says to itself is heard at once. */
-  #converse(view: LeadershipView, now: Now, out: LockOutbox): void {
+  #flush(view: LeadershipView, now: Now, out: LockOutbox): void {
     do {
       for (let message = out.next(); message !== undefined; message = out.next()) {
         this.#receive(this.#options.self, message, view, now, out);
       }
-      this.#member.say(view, now, out);
-      if (view.leads !== null) this.#leader?.answer(view.leads, now, out);
+      this.#member.sendReport(view, now, out);
+      if (view.leads !== null) this.#leader?.grantAndRenew(view.leads, now, out);
     } while (out.hasNext);
   }
 }

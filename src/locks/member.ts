@@ -14,41 +14,41 @@ import {
   type Now,
 } from "../base/types.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
-import { EarlierAnswers } from "./closing.ts";
-import type { LocalHold, LockStanding } from "./effect.ts";
+import { PriorGrantBound } from "./closing.ts";
+import type { LocalHold, LockStatus } from "./effect.ts";
 import { endOf, LocalLock } from "./local-lock.ts";
 import { LocalShares } from "./local-shares.ts";
-import type { LockTell, LockTellRow } from "./message.ts";
+import type { LockUpdate, LockUpdateRow } from "./message.ts";
 import { setOf } from "./name.ts";
 import type { LockOutbox } from "./outbox.ts";
-import { Resting } from "./resting.ts";
-import type { Spans } from "./spans.ts";
-import { Talk } from "./talk.ts";
+import { Tombstones } from "./resting.ts";
+import type { LockTiming } from "./spans.ts";
+import { LeaderSession } from "./talk.ts";
 
 export class LockMember {
   readonly shares = new LocalShares();
-  readonly #spans: Spans;
-  readonly #earlier: EarlierAnswers;
+  readonly #spans: LockTiming;
+  readonly #earlier: PriorGrantBound;
   readonly #locks = new Map<string, LocalLock>();
   readonly #held = new Set<LocalLock>();
-  readonly #resting: Resting;
+  readonly #tombstones: Tombstones;
   readonly #blocked = new Set<LocalLock>();
   /** Held for nobody. */
   readonly #kept = new DeadlineQueue<LocalLock>();
   /** While no leader is known: the locks with a change that no leader has acknowledged. */
   readonly #unreported = new Set<LocalLock>();
   /** With the present leader; null: there is none. */
-  #talk: Talk | null = null;
+  #session: LeaderSession | null = null;
   #isEligible = true;
   /** Counts what processes of this pod hear. */
   #version = 0;
   /** No hold ends before it. */
   #lapseAt: HolderMs | null = null;
 
-  constructor(spans: Spans, startedAt: Now) {
+  constructor(spans: LockTiming, startedAt: Now) {
     this.#spans = spans;
-    this.#resting = new Resting(spans.spanMs);
-    this.#earlier = new EarlierAnswers(startedAt, spans.leaseDurationMs);
+    this.#tombstones = new Tombstones(spans.spanMs);
+    this.#earlier = new PriorGrantBound(startedAt, spans.leaseDurationMs);
   }
 
   get holds(): readonly LocalHold[] {
@@ -71,36 +71,36 @@ export class LockMember {
 
   get isIdle(): boolean {
     // Where no lock is known, nothing was said of any, and a leader of an earlier version never answers.
-    return this.#held.size === 0 && (this.#locks.size === 0 || this.#talk === null || this.#talk.isQuiet);
+    return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
   }
 
-  ask(name: string, client: string, wants: "lock" | "look", now: Now): void {
-    if (this.shares.ask(name, client, wants, this.#talk, now)) return;
+  request(name: string, client: string, wants: "lock" | "look", now: Now): void {
+    if (this.shares.ask(name, client, wants, this.#session, now)) return;
     const lock = this.#find(name);
     // Repeating a request changes nothing, not even a refusal: otherwise the client would never receive that.
-    if (lock.hold?.client === client || !lock.ask(client, wants, now)) return;
-    this.#resting.delete(lock);
-    if (lock.hold === null) this.#talk?.mustSay(lock);
-    else this.#talk?.maySayLater(lock);
+    if (lock.hold?.client === client || !lock.addWaiter(client, wants, now)) return;
+    this.#tombstones.delete(lock);
+    if (lock.hold === null) this.#session?.enqueue(lock);
+    else this.#session?.enqueueDeferred(lock);
   }
 
   suspend(name: string, client: string): void {
-    this.shares.leave(name, client, this.#talk);
+    this.shares.leave(name, client, this.#session);
     const lock = this.#locks.get(name);
-    if (lock?.suspend(client) === true && lock.hold === null) this.#talk?.mustSay(lock);
+    if (lock?.suspend(client) === true && lock.hold === null) this.#session?.enqueue(lock);
   }
 
-  leave(name: string, client: string): void {
-    this.shares.leave(name, client, this.#talk);
+  cancel(name: string, client: string): void {
+    this.shares.leave(name, client, this.#session);
     const lock = this.#locks.get(name);
-    if (lock?.leave(client) !== true) return;
-    if (lock.hold === null) this.#talk?.mustSay(lock);
-    else this.#talk?.maySayLater(lock);
-    this.#rest(lock);
+    if (lock?.removeWaiter(client) !== true) return;
+    if (lock.hold === null) this.#session?.enqueue(lock);
+    else this.#session?.enqueueDeferred(lock);
+    this.#tombstoneIfUnused(lock);
   }
 
   /** N7: only the newest token is given back. */
-  giveBack(name: string, token: FencingToken, keepMs: number, now: Now, out: LockOutbox): void {
+  release(name: string, token: FencingToken, keepMs: number, now: Now, out: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null || lock.hold.client === null || lock.token !== token) return;
     out.event({ kind: "lockGivenBack", name, token });
@@ -117,10 +117,10 @@ export class LockMember {
     this.#isEligible = isEligible;
     for (const lock of this.#locks.values()) {
       if (!isEligible && lock.hold !== null) lock.hold.isDraining = true;
-      if (lock.isAskedFor) this.#talk?.mustSay(lock);
+      if (lock.hasWaiters) this.#session?.enqueue(lock);
       this.#change(lock, out);
     }
-    this.shares.setEligible(isEligible, this.#talk, out);
+    this.shares.setEligible(isEligible, this.#session, out);
   }
 
   /** The leader keeps what this pod keeps for nobody. */
@@ -131,58 +131,60 @@ export class LockMember {
     }
   }
 
-  tell(name: string, client: string, now: Now): LockStanding {
+  issueStatus(name: string, client: string, now: Now): LockStatus {
     const lock = this.#locks.get(name) ?? new LocalLock(name);
-    return lock.tell(client, this.#isEligible, now);
+    return lock.issueStatus(client, this.#isEligible, now);
   }
 
   /** What time has changed, and who leads. First in each step: what has ended by now is not prolonged (N1). */
-  look(view: LeadershipView, now: Now, out: LockOutbox): void {
+  tick(view: LeadershipView, now: Now, out: LockOutbox): void {
     if (this.#lapseAt !== null && now.holderMs >= this.#lapseAt) this.#expire(now, out);
     for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, now, out);
     for (const lock of this.#blocked) {
       if (lock.isBlocked(now)) continue;
       this.#blocked.delete(lock);
-      this.#talk?.mustSay(lock);
-      this.shares.sayAgain(this.#talk, setOf(lock.name));
+      this.#session?.enqueue(lock);
+      this.shares.requeue(this.#session, setOf(lock.name));
     }
-    for (const lock of this.#resting.takeOld(this.#talk, now)) {
+    for (const lock of this.#tombstones.evictExpired(this.#session, now)) {
       this.#locks.delete(lock.name);
       this.#unreported.delete(lock);
     }
-    this.shares.tidy(this.#talk);
+    this.shares.prune(this.#session);
     this.#follow(view, now, out);
   }
 
-  hear(from: Member, tell: LockTell, view: LeadershipView, now: Now, out: LockOutbox): void {
+  onUpdate(from: Member, tell: LockUpdate, view: LeadershipView, now: Now, out: LockOutbox): void {
     const { word, goodForMs, firstRound, closedMs } = tell;
     // N8: it answers an earlier process of this pod.
-    if (tell.term !== view.term || from.id !== this.#talk?.leader.id || word.life !== view.life) return;
+    if (tell.term !== view.term || from.id !== this.#session?.leader.id || word.life !== view.bootId) return;
     const until = holderMs(word.at + goodForMs);
     if (until <= now.holderMs) return;
-    const talk = this.#talkWith(firstRound);
-    if (talk === null || !talk.hear(tell)) return;
+    const talk = this.#sessionFor(firstRound);
+    if (talk === null || !talk.onUpdate(tell)) return;
     if (closedMs !== null) this.#earlier.hear(tell.term, monotonicMs(now.monotonicMs + closedMs));
-    for (const row of tell.rows) this.#hearRow(row, tell, talk, now, out);
-    this.shares.hear(tell, out);
-    talk.ends.add(until);
+    for (const row of tell.rows) this.#applyRow(row, tell, talk, now, out);
+    this.shares.applyUpdate(tell, out);
+    talk.renewals.add(until);
     if (this.#held.size > 0) this.#lapseAt = holderMs(Math.min(this.#lapseAt ?? until, until));
   }
 
   /** Says what is to be said. */
-  say(view: LeadershipView, now: Now, out: LockOutbox): void {
-    const talk = this.#talk;
-    const topics = talk?.next(now, this.#spans.heartbeatMs) ?? null;
+  sendReport(view: LeadershipView, now: Now, out: LockOutbox): void {
+    const talk = this.#session;
+    const topics = talk?.nextBatch(now, this.#spans.heartbeatMs) ?? null;
     if (talk === null || topics === null) return;
-    const shares = this.shares.say(topics, this.#blocked, now);
+    const shares = this.shares.toReportRows(topics, this.#blocked, now);
     out.send(talk.leader, {
       kind: "lockAsk",
       term: talk.term,
       round: view.round,
-      heard: talk.heard,
-      word: { life: view.life, at: now.holderMs },
+      heard: talk.receivedSeq,
+      word: { life: view.bootId, at: now.holderMs },
       promisedMs: Math.max(0, this.#earlier.end(view) - now.monotonicMs),
-      rows: topics.flatMap((topic) => (topic instanceof LocalLock ? [topic.say(talk, this.#isEligible, now)] : [])),
+      rows: topics.flatMap((topic) =>
+        topic instanceof LocalLock ? [topic.toReportRow(talk, this.#isEligible, now)] : [],
+      ),
       ...(shares.length > 0 && { shares }),
     });
   }
@@ -210,13 +212,13 @@ export class LockMember {
 
   /** Talks to the leader that the core knows. A new one is sent all that is in use. */
   #follow({ leader, term, handedOverTo }: LeadershipView, now: Now, out: LockOutbox): void {
-    const isSame = leader !== null && this.#talk?.leader.id === leader.id && this.#talk.term === term;
+    const isSame = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
     if (isSame || handedOverTo !== null) return;
-    if (leader !== null) return this.#begin(new Talk(leader, term));
-    if (this.#talk === null) return;
+    if (leader !== null) return this.#openSession(new LeaderSession(leader, term));
+    if (this.#session === null) return;
     this.#noteUnreported();
-    this.#talk = null;
-    this.#resting.leaderLost(now);
+    this.#session = null;
+    this.#tombstones.leaderLost(now);
     this.shares.forgetAnswers(out);
     for (const lock of this.#locks.values()) {
       if (!lock.isKnown || lock.hold !== null) continue;
@@ -230,45 +232,53 @@ export class LockMember {
    * Held locks are reported first, because they lapse unless the new leader renews them in time. A release that a
    * leader has acknowledged is in no later table, so it is not repeated.
    */
-  #begin(talk: Talk): void {
+  #openSession(talk: LeaderSession): void {
     this.#noteUnreported();
-    this.#talk = talk;
-    for (const lock of this.#held) talk.mustSay(lock);
-    for (const lock of this.#locks.values()) if (lock.isAskedFor) talk.mustSay(lock);
-    this.shares.sayAgain(talk);
-    for (const lock of this.#unreported) talk.mustSay(lock);
+    this.#session = talk;
+    for (const lock of this.#held) talk.enqueue(lock);
+    for (const lock of this.#locks.values()) if (lock.hasWaiters) talk.enqueue(lock);
+    this.shares.requeue(talk);
+    for (const lock of this.#unreported) talk.enqueue(lock);
     this.#unreported.clear();
   }
 
   #noteUnreported(): void {
-    for (const topic of this.#talk?.unacknowledged ?? []) if (topic instanceof LocalLock) this.#unreported.add(topic);
+    for (const topic of this.#session?.unacknowledged ?? [])
+      if (topic instanceof LocalLock) this.#unreported.add(topic);
   }
 
   /** The talk with the leadership that began in that round; null: it is over. */
-  #talkWith(firstRound: number): Talk | null {
-    const talk = this.#talk;
+  #sessionFor(firstRound: number): LeaderSession | null {
+    const talk = this.#session;
     if (talk === null || (talk.firstRound !== null && firstRound < talk.firstRound)) return null;
     // It has led this term before, and another one in between.
-    if (talk.firstRound !== null && firstRound > talk.firstRound) this.#begin(new Talk(talk.leader, talk.term));
-    if (this.#talk !== null) this.#talk.firstRound = firstRound;
-    return this.#talk;
+    if (talk.firstRound !== null && firstRound > talk.firstRound)
+      this.#openSession(new LeaderSession(talk.leader, talk.term));
+    if (this.#session !== null) this.#session.firstRound = firstRound;
+    return this.#session;
   }
 
-  #hearRow(row: LockTellRow, { heard }: LockTell, talk: Talk, now: Now, out: LockOutbox): void {
+  #applyRow(row: LockUpdateRow, { heard }: LockUpdate, talk: LeaderSession, now: Now, out: LockOutbox): void {
     const lock = this.#find(row.name);
     const before = lock.news;
     this.#confirm(lock, row, talk, now, out);
-    if (lock.hear(row, heard)) out.answered(lock.name);
+    if (lock.applyUpdate(row, heard)) out.answered(lock.name);
     if (lock.news !== before) this.#change(lock, out);
-    this.#rest(lock);
+    this.#tombstoneIfUnused(lock);
   }
 
   /** The leader says whether this pod has the lock, and under which token. */
-  #confirm(lock: LocalLock, { token, seat, wanted }: LockTellRow, talk: Talk, now: Now, out: LockOutbox): void {
+  #confirm(
+    lock: LocalLock,
+    { token, seat, wanted }: LockUpdateRow,
+    talk: LeaderSession,
+    now: Now,
+    out: LockOutbox,
+  ): void {
     if (token === null) return;
     if (lock.hold !== null) {
       if (lock.token !== token) return;
-      const confirmed = { until: endOf(lock.hold), confirmedBy: talk, confirmedAfter: talk.ends.count };
+      const confirmed = { until: endOf(lock.hold), confirmedBy: talk, confirmedAfter: talk.renewals.count };
       Object.assign(lock.hold, { ...confirmed, isWanted: wanted === true });
       return;
     }
@@ -278,12 +288,12 @@ export class LockMember {
     if (isNew) lock.token = token;
     if (!isNew || first === null || !this.#isEligible || lock.isBlocked(now)) {
       if (isNew) lock.ended = { at: now.holderMs, confirmedBy: talk };
-      return talk.mustSay(lock);
+      return talk.enqueue(lock);
     }
-    lock.take(first, wanted === true, talk, now);
-    this.#resting.delete(lock);
+    lock.acquire(first, wanted === true, talk, now);
+    this.#tombstones.delete(lock);
     this.#held.add(lock);
-    talk.maySayLater(lock);
+    talk.enqueueDeferred(lock);
     out.event({ kind: "lockHeld", name: lock.name, token, waitedMs: now.monotonicMs - first.since });
   }
 
@@ -301,7 +311,7 @@ export class LockMember {
       if (hold.toldUntil !== null && hold.toldUntil > now.monotonicMs) {
         lock.blockedUntil = hold.toldUntil;
         this.#blocked.add(lock);
-        this.shares.sayAgain(this.#talk, setOf(name));
+        this.shares.requeue(this.#session, setOf(name));
       }
       this.#end(lock, now, out);
       out.event({ kind: "lockLapsed", name, token });
@@ -315,14 +325,14 @@ export class LockMember {
     lock.end(lock.hold, now);
     this.#held.delete(lock);
     this.#kept.delete(lock);
-    this.#talk?.mustSay(lock);
+    this.#session?.enqueue(lock);
     this.#change(lock, out);
-    this.#rest(lock);
+    this.#tombstoneIfUnused(lock);
   }
 
-  #rest(lock: LocalLock): void {
-    if (lock.hold !== null || lock.isAskedFor) return;
-    this.#resting.add(lock);
-    if (this.#talk === null) this.#unreported.add(lock);
+  #tombstoneIfUnused(lock: LocalLock): void {
+    if (lock.hold !== null || lock.hasWaiters) return;
+    this.#tombstones.add(lock);
+    if (this.#session === null) this.#unreported.add(lock);
   }
 }

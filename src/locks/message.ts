@@ -6,17 +6,17 @@
  */
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../base/types.ts";
-import type { Word } from "../raft/message.ts";
+import type { OriginTimestamp } from "../raft/message.ts";
 
 /** A process that asks for a share of a set, and into how many locks it wants the set to be shared out. */
-export interface Seat {
+export interface Assignee {
   /** The name that the process gives itself; "" for those without one. */
   readonly client: string;
   readonly of: number;
 }
 
 /** A member to its leader, in the term and after the round that it last heard. One at a time is under way. */
-export interface LockAsk {
+export interface LockReport {
   readonly kind: "lockAsk";
   readonly term: Term;
   /** The newest round heard in this term: it tells leaderships of one term apart. */
@@ -24,23 +24,23 @@ export interface LockAsk {
   /** The newest tell of this leadership up to which none is missing; 0: none yet. */
   readonly heard: number;
   /** A `lockTell` that answers it renews what this member holds, from this moment on (N1). */
-  readonly word: Word;
+  readonly word: OriginTimestamp;
   /** What may be left of answers of earlier terms, by this voter's promises to their leaders, in ms (N5). */
   readonly promisedMs: number;
   /** What has changed; all that there is, for a new leader. At most MAX_LOCK_ROWS, each name once. */
-  readonly rows: readonly LockAskRow[];
+  readonly rows: readonly LockReportRow[];
   /** Revision 3. The same for shares. Together with `rows`, at most MAX_LOCK_ROWS. */
-  readonly shares?: readonly ShareAskRow[];
+  readonly shares?: readonly ShareReportRow[];
 }
 
-export interface ShareAskRow extends Seat {
+export interface ShareReportRow extends Assignee {
   /** See `setOf`. */
   readonly set: string;
   /** For how long the process has asked for a share, in ms; null: it asks for none any more. */
   readonly waitedMs: number | null;
 }
 
-export interface LockAskRow {
+export interface LockReportRow {
   /** See `isLockName`. */
   readonly name: string;
   /** The newest token that this process of the member has had for this lock; null: none. */
@@ -56,11 +56,11 @@ export interface LockAskRow {
   /** Wants to know who has the lock, also where nobody waits. */
   readonly looks: boolean;
   /** Revision 3. Who holds it as a part of a share; missing: who holds it has asked for this lock. */
-  readonly seat?: Seat;
+  readonly seat?: Assignee;
 }
 
 /** The leader to a member. It answers a `lockAsk` or a heartbeat's reply, or comes when the member gets a lock. */
-export interface LockTell {
+export interface LockUpdate {
   readonly kind: "lockTell";
   readonly term: Term;
   /** The first round of this leadership. What another one has confirmed is not renewed by it (N6). */
@@ -72,7 +72,7 @@ export interface LockTell {
   /** When the newest `lockAsk` was said that the leader has taken in, by the receiver's word in it; null: none. */
   readonly heard: HolderMs | null;
   /** The newest one of the receiver's that the leader has heard, in a `lockAsk` or in a heartbeat's reply. */
-  readonly word: Word;
+  readonly word: OriginTimestamp;
   /** For so long after that word the receiver has its locks, in ms (N1, N3). */
   readonly goodForMs: number;
   /**
@@ -81,12 +81,12 @@ export interface LockTell {
    */
   readonly closedMs: number | null;
   /** At most MAX_LOCK_ROWS, each name once. */
-  readonly rows: readonly LockTellRow[];
+  readonly rows: readonly LockUpdateRow[];
   /** Revision 3. Sets of which the receiver asks for a share. Together with `rows`, at most MAX_LOCK_ROWS. */
-  readonly shares?: readonly ShareTellRow[];
+  readonly shares?: readonly ShareUpdateRow[];
 }
 
-export interface ShareTellRow {
+export interface ShareUpdateRow {
   readonly set: string;
   /** Into how many locks it is shared out. Who wants another number gets nothing; null: it is not shared out yet. */
   readonly of: number | null;
@@ -94,7 +94,7 @@ export interface ShareTellRow {
   readonly refused: boolean;
 }
 
-export interface LockTellRow {
+export interface LockUpdateRow {
   readonly name: string;
   /** The pod that has the lock; null: nobody. */
   readonly holder: string | null;
@@ -103,13 +103,13 @@ export interface LockTellRow {
   /** The group has no room for another lock (MAX_LOCKS). */
   readonly refused: boolean;
   /** Revision 3. Who of the receiver has it as a part of a share; missing: who has asked for this lock. */
-  readonly seat?: Seat;
+  readonly seat?: Assignee;
   /** Revision 3. P2: the receiver is to give it back when that suits. */
   readonly wanted?: true;
 }
 
 /** A leader to its successor, right behind the `handover`: the whole table, in parts. */
-export interface LockTable {
+export interface LockTableChunk {
   readonly kind: "lockTable";
   readonly term: Term;
   /** The sender's last round, as the `handover` has it. */
@@ -145,10 +145,10 @@ export interface LockTableHolder {
   readonly peer: number;
   readonly token: FencingToken;
   /** Revision 3. Null: who has it has asked for this lock. Missing: the sender does not know. */
-  readonly seat?: Seat | null;
+  readonly seat?: Assignee | null;
 }
 
-export type LockMessage = LockAsk | LockTell | LockTable;
+export type LockMessage = LockReport | LockUpdate | LockTableChunk;
 
 /** The same, for a peer of revision 2. It knows locks alone, and who has one of a share keeps it. */
 export function withoutShares(message: LockMessage): LockMessage {

@@ -22,7 +22,7 @@ export function setOf(name: string): string {
 }
 
 /** Its place in a set that is shared out, from 0; Infinity: it has none. */
-export function placeOf(name: string): number {
+export function partitionOf(name: string): number {
   return Number(NUMBER.exec(name)?.groups?.["number"] ?? Infinity);
 }
 

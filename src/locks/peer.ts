@@ -6,79 +6,80 @@
  */
 import { MAX_LOCK_ROWS } from "../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
-import type { Word } from "../raft/message.ts";
-import type { LockTell, LockTellRow, ShareTellRow } from "./message.ts";
+import type { OriginTimestamp } from "../raft/message.ts";
+import type { LockUpdate, LockUpdateRow, ShareUpdateRow } from "./message.ts";
 import { LockSet } from "./set.ts";
-import type { Lock } from "./table.ts";
+import type { LockEntry } from "./table.ts";
 
 /** Rows that may be on their way to one peer at once, but for those that give it a lock. */
-const MAX_UNCONFIRMED = 4 * MAX_LOCK_ROWS;
+const MAX_UNACKED_ROWS = 4 * MAX_LOCK_ROWS;
 
 /** A set, or a lock by its name: a refused lock has no entry in the table, and a forgotten one may get a new entry. */
 type Subject = string | LockSet;
 
-export class Peer {
+export class MemberSession {
   readonly member: Member;
-  readonly life: number;
-  readonly holds = new Set<Lock>();
+  readonly bootId: number;
+  readonly holds = new Set<LockEntry>();
   /** Locks that it waits for or looks at. */
-  readonly interests = new Set<Lock>();
+  readonly interests = new Set<LockEntry>();
   /** The newest, and when the leader heard it; null: none in this leadership. */
-  word: { readonly word: Word; readonly at: HolderMs } | null = null;
+  lastContact: { readonly word: OriginTimestamp; readonly at: HolderMs } | null = null;
   /** N4: the last answer to it has ended by then. */
-  freeAt: MonotonicMs;
+  leaseExpiresAt: MonotonicMs;
   /** When its newest `lockAsk` was said; null: none. */
-  askedAt: HolderMs | null = null;
+  lastReportAt: HolderMs | null = null;
   /** The word that it was answered last, and when. */
-  #answered: { readonly word: Word; readonly at: MonotonicMs } | null = null;
+  #lastRenewal: { readonly word: OriginTimestamp; readonly at: MonotonicMs } | null = null;
   /** Locks that it has just got: somebody waits for them. */
-  readonly #given = new Set<string>();
-  readonly #unsaid = new Set<Subject>();
+  readonly #pendingGrants = new Set<string>();
+  readonly #pending = new Set<Subject>();
   /** What it was told and has not confirmed, in that order: by which tell, and when. */
-  readonly #unconfirmed = new Map<Subject, { readonly number: number; readonly at: MonotonicMs }>();
+  readonly #unacked = new Map<Subject, { readonly number: number; readonly at: MonotonicMs }>();
   /** Names of locks for which there was no room, until the peer has confirmed the refusal or sent the name again. */
   readonly #refused = new Set<string>();
-  #number = 0;
-  #confirmed = 0;
+  #sentSeq = 0;
+  #ackedSeq = 0;
   /** Something was lost, and the next tell has it again. */
-  #isMending = false;
+  #isRetransmitting = false;
 
   constructor(member: Member, life: number, freeAt: MonotonicMs) {
     this.member = member;
-    this.life = life;
-    this.freeAt = freeAt;
+    this.bootId = life;
+    this.leaseExpiresAt = freeAt;
   }
 
-  heard(word: Word, at: HolderMs): void {
-    if (word.life === this.life && (this.word === null || word.at > this.word.word.at)) this.word = { word, at };
+  recordContact(word: OriginTimestamp, at: HolderMs): void {
+    if (word.life === this.bootId && (this.lastContact === null || word.at > this.lastContact.word.at))
+      this.lastContact = { word, at };
   }
 
   /** It has heard all tells up to this one; or it talks with this leader from the beginning, and hears all again. */
-  confirms(number: number): void {
-    if (number < this.#confirmed) this.#mend();
-    this.#confirmed = Math.min(number, this.#number);
-    for (const [subject, told] of this.#unconfirmed) {
-      if (told.number > this.#confirmed) return;
-      this.#unconfirmed.delete(subject);
-      if (typeof subject === "string" && !this.#unsaid.has(subject)) this.#refused.delete(subject);
+  onAck(number: number): void {
+    if (number < this.#ackedSeq) this.#requeueUnacked();
+    this.#ackedSeq = Math.min(number, this.#sentSeq);
+    for (const [subject, told] of this.#unacked) {
+      if (told.number > this.#ackedSeq) return;
+      this.#unacked.delete(subject);
+      if (typeof subject === "string" && !this.#pending.has(subject)) this.#refused.delete(subject);
     }
   }
 
   /** The row of this lock or set is another than it was told, or than it knows. */
-  mustHear(news: Lock | LockSet): void {
-    this.#unsaid.add(news instanceof LockSet ? news : news.name);
+  enqueue(news: LockEntry | LockSet): void {
+    this.#pending.add(news instanceof LockSet ? news : news.name);
   }
 
   /** It has got this lock. */
-  gets(lock: Lock): void {
-    this.#given.add(lock.name);
+  enqueueGrant(lock: LockEntry): void {
+    this.#pendingGrants.add(lock.name);
     this.withdrawRefusal(lock.name);
   }
 
   /** There is no room for a lock of this name. A refusal is batched and retransmitted like any other row. */
-  refuse(name: string): void {
+  enqueueRefusal(name: string): void {
     this.#refused.add(name);
-    this.#unsaid.add(name);
+    this.#pending.add(name);
   }
 
   withdrawRefusal(name: string): void {
@@ -89,20 +90,20 @@ export class Peer {
    * Whether to answer its newest heartbeat: it holds something, or there is news. Rounds may follow each other closely,
    * and one answer serves several.
    */
-  isDue(now: Now, heartbeatMs: number): boolean {
-    const last = this.#answered;
-    if (this.word === null || (this.holds.size === 0 && !this.hasNews)) return false;
-    return last === null || (this.word.word.at > last.word.at && now.monotonicMs - last.at >= heartbeatMs / 2);
+  isUpdateDue(now: Now, heartbeatMs: number): boolean {
+    const last = this.#lastRenewal;
+    if (this.lastContact === null || (this.holds.size === 0 && !this.hasSendable)) return false;
+    return last === null || (this.lastContact.word.at > last.word.at && now.monotonicMs - last.at >= heartbeatMs / 2);
   }
 
   /** What was told so long ago, and is not confirmed, is lost. */
-  sayAgain(now: Now, afterMs: number): void {
-    const [oldest] = this.#unconfirmed.values();
-    if (oldest !== undefined && now.monotonicMs - oldest.at >= afterMs) this.#mend();
+  checkAckTimeout(now: Now, afterMs: number): void {
+    const [oldest] = this.#unacked.values();
+    if (oldest !== undefined && now.monotonicMs - oldest.at >= afterMs) this.#requeueUnacked();
   }
 
-  get hasNews(): boolean {
-    return this.#given.size > 0 || (this.#unsaid.size > 0 && this.#unconfirmed.size < MAX_UNCONFIRMED);
+  get hasSendable(): boolean {
+    return this.#pendingGrants.size > 0 || (this.#pending.size > 0 && this.#unacked.size < MAX_UNACKED_ROWS);
   }
 
   /**
@@ -110,16 +111,16 @@ export class Peer {
    *
    * @param rowOf null: nobody can say yet; the lock comes again when that changes
    */
-  nextTell(
-    word: Word,
-    rowOf: (name: string) => LockTellRow | null,
+  nextUpdate(
+    word: OriginTimestamp,
+    rowOf: (name: string) => LockUpdateRow | null,
     now: Now,
-  ): Pick<LockTell, "number" | "since" | "rows" | "shares"> {
-    const rows: LockTellRow[] = [];
-    const shares: ShareTellRow[] = [];
-    const last = this.#number;
-    while (rows.length + shares.length < MAX_LOCK_ROWS && this.hasNews) {
-      const news = this.#takeNews();
+  ): Pick<LockUpdate, "number" | "since" | "rows" | "shares"> {
+    const rows: LockUpdateRow[] = [];
+    const shares: ShareUpdateRow[] = [];
+    const last = this.#sentSeq;
+    while (rows.length + shares.length < MAX_LOCK_ROWS && this.hasSendable) {
+      const news = this.#dequeue();
       if (news === null) continue;
       if (news instanceof LockSet) {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
@@ -130,28 +131,28 @@ export class Peer {
         if (row === null) continue;
         rows.push(row);
       }
-      this.#unconfirmed.delete(news);
-      this.#unconfirmed.set(news, { number: last + 1, at: now.monotonicMs });
+      this.#unacked.delete(news);
+      this.#unacked.set(news, { number: last + 1, at: now.monotonicMs });
     }
-    this.#answered = { word, at: now.monotonicMs };
+    this.#lastRenewal = { word, at: now.monotonicMs };
     if (rows.length + shares.length === 0) return { number: last, since: last, rows, shares };
-    this.#number = last + 1;
-    const since = this.#isMending ? this.#confirmed : last;
-    this.#isMending = false;
+    this.#sentSeq = last + 1;
+    const since = this.#isRetransmitting ? this.#ackedSeq : last;
+    this.#isRetransmitting = false;
     return { number: last + 1, since, rows, shares };
   }
 
-  #mend(): void {
-    for (const subject of this.#unconfirmed.keys()) this.#unsaid.add(subject);
-    this.#unconfirmed.clear();
-    this.#isMending = true;
+  #requeueUnacked(): void {
+    for (const subject of this.#unacked.keys()) this.#pending.add(subject);
+    this.#unacked.clear();
+    this.#isRetransmitting = true;
   }
 
-  #takeNews(): Subject | null {
-    const [given] = this.#given;
-    const [news = null] = given === undefined ? this.#unsaid : [given];
-    if (given !== undefined) this.#given.delete(given);
-    if (news !== null) this.#unsaid.delete(news);
+  #dequeue(): Subject | null {
+    const [given] = this.#pendingGrants;
+    const [news = null] = given === undefined ? this.#pending : [given];
+    if (given !== undefined) this.#pendingGrants.delete(given);
+    if (news !== null) this.#pending.delete(news);
     return news;
   }
 }

@@ -4,7 +4,7 @@
  */
 
 /** Somebody who may get a lock. */
-export interface Asker {
+export interface Contender {
   /** Locks of its set that it has, but for those that it was asked to give back. */
   readonly has: number;
   /** When it began to wait. */
@@ -12,7 +12,7 @@ export interface Asker {
 }
 
 /** P1: who has the fewest is next; of equal ones, who waits longest. */
-export function isBefore(one: Asker, other: Asker): boolean {
+export function isBefore(one: Contender, other: Contender): boolean {
   return one.has === other.has ? one.since < other.since : one.has < other.has;
 }
 

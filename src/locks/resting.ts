@@ -6,9 +6,9 @@
  */
 import type { HolderMs, Now } from "../base/types.ts";
 import type { LocalLock } from "./local-lock.ts";
-import type { Talk } from "./talk.ts";
+import type { LeaderSession } from "./talk.ts";
 
-export class Resting {
+export class Tombstones {
   readonly #spanMs: number;
   /** In the order in which they came. */
   readonly #locks = new Set<LocalLock>();
@@ -33,18 +33,18 @@ export class Resting {
   }
 
   /** Takes out those that may be forgotten. */
-  takeOld(talk: Talk | null, now: Now): readonly LocalLock[] {
+  evictExpired(talk: LeaderSession | null, now: Now): readonly LocalLock[] {
     const old: LocalLock[] = [];
     for (const lock of this.#locks) {
       // Those behind it have not rested for as long.
-      if (this.#isYoung(lock, now) || lock.isBlocked(now) || talk?.isDoneWith(lock) === false) break;
+      if (this.#isRetained(lock, now) || lock.isBlocked(now) || talk?.isSynced(lock) === false) break;
       this.#locks.delete(lock);
       old.push(lock);
     }
     return old;
   }
 
-  #isYoung({ ended }: LocalLock, now: Now): boolean {
+  #isRetained({ ended }: LocalLock, now: Now): boolean {
     if (ended === null) return false;
     return now.holderMs - Math.max(ended.at, this.#leaderLostAt ?? ended.at) < 2 * this.#spanMs;
   }

@@ -5,32 +5,32 @@
  * While a process has a lock of a set that was shared out as 64, nobody gets one of the same set shared out as 32: the
  * same key could be in both locks.
  */
-import { SHARE_REST_MS, SHARE_WAIT_MS } from "../base/limits.ts";
+import { REBALANCE_DELAY_MS, MAX_REBALANCE_DELAY_MS } from "../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
-import type { Seat } from "./message.ts";
-import type { Peer } from "./peer.ts";
-import { type Asker, isBefore, surplusOf } from "./placement.ts";
-import type { Lock } from "./table.ts";
+import type { Assignee } from "./message.ts";
+import type { MemberSession } from "./peer.ts";
+import { type Contender, isBefore, surplusOf } from "./placement.ts";
+import type { LockEntry } from "./table.ts";
 
 /** Who gets a lock. */
-export interface Taker {
-  readonly peer: Peer;
+export interface Grantee {
+  readonly peer: MemberSession;
   /** Null: somebody of this pod who asks for that lock. Undefined: an earlier version has given it, and cannot say. */
-  readonly seat: Seat | null | undefined;
+  readonly seat: Assignee | null | undefined;
 }
 
 /** What one process has of a set and asks for. Those of a pod that ask for single locks count as one. */
-export interface Share extends Taker {
+export interface Share extends Grantee {
   /** When it began to ask for a share; null: it does not. */
   since: MonotonicMs | null;
-  readonly holds: Set<Lock>;
+  readonly holds: Set<LockEntry>;
   /** P2: those that it is to give back when that suits. */
-  readonly wanted: Set<Lock>;
+  readonly wanted: Set<LockEntry>;
 }
 
 export class LockSet {
   readonly name: string;
-  readonly locks = new Set<Lock>();
+  readonly locks = new Set<LockEntry>();
   /** Into how many locks it is shared out; null: nobody asks for a share. */
   of: number | null = null;
   /** There is no room for so many locks. */
@@ -39,7 +39,7 @@ export class LockSet {
   /** Somebody has had a lock of it since it is shared out. */
   #hasBegun = false;
   /** Since when processes come, and when the last one came; null: it was spread evenly since. */
-  #coming: { readonly since: MonotonicMs; readonly last: MonotonicMs } | null = null;
+  #joinWindow: { readonly since: MonotonicMs; readonly last: MonotonicMs } | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -50,7 +50,7 @@ export class LockSet {
   }
 
   /** Those that ask for a share, also under another number. */
-  get askers(): readonly Share[] {
+  get requesters(): readonly Share[] {
     return this.#shares.filter(({ since }) => since !== null);
   }
 
@@ -66,32 +66,32 @@ export class LockSet {
    * Only unresponsive pods that hold nothing use the current partition count, while a responsive pod requests another.
    * They would otherwise block the set until they are evicted from the group.
    */
-  isBlockedBySilentPods(isHere: (peer: Peer) => boolean): boolean {
+  isBlockedBySilentPods(isHere: (peer: MemberSession) => boolean): boolean {
     const users = this.#shares.filter(({ seat }) => seat?.of === this.of);
     const isInUse = users.some(({ peer, holds }) => holds.size > 0 || isHere(peer));
-    return this.of !== null && !isInUse && this.askers.some(({ peer }) => isHere(peer));
+    return this.of !== null && !isInUse && this.requesters.some(({ peer }) => isHere(peer));
   }
 
   /** Whether the lock is one of those into which the set is shared out. */
-  includes({ place }: Lock): boolean {
+  includes({ partition: place }: LockEntry): boolean {
     return this.of !== null && place < this.of;
   }
 
-  isAskedFor(lock: Lock): boolean {
+  isAskedFor(lock: LockEntry): boolean {
     return this.includes(lock) && this.#shares.some((share) => this.#counts(share));
   }
 
   /** A process asks for a share since then; null: no more. */
-  ask(peer: Peer, seat: Seat, since: MonotonicMs | null, now: Now): void {
+  ask(peer: MemberSession, seat: Assignee, since: MonotonicMs | null, now: Now): void {
     const share = this.#shareOf(peer, seat);
     const isNew = share.since === null && share.holds.size === 0 && since !== null;
-    if (isNew) this.#coming = { since: this.#coming?.since ?? now.monotonicMs, last: now.monotonicMs };
+    if (isNew) this.#joinWindow = { since: this.#joinWindow?.since ?? now.monotonicMs, last: now.monotonicMs };
     share.since = since;
     this.#drop(share);
   }
 
   /** That process of the member is gone, or asks for nothing any more. */
-  forget(peer: Peer): boolean {
+  forget(peer: MemberSession): boolean {
     const gone = this.#shares.filter((share) => share.peer === peer && share.since !== null);
     for (const share of gone) {
       share.since = null;
@@ -100,14 +100,14 @@ export class LockSet {
     return gone.length > 0;
   }
 
-  take(lock: Lock, peer: Peer, seat: Seat | null | undefined): Share {
+  assign(lock: LockEntry, peer: MemberSession, seat: Assignee | null | undefined): Share {
     const share = this.#shareOf(peer, seat);
     share.holds.add(lock);
     if (seat !== null) this.#hasBegun = true;
     return share;
   }
 
-  giveBack(lock: Lock, share: Share): void {
+  release(lock: LockEntry, share: Share): void {
     share.holds.delete(lock);
     share.wanted.delete(lock);
     this.#drop(share);
@@ -119,12 +119,16 @@ export class LockSet {
    * @param isOpen nobody has a lock of which no pod has told this leader (N5)
    * @param hasRoom whether there can be so many
    */
-  agree(isOpen: boolean, isHere: (peer: Peer) => boolean, hasRoom: (of: number, isHeld: boolean) => boolean): void {
+  resolveSize(
+    isOpen: boolean,
+    isHere: (peer: MemberSession) => boolean,
+    hasRoom: (of: number, isHeld: boolean) => boolean,
+  ): void {
     if (this.isAgreed && !this.isBlockedBySilentPods(isHere)) return;
     const held = this.#shares.filter(({ seat, holds }) => seat !== null && holds.size > 0);
     const isUnsaid = held.some(({ seat }) => seat === undefined);
     const known = held.find(({ seat }) => seat !== undefined);
-    const queue = isOpen && !isUnsaid ? this.askers.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
+    const queue = isOpen && !isUnsaid ? this.requesters.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
     const first = queue.find(({ peer }) => isHere(peer)) ?? queue[0];
     const of = (known ?? first)?.seat?.of ?? null;
     this.isRefused = of !== null && !hasRoom(of, known !== undefined);
@@ -133,14 +137,14 @@ export class LockSet {
   }
 
   /** P1: who is to have this lock; null: nobody who may. */
-  next(lock: Lock, mayGet: (peer: Peer) => boolean, now: Now): Taker | null {
-    let next: (Taker & Asker) | null = null;
+  next(lock: LockEntry, mayGet: (peer: MemberSession) => boolean, now: Now): Grantee | null {
+    let next: (Grantee & Contender) | null = null;
     for (const [peer, since] of lock.interests) {
       if (since === null || !mayGet(peer)) continue;
       const one = { peer, seat: null, has: this.#find(peer, null)?.holds.size ?? 0, since };
       if (next === null || isBefore(one, next)) next = one;
     }
-    if (this.of === null || lock.place >= this.of || !(this.#hasBegun || this.isAtRest(now))) return next;
+    if (this.of === null || lock.partition >= this.of || !(this.#hasBegun || this.isStable(now))) return next;
     for (const share of this.#shares) {
       const { peer, seat = null, since, holds, wanted } = share;
       if (since === null || !this.#counts(share) || !mayGet(peer)) continue;
@@ -151,24 +155,24 @@ export class LockSet {
   }
 
   /** When nobody has come for a while: until then a start would cost moves. Null: that is so. */
-  get restsAt(): MonotonicMs | null {
-    const { since, last } = this.#coming ?? { since: null, last: null };
-    return since === null ? null : monotonicMs(Math.min(last + SHARE_REST_MS, since + SHARE_WAIT_MS));
+  get rebalanceAt(): MonotonicMs | null {
+    const { since, last } = this.#joinWindow ?? { since: null, last: null };
+    return since === null ? null : monotonicMs(Math.min(last + REBALANCE_DELAY_MS, since + MAX_REBALANCE_DELAY_MS));
   }
 
-  isAtRest(now: Now): boolean {
-    return (this.restsAt ?? -Infinity) <= now.monotonicMs;
+  isStable(now: Now): boolean {
+    return (this.rebalanceAt ?? -Infinity) <= now.monotonicMs;
   }
 
   /** P2. @returns locks of which their holder is to hear something else than before */
-  spread(isHere: (peer: Peer) => boolean): readonly Lock[] {
-    this.#coming = null;
+  rebalance(isHere: (peer: MemberSession) => boolean): readonly LockEntry[] {
+    this.#joinWindow = null;
     const askers = this.#shares.filter((share) => this.#counts(share) && isHere(share.peer));
     // Who was asked for more before is asked again. Else each lock that is given back could change who keeps one more.
     const shares = askers.toSorted((one, other) => one.wanted.size - other.wanted.size);
     const has = shares.map(({ holds }) => holds.size);
     const inUse = this.#shares.filter(({ seat }) => seat === null).flatMap(({ holds }) => [...holds]);
-    const others = inUse.filter(({ place }) => place < (this.of ?? 0)).length;
+    const others = inUse.filter(({ partition: place }) => place < (this.of ?? 0)).length;
     const free = (this.of ?? 0) - others - has.reduce((sum, count) => sum + count, 0);
     const surplus = new Map(surplusOf(has, free).map((count, at) => [shares[at], count]));
     return this.#shares.flatMap((share) => {
@@ -188,13 +192,13 @@ export class LockSet {
     return since !== null && seat?.of === this.of;
   }
 
-  #find(peer: Peer, seat: Seat | null | undefined): Share | undefined {
-    const isSame = (other: Seat | null | undefined): boolean =>
+  #find(peer: MemberSession, seat: Assignee | null | undefined): Share | undefined {
+    const isSame = (other: Assignee | null | undefined): boolean =>
       seat && other ? seat.client === other.client && seat.of === other.of : seat === other;
     return this.#shares.find((share) => share.peer === peer && isSame(share.seat));
   }
 
-  #shareOf(peer: Peer, seat: Seat | null | undefined): Share {
+  #shareOf(peer: MemberSession, seat: Assignee | null | undefined): Share {
     const known = this.#find(peer, seat);
     if (known !== undefined) return known;
     const share: Share = { peer, seat, since: null, holds: new Set(), wanted: new Set() };

@@ -1,7 +1,7 @@
 /** The spans of named locks, in ms, all made from the settings of the lease. */
-import { type LeaseTiming, lockSpanMs, usableLeaseMs } from "../lease/timing.ts";
+import { type LeaseTiming, namedLockTtlMs, usableLeaseMs } from "../lease/timing.ts";
 
-export interface Spans {
+export interface LockTiming {
   /** D. */
   readonly leaseDurationMs: number;
   /** H. */
@@ -12,7 +12,7 @@ export interface Spans {
   readonly usableMs: number;
 }
 
-export function spansOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): Spans {
-  const spanMs = lockSpanMs(leaseDurationMs);
+export function lockTimingOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): LockTiming {
+  const spanMs = namedLockTtlMs(leaseDurationMs);
   return { leaseDurationMs, heartbeatMs: heartbeatIntervalMs, spanMs, usableMs: usableLeaseMs(spanMs, clockDrift) };
 }

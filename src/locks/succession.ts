@@ -2,20 +2,20 @@
  * The table on its way from a leader to its successor, in parts. It comes right behind the `handover`, and may be lost:
  * then the successor does as if it had been elected.
  */
-import { MAX_LOCK_HEADS, MAX_LOCK_PEERS, MAX_LOCK_ROWS } from "../base/limits.ts";
+import { MAX_TRANSFERRED_WAITERS, MAX_LOCK_PEERS, MAX_LOCK_ROWS } from "../base/limits.ts";
 import { present } from "../base/assert.ts";
 import { monotonicMs, type MonotonicMs, type Now, type Term } from "../base/types.ts";
-import type { LockTableHolder, LockTablePeer as PartPeer, LockTable as Part, LockTableRow } from "./message.ts";
-import type { Peer } from "./peer.ts";
-import type { Taker } from "./set.ts";
-import type { Lock, Table } from "./table.ts";
+import type { LockTableHolder, LockTablePeer as PartPeer, LockTableChunk as Part, LockTableRow } from "./message.ts";
+import type { MemberSession } from "./peer.ts";
+import type { Grantee } from "./set.ts";
+import type { LockEntry, LockTable } from "./table.ts";
 
 /**
  * @param closedUntil see Closing; null: no majority has reported yet
  * @returns nothing where it would name more processes than a group can have: then it is as if it were lost
  */
 export function writeTable(
-  table: Table,
+  table: LockTable,
   closedUntil: MonotonicMs | null,
   from: { readonly term: Term; readonly round: number },
   now: Now,
@@ -30,16 +30,16 @@ export function writeTable(
   return messages.some(({ peers }) => peers.length > MAX_LOCK_PEERS) ? [] : messages;
 }
 
-function writeRows(locks: readonly Lock[], now: Now): Pick<Part, "peers" | "rows"> {
-  const peers = new Map<Peer, number>();
-  const placeOf = (peer: Peer): number => {
+function writeRows(locks: readonly LockEntry[], now: Now): Pick<Part, "peers" | "rows"> {
+  const peers = new Map<MemberSession, number>();
+  const placeOf = (peer: MemberSession): number => {
     const place = peers.get(peer) ?? peers.size;
     peers.set(peer, place);
     return place;
   };
   const rows = locks.map(({ name, holder, token, kept, interests }): LockTableRow => {
     const waiting = [...interests].flatMap(([peer, since]) => (since === null ? [] : [{ peer, since }]));
-    const heads = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_LOCK_HEADS);
+    const heads = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
     return {
       name,
       holder: holder === null || token === null ? null : { peer: placeOf(holder.peer), token, ...seatOf(holder) },
@@ -47,15 +47,15 @@ function writeRows(locks: readonly Lock[], now: Now): Pick<Part, "peers" | "rows
       waiting: heads.map(({ peer, since }) => ({ peer: placeOf(peer), waitedMs: now.monotonicMs - since })),
     };
   });
-  return { peers: [...peers.keys()].map(({ member, life }) => ({ member, life })), rows };
+  return { peers: [...peers.keys()].map(({ member, bootId: life }) => ({ member, life })), rows };
 }
 
-function seatOf({ seat }: Taker): Pick<LockTableHolder, "seat"> {
+function seatOf({ seat }: Grantee): Pick<LockTableHolder, "seat"> {
   return seat === undefined ? {} : { seat };
 }
 
 /** What has come of the newest table. */
-export class Inheritance {
+export class TableAssembler {
   #parts: (Part | undefined)[] = [];
 
   take(part: Part): void {
@@ -68,7 +68,7 @@ export class Inheritance {
   }
 
   /** All parts of the table that the leader of that round has left; null: some are missing. */
-  whole(term: Term, round: number): readonly Part[] | null {
+  complete(term: Term, round: number): readonly Part[] | null {
     const parts = this.#parts.filter((part) => part !== undefined);
     const [first] = parts;
     if (first === undefined || first.term !== term || first.round !== round) return null;
@@ -77,10 +77,15 @@ export class Inheritance {
 }
 
 /** Fills an empty table. The peer that a row names is in the list of its part: the codec has checked that. */
-export function readTable(parts: readonly Part[], table: Table, peerOf: (from: PartPeer) => Peer, now: Now): void {
+export function readTable(
+  parts: readonly Part[],
+  table: LockTable,
+  peerOf: (from: PartPeer) => MemberSession,
+  now: Now,
+): void {
   for (const part of parts) {
     const peers = part.peers.map(peerOf);
-    const at = (place: number): Peer => present(peers[place], "a row names a peer of its part");
+    const at = (place: number): MemberSession => present(peers[place], "a row names a peer of its part");
     for (const { name, holder, kept, waiting } of part.rows) {
       // A lock that was only watched is added when a watcher reports it. Otherwise it would occupy the table for good.
       if (holder === null && kept === null && waiting.length === 0) continue;

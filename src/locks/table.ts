@@ -7,16 +7,16 @@
 import { assert } from "../base/assert.ts";
 import { DeadlineQueue } from "../base/deadline-queue.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
-import type { LockAskRow, Seat, ShareAskRow } from "./message.ts";
-import { placeOf, setOf } from "./name.ts";
-import type { Peer } from "./peer.ts";
-import { LockSet, type Share, type Taker } from "./set.ts";
+import type { LockReportRow, Assignee, ShareReportRow } from "./message.ts";
+import { partitionOf, setOf } from "./name.ts";
+import type { MemberSession } from "./peer.ts";
+import { LockSet, type Share, type Grantee } from "./set.ts";
 
-export interface Lock {
+export interface LockEntry {
   readonly name: string;
   readonly set: LockSet;
   /** See `placeOf`. */
-  readonly place: number;
+  readonly partition: number;
   holder: Share | null;
   /** Of the holder, or of the one before; null: none that this table knows. */
   token: FencingToken | null;
@@ -27,45 +27,45 @@ export interface Lock {
   /** Given back by this pod, which wants it to be nobody's until then. */
   kept: { readonly by: string; readonly until: MonotonicMs } | null;
   /** Who wants to hear of it, and since when each waits; null: it only looks. */
-  readonly interests: Map<Peer, MonotonicMs | null>;
+  readonly interests: Map<MemberSession, MonotonicMs | null>;
 }
 
-export class Table {
+export class LockTable {
   readonly #maxLocks: number;
-  readonly #locks = new Map<string, Lock>();
+  readonly #locks = new Map<string, LockEntry>();
   readonly #sets = new Map<string, LockSet>();
   /** Others ask for a share of them than before. */
   readonly #touched = new Set<LockSet>();
   /** They may be uneven (P2). */
-  readonly #uneven = new Set<LockSet>();
+  readonly #unbalanced = new Set<LockSet>();
   /** Uneven sets that clients have joined recently, by when they are at rest. */
   readonly #settling = new DeadlineQueue<LockSet>();
   /** Sets that were spread without a silent pod, which may come back without a word about its share. */
   readonly #incomplete = new Set<LockSet>();
   /** Somebody waits for them, and nobody has them. */
-  readonly #wanted = new Set<Lock>();
-  readonly #kept = new DeadlineQueue<Lock>();
+  readonly #wanted = new Set<LockEntry>();
+  readonly #kept = new DeadlineQueue<LockEntry>();
   /** Nobody has them or asks for them; their tokens are remembered (N7). */
-  readonly #idle = new Map<Lock, MonotonicMs>();
+  readonly #idle = new Map<LockEntry, MonotonicMs>();
 
   constructor(maxLocks: number) {
     this.#maxLocks = maxLocks;
   }
 
-  get locks(): Iterable<Lock> {
+  get locks(): Iterable<LockEntry> {
     return this.#locks.values();
   }
 
-  get wanted(): ReadonlySet<Lock> {
+  get wanted(): ReadonlySet<LockEntry> {
     return this.#wanted;
   }
 
-  get(name: string): Lock | undefined {
+  get(name: string): LockEntry | undefined {
     return this.#locks.get(name);
   }
 
   /** Returns null if the lock is not in use and the table is full. A lock that is already held is always admitted. */
-  admit(name: string, isHeld: boolean): Lock | null {
+  admit(name: string, isHeld: boolean): LockEntry | null {
     if (!isHeld && !this.#isInUse(name) && this.#room <= 0) return null;
     return this.#locks.get(name) ?? this.add(name);
   }
@@ -81,20 +81,20 @@ export class Table {
       if (lock.kept !== null || lock.set.includes(lock)) continue;
       for (const peer of lock.interests.keys()) {
         peer.interests.delete(lock);
-        peer.refuse(lock.name);
+        peer.enqueueRefusal(lock.name);
       }
       lock.interests.clear();
-      this.#sort(lock, now);
+      this.#reindex(lock, now);
     }
   }
 
   /** One that somebody has already gets its place, whatever the limit. */
-  add(name: string): Lock {
+  add(name: string): LockEntry {
     const set = this.#findSet(setOf(name));
-    const lock: Lock = {
+    const lock: LockEntry = {
       name,
       set,
-      place: placeOf(name),
+      partition: partitionOf(name),
       holder: null,
       token: null,
       index: null,
@@ -108,14 +108,14 @@ export class Table {
   }
 
   /** It waits since then; null: it only looks. */
-  interest(lock: Lock, peer: Peer, since: MonotonicMs | null, now: Now): void {
+  interest(lock: LockEntry, peer: MemberSession, since: MonotonicMs | null, now: Now): void {
     lock.interests.set(peer, since);
     peer.interests.add(lock);
-    this.#sort(lock, now);
+    this.#reindex(lock, now);
   }
 
   /** Takes in what a member says of a lock. True if its holder has changed. */
-  hear(lock: Lock, peer: Peer, row: LockAskRow, now: Now): boolean {
+  applyReport(lock: LockEntry, peer: MemberSession, row: LockReportRow, now: Now): boolean {
     const { token, held, renewed, keepMs, waitedMs, looks } = row;
     if (waitedMs === null && !looks) {
       lock.interests.delete(peer);
@@ -135,11 +135,11 @@ export class Table {
       hasChanged = true;
     }
     this.#learnSeat(lock, peer, row);
-    this.#sort(lock, now);
+    this.#reindex(lock, now);
     return hasChanged;
   }
 
-  hold(lock: Lock, { peer, seat }: Taker, token: FencingToken, index: LogIndex | null): void {
+  hold(lock: LockEntry, { peer, seat }: Grantee, token: FencingToken, index: LogIndex | null): void {
     assert(lock.holder === null, "a lock has one holder");
     assert(lock.token === null || token > lock.token, "tokens of a lock rise");
     Object.assign(lock, { token, index, kept: null });
@@ -151,11 +151,11 @@ export class Table {
   }
 
   /** N4: every answer to that process has ended. */
-  freeAll(peer: Peer, now: Now): readonly Lock[] {
+  freeAll(peer: MemberSession, now: Now): readonly LockEntry[] {
     const freed = [...peer.holds];
     for (const lock of freed) {
       this.#free(lock);
-      this.#sort(lock, now);
+      this.#reindex(lock, now);
     }
     return freed;
   }
@@ -164,12 +164,12 @@ export class Table {
   endKept(now: Now): void {
     for (const lock of this.#kept.takeDue(now.monotonicMs)) {
       lock.kept = null;
-      this.#sort(lock, now);
+      this.#reindex(lock, now);
     }
   }
 
   /** Nobody is to have it until then. */
-  keep(lock: Lock, by: string, until: MonotonicMs): void {
+  keep(lock: LockEntry, by: string, until: MonotonicMs): void {
     lock.kept = { by, until };
     this.#kept.add(lock, until);
   }
@@ -180,17 +180,17 @@ export class Table {
   }
 
   /** It asks for nothing any more. */
-  forget(peer: Peer, now: Now): void {
+  forget(peer: MemberSession, now: Now): void {
     for (const lock of peer.interests) {
       lock.interests.delete(peer);
-      this.#sort(lock, now);
+      this.#reindex(lock, now);
     }
     peer.interests.clear();
     for (const set of this.#sets.values()) if (set.forget(peer)) this.#touched.add(set);
   }
 
   /** A process asks for a share of a set, or does so no more. */
-  ask(peer: Peer, { set: name, of, client, waitedMs }: ShareAskRow, now: Now): LockSet {
+  ask(peer: MemberSession, { set: name, of, client, waitedMs }: ShareReportRow, now: Now): LockSet {
     const set = this.#findSet(name);
     set.ask(peer, { client, of }, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
     this.#touched.add(set);
@@ -198,14 +198,14 @@ export class Table {
   }
 
   /** Settles into how many locks each set is shared out. @returns those that others ask for than before */
-  agree(isOpen: boolean, isHere: (peer: Peer) => boolean, now: Now): readonly LockSet[] {
+  resolveSetSizes(isOpen: boolean, isHere: (peer: MemberSession) => boolean, now: Now): readonly LockSet[] {
     if (this.#touched.size === 0) return [];
     const touched = [...this.#touched];
     this.#touched.clear();
     for (const set of touched) {
-      set.agree(isOpen, isHere, (of, isHeld) => this.#makeRoom(set, of, isHeld));
-      for (const lock of set.locks) this.#sort(lock, now);
-      if (set.of !== null) this.#uneven.add(set);
+      set.resolveSize(isOpen, isHere, (of, isHeld) => this.#allocateLocks(set, of, isHeld));
+      for (const lock of set.locks) this.#reindex(lock, now);
+      if (set.of !== null) this.#unbalanced.add(set);
       this.#dropIfUnused(set);
     }
     return touched;
@@ -213,30 +213,30 @@ export class Table {
 
   /** Every answer of earlier leaders has ended: a set may be shared out by another number. */
   open(): void {
-    for (const set of this.#sets.values()) if (set.askers.length > 0) this.#touched.add(set);
+    for (const set of this.#sets.values()) if (set.requesters.length > 0) this.#touched.add(set);
   }
 
   /** P2, for sets to which nobody has come for a while. @returns locks that are wanted back now, or not any more */
-  spread(isHere: (peer: Peer) => boolean, now: Now): readonly Lock[] {
-    for (const set of this.#settling.takeDue(now.monotonicMs)) this.#uneven.add(set);
-    if (this.#uneven.size === 0) return [];
-    const sets = [...this.#uneven];
-    this.#uneven.clear();
+  rebalance(isHere: (peer: MemberSession) => boolean, now: Now): readonly LockEntry[] {
+    for (const set of this.#settling.takeDue(now.monotonicMs)) this.#unbalanced.add(set);
+    if (this.#unbalanced.size === 0) return [];
+    const sets = [...this.#unbalanced];
+    this.#unbalanced.clear();
     return sets.flatMap((set) => {
-      const { restsAt } = set;
-      if (restsAt !== null && !set.isAtRest(now)) {
+      const { rebalanceAt: restsAt } = set;
+      if (restsAt !== null && !set.isStable(now)) {
         this.#settling.add(set, restsAt);
         return [];
       }
-      if (!set.askers.every(({ peer }) => isHere(peer))) this.#incomplete.add(set);
+      if (!set.requesters.every(({ peer }) => isHere(peer))) this.#incomplete.add(set);
       if (set.isBlockedBySilentPods(isHere)) this.#touched.add(set);
-      return set.spread(isHere);
+      return set.rebalance(isHere);
     });
   }
 
   /** The next `spread` includes the sets that had a silent pod. This is periodic work, and no part of each request. */
   retryIncomplete(): void {
-    for (const set of this.#incomplete) this.#uneven.add(set);
+    for (const set of this.#incomplete) this.#unbalanced.add(set);
     this.#incomplete.clear();
   }
 
@@ -246,8 +246,8 @@ export class Table {
   }
 
   /** Forgets locks that were idle since before then, and tells what they have had. */
-  forgetIdle(before: MonotonicMs): readonly Lock[] {
-    const gone: Lock[] = [];
+  forgetIdle(before: MonotonicMs): readonly LockEntry[] {
+    const gone: LockEntry[] = [];
     for (const [lock, since] of this.#idle) {
       if (since >= before) break;
       this.#idle.delete(lock);
@@ -270,30 +270,30 @@ export class Table {
     return set;
   }
 
-  #free(lock: Lock): void {
+  #free(lock: LockEntry): void {
     const { holder, set } = lock;
     if (holder === null) return;
     lock.holder = null;
     holder.peer.holds.delete(lock);
-    set.giveBack(lock, holder);
+    set.release(lock, holder);
     this.#change(set);
   }
 
   /** The leader before could not say who of that pod has the lock. */
-  #learnSeat(lock: Lock, peer: Peer, { held, token, seat }: LockAskRow): void {
+  #learnSeat(lock: LockEntry, peer: MemberSession, { held, token, seat }: LockReportRow): void {
     const isHolder = lock.holder?.peer === peer && held && token === lock.token;
     if (isHolder && lock.holder?.seat === undefined) this.#seat(lock, peer, seat ?? null);
   }
 
   /** Has the lock counted as a part of what that process has of the set. */
-  #seat(lock: Lock, peer: Peer, seat: Seat | null | undefined): void {
-    if (lock.holder !== null) lock.set.giveBack(lock, lock.holder);
-    lock.holder = lock.set.take(lock, peer, seat);
+  #seat(lock: LockEntry, peer: MemberSession, seat: Assignee | null | undefined): void {
+    if (lock.holder !== null) lock.set.release(lock, lock.holder);
+    lock.holder = lock.set.assign(lock, peer, seat);
     this.#change(lock.set);
   }
 
   #change(set: LockSet): void {
-    if (set.of !== null) this.#uneven.add(set);
+    if (set.of !== null) this.#unbalanced.add(set);
     if (!set.isAgreed) this.#touched.add(set);
   }
 
@@ -308,7 +308,7 @@ export class Table {
   }
 
   /** Adds the locks of the set. Returns false if they do not fit; a set that is already held is always admitted. */
-  #makeRoom({ name }: LockSet, of: number, isHeld: boolean): boolean {
+  #allocateLocks({ name }: LockSet, of: number, isHeld: boolean): boolean {
     const names = Array.from({ length: of }, (_, place) => `${name}${place}`);
     const needed = names.filter((each) => !this.#isInUse(each));
     if (!isHeld && needed.length > this.#room) return false;
@@ -317,7 +317,7 @@ export class Table {
   }
 
   /** Is it wanted, or idle? */
-  #sort(lock: Lock, now: Now): void {
+  #reindex(lock: LockEntry, now: Now): void {
     const { holder, kept, interests, set } = lock;
     const isAskedFor = holder === null && set.isAskedFor(lock);
     const isWaitedFor = isAskedFor || (holder === null && [...interests.values()].some((since) => since !== null));

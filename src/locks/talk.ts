@@ -6,100 +6,100 @@
  */
 import { MAX_LOCK_ROWS } from "../base/limits.ts";
 import type { HolderMs, Member, Now, Term } from "../base/types.ts";
-import { AnswerEnds } from "./ends.ts";
+import { RenewalExpiries } from "./ends.ts";
 import type { LocalLock } from "./local-lock.ts";
 import type { LocalShare } from "./local-share.ts";
-import type { LockTell } from "./message.ts";
+import type { LockUpdate } from "./message.ts";
 
 /** What a row is about. */
-export type Topic = LocalLock | LocalShare;
+export type ReportItem = LocalLock | LocalShare;
 
-export class Talk {
+export class LeaderSession {
   readonly leader: Member;
   readonly term: Term;
   /** Of the leadership; null: it has not said anything yet. */
   firstRound: number | null = null;
-  readonly ends = new AnswerEnds();
+  readonly renewals = new RenewalExpiries();
   /** The newest tell up to which none is missing. */
-  heard = 0;
+  receivedSeq = 0;
   /** The newest tell with rows. */
-  #newest = 0;
+  #highestSeq = 0;
   /** What `heard` was as the leader was last told. */
-  #saidHeard = 0;
+  #ackedSeq = 0;
   /** To be said at once, and with whatever is said next. */
-  readonly #unsaid = new Set<Topic>();
-  readonly #later = new Set<Topic>();
-  #underWay: { readonly at: HolderMs; readonly topics: readonly Topic[] } | null = null;
-  #saidAt: HolderMs | null = null;
+  readonly #urgent = new Set<ReportItem>();
+  readonly #deferred = new Set<ReportItem>();
+  #inFlight: { readonly at: HolderMs; readonly topics: readonly ReportItem[] } | null = null;
+  #lastSentAt: HolderMs | null = null;
   /** The leader has taken in something of this member: a report of its promises, too (N5). */
-  #isHeard = false;
+  #isEstablished = false;
   /** The last tell was full, and more may follow once it is confirmed. */
-  #isFull = false;
+  #mustAckNow = false;
 
   constructor(leader: Member, term: Term) {
     this.leader = leader;
     this.term = term;
   }
 
-  mustSay(topic: Topic): void {
-    this.#later.delete(topic);
-    this.#unsaid.add(topic);
+  enqueue(topic: ReportItem): void {
+    this.#deferred.delete(topic);
+    this.#urgent.add(topic);
   }
 
-  maySayLater(topic: Topic): void {
-    if (!this.#unsaid.has(topic)) this.#later.add(topic);
+  enqueueDeferred(topic: ReportItem): void {
+    if (!this.#urgent.has(topic)) this.#deferred.add(topic);
   }
 
   /** Nothing of it is to be said, or on its way. */
-  isDoneWith(topic: Topic): boolean {
-    return !this.#unsaid.has(topic) && !this.#later.has(topic) && this.#underWay?.topics.includes(topic) !== true;
+  isSynced(topic: ReportItem): boolean {
+    return !this.#urgent.has(topic) && !this.#deferred.has(topic) && this.#inFlight?.topics.includes(topic) !== true;
   }
 
-  get unacknowledged(): readonly Topic[] {
-    return [...(this.#underWay?.topics ?? []), ...this.#unsaid, ...this.#later];
+  get unacknowledged(): readonly ReportItem[] {
+    return [...(this.#inFlight?.topics ?? []), ...this.#urgent, ...this.#deferred];
   }
 
-  get isQuiet(): boolean {
-    return this.#unsaid.size === 0 && this.#later.size === 0 && this.#underWay === null;
+  get isIdle(): boolean {
+    return this.#urgent.size === 0 && this.#deferred.size === 0 && this.#inFlight === null;
   }
 
   /** What is to be said now; null: nothing. */
-  next(now: Now, heartbeatMs: number): readonly Topic[] | null {
-    const isLate = this.#saidAt === null || now.holderMs - this.#saidAt >= heartbeatMs;
-    if (this.#underWay !== null) {
+  nextBatch(now: Now, heartbeatMs: number): readonly ReportItem[] | null {
+    const isLate = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
+    if (this.#inFlight !== null) {
       if (!isLate) return null;
-      for (const topic of this.#underWay.topics) this.mustSay(topic);
-      this.#underWay = null;
+      for (const topic of this.#inFlight.topics) this.enqueue(topic);
+      this.#inFlight = null;
     }
-    const hasMore = this.#later.size > 0 || this.heard > this.#saidHeard;
-    if (this.#unsaid.size === 0 && this.#isHeard && !this.#isFull && !(isLate && hasMore)) return null;
-    const topics: Topic[] = [];
-    for (const queue of [this.#unsaid, this.#later]) {
+    const hasMore = this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq;
+    if (this.#urgent.size === 0 && this.#isEstablished && !this.#mustAckNow && !(isLate && hasMore)) return null;
+    const topics: ReportItem[] = [];
+    for (const queue of [this.#urgent, this.#deferred]) {
       for (const topic of queue) {
         if (topics.length === MAX_LOCK_ROWS) break;
         queue.delete(topic);
         topics.push(topic);
       }
     }
-    this.#underWay = { at: now.holderMs, topics };
-    this.#saidAt = now.holderMs;
-    this.#saidHeard = this.heard;
-    this.#isFull = false;
+    this.#inFlight = { at: now.holderMs, topics };
+    this.#lastSentAt = now.holderMs;
+    this.#ackedSeq = this.receivedSeq;
+    this.#mustAckNow = false;
     return topics;
   }
 
   /** False: it comes late, and a newer one has said more. */
-  hear({ number, since, heard, rows, shares = [] }: LockTell): boolean {
+  onUpdate({ number, since, heard, rows, shares = [] }: LockUpdate): boolean {
     const said = rows.length + shares.length;
     if (said > 0) {
-      if (number <= this.#newest) return false;
-      this.#newest = number;
+      if (number <= this.#highestSeq) return false;
+      this.#highestSeq = number;
     }
-    if (since <= this.heard) this.heard = Math.max(this.heard, number);
-    if (said === MAX_LOCK_ROWS) this.#isFull = true;
-    if (this.#underWay !== null && heard !== null && heard >= this.#underWay.at) {
-      this.#underWay = null;
-      this.#isHeard = true;
+    if (since <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, number);
+    if (said === MAX_LOCK_ROWS) this.#mustAckNow = true;
+    if (this.#inFlight !== null && heard !== null && heard >= this.#inFlight.at) {
+      this.#inFlight = null;
+      this.#isEstablished = true;
     }
     return true;
   }

@@ -11,7 +11,7 @@ import type { LeadingView } from "../raft/leadership-view.ts";
 /** A core that has too much to do may drop the request. */
 const ASKED_AGAIN_MS = 1_000;
 
-export class Tokens {
+export class TokenAllocator {
   /** No lock that was forgotten has had a later one. */
   #forgotten: LogIndex;
   /** The latest that any lock has had. */

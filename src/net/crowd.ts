@@ -2,13 +2,13 @@
  * Connections that anybody may open, up to a number. When there is one too many, the oldest goes of the address that
  * has the most of them: a stranger crowds out itself, not others.
  */
-export interface Visitor {
+export interface Evictable {
   /** Where it comes from. */
   readonly address: string;
 }
 
 /** Who has to go. `visitors` begins with the oldest. */
-export function oneTooMany<T extends Visitor>(visitors: Iterable<T>): T | undefined {
+export function pickEvictionVictim<T extends Evictable>(visitors: Iterable<T>): T | undefined {
   let most: readonly T[] = [];
   for (const group of Map.groupBy(visitors, ({ address }) => address).values()) {
     if (group.length > most.length) most = group;

@@ -1,7 +1,7 @@
 /** Sends an HTTP request and reads its answer, of at most `maxBytes`. */
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -11,7 +11,7 @@ export async function exchange(
   request: ClientRequest,
   body: object | undefined,
   maxBytes: number,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   request.once("response", resolve).on("error", reject).end(JSON.stringify(body));
   const response = await promise;

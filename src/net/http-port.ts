@@ -14,7 +14,7 @@ import {
   HTTP_TIMEOUT_CHECK_MS,
   MAX_HTTP_HEADER_BYTES,
 } from "../base/limits.ts";
-import { addressOf, oneTooMany, type Visitor } from "./crowd.ts";
+import { addressOf, pickEvictionVictim, type Evictable } from "./crowd.ts";
 import { listen } from "./listen.ts";
 
 export type OnFault = (code: ErrorCode, where: string, message: string) => void;
@@ -41,7 +41,7 @@ export interface HttpPort {
   close(): Promise<void>;
 }
 
-interface Client extends Visitor {
+interface Client extends Evictable {
   readonly socket: Socket;
   /** Those that wait for their answers. */
   requests: number;
@@ -70,7 +70,7 @@ export function createHttpPort(options: HttpPortOptions, answer: RequestListener
     if (hasOneAnswer) readInPieces(socket, () => client.hasAsked);
     if (lifetimeMs !== null) limitLife(socket, lifetimeMs);
     if (clients.size <= maxConnections) return;
-    const oldest = oneTooMany(clients.values())?.socket ?? socket;
+    const oldest = pickEvictionVictim(clients.values())?.socket ?? socket;
     clients.delete(oldest);
     oldest.resetAndDestroy();
     onFault("http_too_many", name, `more than ${maxConnections} connections`);

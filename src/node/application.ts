@@ -6,8 +6,8 @@
  * of an earlier life of this process is below all of this one, unless the wall clock was set back.
  */
 import { type FencingToken, monotonicMs, type Now, term } from "../base/types.ts";
-import type { Application, LeaderAnswer } from "../ports/application.ts";
-import { notHolder, type Standing, standingFor } from "./lock/answer.ts";
+import type { Application, LeaderResponse } from "../ports/application.ts";
+import { notHolder, type LeaderStatus, statusForClient } from "./lock/answer.ts";
 import type { TenureNode } from "./node.ts";
 
 const MS_PER_SECOND = 1_000;
@@ -21,7 +21,7 @@ const STUCK_SYNC_MS = 30_000;
 export class NodeApplication implements Application {
   readonly #node: TenureNode;
   readonly #listeners = new Set<() => void>();
-  #last: Standing | null = null;
+  #last: LeaderStatus | null = null;
   #index: number;
   #isTelling = false;
   #willTell = false;
@@ -33,38 +33,38 @@ export class NodeApplication implements Application {
     node.onChange((now) => void this.#standing(now));
   }
 
-  leader(client: string | null = null): LeaderAnswer {
-    const { pod, life, outsider, options } = this.#node;
+  leader(client: string | null = null): LeaderResponse {
+    const { pod, replica: life, outsider, options } = this.#node;
     const { activity } = pod;
     activity.asked();
-    if (client !== null) activity.processes.asked(client);
-    const standing = this.#note(life?.lock.tell(options.clock.now(), client) ?? withoutGroup(outsider));
-    return this.#answer(client === null ? standing : standingFor(client, standing));
+    if (client !== null) activity.processes.touch(client);
+    const standing = this.#note(life?.lock.issueStatus(options.clock.now(), client) ?? withoutGroup(outsider));
+    return this.#answer(client === null ? standing : statusForClient(client, standing));
   }
 
-  standing(now?: Now): LeaderAnswer {
+  standing(now?: Now): LeaderResponse {
     return this.#answer(this.#standing(now));
   }
 
   connects(client: string): () => void {
-    const ends = this.#node.pod.activity.processes.connects(client);
+    const ends = this.#node.pod.activity.processes.trackConnection(client);
     return () => {
       ends();
-      this.#node.life?.processEnded();
+      this.#node.replica?.processEnded();
     };
   }
 
   waits(client: string | null): () => void {
     const { activity } = this.#node.pod;
     const isOver = activity.waits();
-    const isOverForProcess = client === null ? null : activity.processes.waits(client);
+    const isOverForProcess = client === null ? null : activity.processes.trackWait(client);
     return () => {
       isOver();
       isOverForProcess?.();
     };
   }
 
-  #answer(standing: Standing): LeaderAnswer {
+  #answer(standing: LeaderStatus): LeaderResponse {
     const { name, group, clock } = this.#node.options;
     const { deadline } = standing;
     return {
@@ -83,17 +83,17 @@ export class NodeApplication implements Application {
   }
 
   ready(): boolean {
-    const { isBesideOthers, groupLease, life, options } = this.#node;
+    const { isBesideOthers, groupLease, replica: life, options } = this.#node;
     // From then on it could take over. Beside pods of another protocol it is, so that an update replaces these, too.
     // But where it cannot read the group lease, the update must stop: no pod could hold at the end.
     const hasGroupLease = (life?.groupLeaseLeftMs(options.clock.now()) ?? null) !== null;
-    this.#ready ||= hasGroupLease || (isBesideOthers && groupLease.sight !== null);
+    this.#ready ||= hasGroupLease || (isBesideOthers && groupLease.observed !== null);
     return this.#ready;
   }
 
   /** False when the disk hangs: the container is then better restarted. */
   live(): boolean {
-    const { life, options } = this.#node;
+    const { replica: life, options } = this.#node;
     return life === null || life.syncingMs(options.clock.now()) < STUCK_SYNC_MS;
   }
 
@@ -105,19 +105,19 @@ export class NodeApplication implements Application {
   }
 
   async resign(to: string | null, token: FencingToken | null): Promise<void> {
-    const { life } = this.#node;
+    const { replica: life } = this.#node;
     if (life === null) throw notHolder(null);
     await life.lock.resign(to, token);
   }
 
   async transfer(to: string | null): Promise<void> {
-    const { life } = this.#node;
+    const { replica: life } = this.#node;
     if (life === null) throw notHolder(null);
     await life.lock.transfer(to);
   }
 
   async setEligible(eligible: boolean): Promise<void> {
-    const { life, pod, options } = this.#node;
+    const { replica: life, pod, options } = this.#node;
     if (pod.eligible !== eligible) this.#node.observe({ kind: "eligibilityChanged", eligible });
     pod.setEligible(eligible, options.drainTimeoutMs);
     this.#node.changed();
@@ -128,13 +128,13 @@ export class NodeApplication implements Application {
     return this.#node.pod.eligible;
   }
 
-  #standing(now?: Now): Standing {
-    const { life, outsider, options } = this.#node;
-    return this.#note(life?.lock.standing(now ?? options.clock.now()) ?? withoutGroup(outsider));
+  #standing(now?: Now): LeaderStatus {
+    const { replica: life, outsider, options } = this.#node;
+    return this.#note(life?.lock.status(now ?? options.clock.now()) ?? withoutGroup(outsider));
   }
 
   /** Counts the change, if it is one. */
-  #note(standing: Standing): Standing {
+  #note(standing: LeaderStatus): LeaderStatus {
     const last = this.#last;
     const same =
       last !== null &&
@@ -147,8 +147,8 @@ export class NodeApplication implements Application {
     this.#last = standing;
     if (!same) this.#index += 1;
     if (same || last === null) return standing;
-    if (standing.name === null && !last.isLeader) this.#tellSoon();
-    else this.#tellNow();
+    if (standing.name === null && !last.isLeader) this.#notifyDebounced();
+    else this.#notify();
     return standing;
   }
 
@@ -156,7 +156,7 @@ export class NodeApplication implements Application {
    * Tells everybody who waits for a change, also when a poll or a scrape saw it first. Not within the call, so that an
    * answer and its index belong together.
    */
-  #tellNow(): void {
+  #notify(): void {
     if (this.#isTelling) return;
     this.#isTelling = true;
     queueMicrotask(() => {
@@ -166,18 +166,18 @@ export class NodeApplication implements Application {
   }
 
   /** While nobody is known to hold, an election may be on. What it changes on the way is told when it is over. */
-  #tellSoon(): void {
+  #notifyDebounced(): void {
     if (this.#willTell) return;
     this.#willTell = true;
     const { clock } = this.#node.options;
     clock.wakeAt(monotonicMs(clock.monotonic() + ELECTION_MS), () => {
       this.#willTell = false;
-      this.#tellNow();
+      this.#notify();
     });
   }
 }
 
-function withoutGroup(outsider: boolean): Standing {
+function withoutGroup(outsider: boolean): LeaderStatus {
   const reason = outsider ? "joining" : "starting";
   return {
     isLeader: false,

@@ -5,8 +5,8 @@ import type { MonotonicMs, Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
-import type { Lock } from "./lock/lock.ts";
-import type { LockRoom } from "./locks/room.ts";
+import type { DefaultLock } from "./lock/lock.ts";
+import type { NamedLockDriver } from "./locks/room.ts";
 import { Sleeper } from "./sleeper.ts";
 
 /** A stopping member whom no leader hears goes after this: there is nobody who could take leave of it. */
@@ -16,23 +16,23 @@ const TELL_MS = 1_000;
 /** How often it looks whether it may go, when nothing happens. */
 const LOOK_MS = 100;
 
-export interface LeavingOptions {
+export interface GracefulShutdownOptions {
   readonly core: Core;
   readonly clock: Clock;
-  readonly lock: Lock;
-  readonly namedLocks: LockRoom;
+  readonly lock: DefaultLock;
+  readonly namedLocks: NamedLockDriver;
   /** Resolves once the effects of this input have been carried out. */
   readonly perform: (input: Input) => Promise<void>;
 }
 
-export class Leaving {
-  readonly #options: LeavingOptions;
+export class GracefulShutdown {
+  readonly #options: GracefulShutdownOptions;
   readonly #sleeper: Sleeper;
   #removed = false;
   /** When the leader was told that the named locks are free. */
   #toldAt: MonotonicMs | null = null;
 
-  constructor(options: LeavingOptions) {
+  constructor(options: GracefulShutdownOptions) {
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
   }
@@ -43,7 +43,7 @@ export class Leaving {
   }
 
   /** Something has happened: it may go now. */
-  look(): void {
+  wake(): void {
     this.#sleeper.wake();
   }
 
@@ -71,7 +71,7 @@ export class Leaving {
       }
       // Without a successor it leads on, and takes leave of those who leave as well.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
-        await perform({ kind: "resign", to: lock.heir, stopped: isIdle });
+        await perform({ kind: "resign", to: lock.successor, stopped: isIdle });
       }
       if (role !== "leader" && lock.leaderlessMs(now) > ABANDONED_MS) return false;
       await this.#sleeper.sleep(LOOK_MS);

@@ -12,28 +12,33 @@ import { Core } from "../raft/core.ts";
 import type { Effects, Input } from "../raft/effect.ts";
 import { historyOf } from "./cluster-view.ts";
 import { eventOf } from "./event.ts";
-import { Duration } from "./founding/duration.ts";
+import { GroupLeaseDuration } from "./founding/duration.ts";
 import type { OwnGroup } from "./founding/next-step.ts";
 import { ownGroupOf } from "./founding/own-group.ts";
 import { HolderWatch } from "./holder-watch.ts";
-import { Leaving } from "./leaving.ts";
-import { Ageing } from "./lock/ageing.ts";
-import { GivingWay } from "./lock/giving-way.ts";
-import { Lock } from "./lock/lock.ts";
-import type { Pod } from "./lock/pod.ts";
-import { LockRoom } from "./locks/room.ts";
+import { GracefulShutdown } from "./leaving.ts";
+import { DeadlineTimer } from "./lock/ageing.ts";
+import { IdleHandover } from "./lock/giving-way.ts";
+import { DefaultLock } from "./lock/lock.ts";
+import type { PodState } from "./lock/pod.ts";
+import { NamedLockDriver } from "./locks/room.ts";
 import { JoinRequests } from "./membership/join-requests.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { CoreRunner } from "./runner.ts";
 
-const MOMENTOUS: ReadonlySet<string> = new Set(["roleChanged", "leaderChanged", "holding", "configurationCommitted"]);
+const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
+  "roleChanged",
+  "leaderChanged",
+  "holding",
+  "configurationCommitted",
+]);
 
 /** What a life needs of the node's ports and settings. */
-export type LifeSurroundings = Omit<Surroundings, "storage" | "transport"> & {
+export type ReplicaDependencies = Omit<NodeDependencies, "storage" | "transport"> & {
   readonly storage: Pick<Storage, "append" | "saveSnapshot">;
   readonly transport: Pick<Transport, "address" | "send" | "sendTo">;
 };
-type Surroundings = Pick<
+type NodeDependencies = Pick<
   NodeOptions,
   | "applicationTimeoutMs"
   | "clock"
@@ -47,9 +52,9 @@ type Surroundings = Pick<
   | "transport"
 >;
 
-export interface LifeOptions {
-  readonly node: LifeSurroundings;
-  readonly pod: Pod;
+export interface ReplicaOptions {
+  readonly node: ReplicaDependencies;
+  readonly pod: PodState;
   readonly self: Member;
   /** What the log starts from. */
   readonly snapshot: Snapshot;
@@ -67,24 +72,24 @@ export interface LifeOptions {
   readonly fail: (error: unknown) => void;
 }
 
-export class Life {
+export class Replica {
   readonly groupId: string;
   readonly tokenBase: number;
   readonly core: Core;
-  readonly lock: Lock;
-  readonly namedLocks: LockRoom;
+  readonly lock: DefaultLock;
+  readonly namedLocks: NamedLockDriver;
   readonly joinRequests: JoinRequests;
-  readonly #options: LifeOptions;
+  readonly #options: ReplicaOptions;
   readonly #clock: Clock;
-  readonly #transport: LifeSurroundings["transport"];
-  readonly #duration: Duration;
+  readonly #transport: ReplicaDependencies["transport"];
+  readonly #duration: GroupLeaseDuration;
   readonly #runner: CoreRunner;
   readonly #watch: HolderWatch;
-  readonly #ageing: Ageing;
-  readonly #givingWay: GivingWay;
-  readonly #leaving: Leaving;
+  readonly #statusTimer: DeadlineTimer;
+  readonly #givingWay: IdleHandover;
+  readonly #leaving: GracefulShutdown;
 
-  constructor(options: LifeOptions) {
+  constructor(options: ReplicaOptions) {
     const { node, pod, self, snapshot, state, groupLeaseEnd, promisedUntil, observe, changed, fail } = options;
     const { clock, storage, timing, priority, entropy, drainTimeoutMs, transport } = node;
     const { groupId, tokenBase, index, term, configuration, lock, removed } = snapshot;
@@ -93,7 +98,7 @@ export class Life {
     this.#options = options;
     this.#clock = clock;
     this.#transport = transport;
-    this.#duration = new Duration(node.groupLeaseDurationMs, configuration);
+    this.#duration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
     const base = { index, term, configuration };
     const [bootedAt, seed] = [clock.now(), entropy.seed()];
     const start = { ...state, base, tokenBase, lock, removed, bootedAt, groupLeaseEnd, promisedUntil };
@@ -123,8 +128,8 @@ export class Life {
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
-    this.lock = new Lock({ core, clock, perform, drainTimeoutMs, pod, observe, changed });
-    this.namedLocks = new LockRoom({
+    this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, pod, observe, changed });
+    this.namedLocks = new NamedLockDriver({
       core,
       self,
       timing,
@@ -135,16 +140,16 @@ export class Life {
       },
       offer: (input) => this.offer(input),
       observe,
-      changed: (names) => pod.asks.tell(names, "change"),
-      answered: (names) => pod.asks.tell(names, "answer"),
+      changed: (names) => pod.lockRequests.notify(names, "change"),
+      answered: (names) => pod.lockRequests.notify(names, "answer"),
     });
-    this.#givingWay = new GivingWay({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
-    this.#leaving = new Leaving({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
-    this.#ageing = new Ageing(
+    this.#givingWay = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
+    this.#leaving = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
+    this.#statusTimer = new DeadlineTimer(
       clock,
-      (now) => this.lock.agesAt(now),
+      (now) => this.lock.nextChangeAt(now),
       () => {
-        this.lock.look(clock.now());
+        this.lock.releaseIfOwnerGone(clock.now());
         changed();
       },
     );
@@ -153,15 +158,15 @@ export class Life {
   start(): void {
     const { pod } = this.#options;
     this.#runner.start();
-    pod.asks.enter(this.namedLocks);
-    this.#ageing.look(this.#clock.now());
+    pod.lockRequests.attach(this.namedLocks);
+    this.#statusTimer.rearm(this.#clock.now());
   }
 
   /** One of this pod's processes has closed a connection. */
   processEnded(): void {
     const now = this.#clock.now();
-    this.lock.look(now);
-    this.#ageing.look(now);
+    this.lock.releaseIfOwnerGone(now);
+    this.#statusTimer.rearm(now);
   }
 
   offer(input: Input): boolean {
@@ -201,17 +206,17 @@ export class Life {
    * Proposes the next change of members, if this node leads and there is one. True: the group's object is to be written
    * for it first, or need not name this leader alone any more.
    */
-  lookAtMembers(now: Now): boolean {
-    const { wantsToBeAlone } = this.joinRequests;
+  reconcileMembership(now: Now): boolean {
+    const { wantsTiebreaker: wantsToBeAlone } = this.joinRequests;
     const change = this.joinRequests.next(now);
     if (change !== null) this.offer({ kind: "change", change });
-    return this.joinRequests.wantsToBeAlone !== wantsToBeAlone;
+    return this.joinRequests.wantsTiebreaker !== wantsToBeAlone;
   }
 
   /** After these events the group lease may have to be written soon: also where nothing has said its end yet (G3). */
   mayWriteGroupLease(kinds: readonly string[], now: Now): boolean {
     const lacksEnd = kinds.includes("renewed") && this.core.lockView(now).groupLeaseEnd === null;
-    return lacksEnd || this.isShortOfTokens || kinds.some((kind) => MOMENTOUS.has(kind));
+    return lacksEnd || this.isShortOfTokens || kinds.some((kind) => GROUP_LEASE_TRIGGERS.has(kind));
   }
 
   /** The token ceiling that this pod would write into the Lease now (G8). */
@@ -237,8 +242,8 @@ export class Life {
   }
 
   /** Tells the peers whether the application of this pod asks, and gives the lock to one that does. */
-  lookAtApplication(now: Now): void {
-    this.#givingWay.look(now);
+  checkApplicationActivity(now: Now): void {
+    this.#givingWay.tick(now);
   }
 
   /**
@@ -268,11 +273,11 @@ export class Life {
   }
 
   stop(): Promise<void> {
-    const { asks } = this.#options.pod;
+    const { lockRequests: asks } = this.#options.pod;
     this.lock.stop();
-    this.#ageing.stop();
+    this.#statusTimer.stop();
     this.namedLocks.stop();
-    if (asks.room === this.namedLocks) asks.enter(null);
+    if (asks.driver === this.namedLocks) asks.attach(null);
     return this.#runner.stop();
   }
 
@@ -290,11 +295,11 @@ export class Life {
       }
     }
     this.#watchHolder(now);
-    this.#leaving.look();
+    this.#leaving.wake();
     // Its table leaves right behind a handover.
     this.namedLocks.step({ kind: "look" });
     after(batch, now);
-    this.#ageing.look(now);
+    this.#statusTimer.rearm(now);
     changed(now);
   }
 

@@ -8,13 +8,13 @@ import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base
 import { tokenBaseAfter } from "../lease/token.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import type { EarlierGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
+import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./founding/duration.ts";
 import type { Validity } from "./founding/group-lease.ts";
-import { Life } from "./life.ts";
-import type { Pod } from "./lock/pod.ts";
+import { Replica } from "./life.ts";
+import type { PodState } from "./lock/pod.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
 
@@ -23,12 +23,12 @@ type LogState = Pick<StoredState, "hardState" | "entries">;
 const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 const NO_LOG: LogState = { hardState: NO_STATE, entries: [] };
 
-export interface LivesOptions {
+export interface ReplicaManagerOptions {
   readonly node: NodeOptions;
-  readonly pod: Pod;
+  readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
   /** After each batch of the core of this life. */
-  readonly after: (life: Life, batch: readonly Effects[], now: Now) => void;
+  readonly after: (life: Replica, batch: readonly Effects[], now: Now) => void;
   /** Something that answers depend on may have changed. */
   readonly changed: (now?: Now) => void;
   /** This pod is in another group than before, or in none. */
@@ -36,25 +36,25 @@ export interface LivesOptions {
   readonly fail: (error: unknown) => void;
 }
 
-export class Lives {
-  readonly #options: LivesOptions;
-  #earlier: EarlierGroup | null = null;
+export class ReplicaManager {
+  readonly #options: ReplicaManagerOptions;
+  #earlier: LegacyGroup | null = null;
   #self: Identity | null = null;
-  #life: Life | null = null;
+  #replica: Replica | null = null;
   #isChanging = false;
   #change: Promise<void> = Promise.resolve();
 
-  constructor(options: LivesOptions) {
+  constructor(options: ReplicaManagerOptions) {
     this.#options = options;
   }
 
   /** The group of an earlier version that this pod's directory was in. */
-  get earlier(): EarlierGroup | null {
+  get earlier(): LegacyGroup | null {
     return this.#earlier;
   }
 
-  get current(): Life | null {
-    return this.#life;
+  get current(): Replica | null {
+    return this.#replica;
   }
 
   get self(): Member | null {
@@ -73,11 +73,11 @@ export class Lives {
 
   local(): LocalPeer {
     const { group, version } = this.#options.node;
-    return { group, groupId: this.#life?.groupId ?? null, self: this.me(), version };
+    return { group, groupId: this.#replica?.groupId ?? null, self: this.me(), version };
   }
 
   membership(): Membership | null {
-    const core = this.#life?.core;
+    const core = this.#replica?.core;
     if (core === undefined) return null;
     const { configuration, committedConfiguration } = core;
     return { self: this.me(), configuration, committedConfiguration };
@@ -85,7 +85,7 @@ export class Lives {
 
   /** T, as this pod would set it, in ms. */
   groupLeaseDurationMs(now: Now): number {
-    return this.#life?.groupLeaseDurationMs(now) ?? this.#options.node.groupLeaseDurationMs ?? UNKNOWN_GROUP_MS;
+    return this.#replica?.groupLeaseDurationMs(now) ?? this.#options.node.groupLeaseDurationMs ?? UNKNOWN_GROUP_MS;
   }
 
   async settled(): Promise<void> {
@@ -106,14 +106,14 @@ export class Lives {
     await this.#identify(stored.identity);
     const { snapshot } = stored;
     if (snapshot === null) return;
-    this.#become(snapshot, stored, null, null);
+    this.#createReplica(snapshot, stored, null, null);
     const lastIndex = stored.entries.at(-1)?.index ?? snapshot.index;
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
   }
 
   /** A leader has taken this incarnation in. */
   join(snapshot: Snapshot, validity: Validity | null): Promise<void> {
-    return this.#between(async () => {
+    return this.#transition(async () => {
       const { groupId, term: atTerm, index } = snapshot;
       await this.#options.node.storage.saveSnapshot(snapshot);
       this.#enter(snapshot, validity);
@@ -124,7 +124,7 @@ export class Lives {
   /** The record of a group that this pod may found. */
   newGroup(before: GroupRecord | null): GroupRecord {
     const { clock, entropy, transport, groupLeaseDurationMs } = this.#options.node;
-    const life = this.#life;
+    const life = this.#replica;
     const own = life && { tokenBase: life.tokenBase, tokenCeiling: life.wantedTokenCeiling };
     const predecessors = [before, own, this.#earlier].filter((range) => range !== null);
     const tokenBase = tokenBaseAfter(predecessors, clock.wallSeconds());
@@ -140,13 +140,13 @@ export class Lives {
   }
 
   /** G6: a group of one, as a new incarnation, on the disk before anything is claimed in it. */
-  async found(record: GroupRecord, predecessor: GroupRecord | null, validity: Validity | null): Promise<void> {
+  async bootstrap(record: GroupRecord, predecessor: GroupRecord | null, validity: Validity | null): Promise<void> {
     const { groupId, tokenBase } = record;
     await this.settled();
-    const before = this.#life?.core ?? null;
-    await this.#between(async () => {
+    const before = this.#replica?.core ?? null;
+    await this.#transition(async () => {
       const { clock, storage, transport } = this.#options.node;
-      if (before !== null) await this.#forget();
+      if (before !== null) await this.#resetIdentity();
       // The other one of two voters may hold until this promise is over, and it made the last one until just now.
       const promise = before?.promise ?? null;
       // N10: named locks of the previous group may outlive it, and may have been granted under a longer lease.
@@ -164,27 +164,27 @@ export class Lives {
 
   /** Its group is over, or goes on without it. */
   end(): Promise<void> {
-    return this.#between(() => this.#forget());
+    return this.#transition(() => this.#resetIdentity());
   }
 
   /** For good: who starts on this disk is somebody else. Peers stay connected: the last word may be on its way. */
   async finish(): Promise<void> {
-    await this.#life?.stop();
-    this.#life = null;
+    await this.#replica?.stop();
+    this.#replica = null;
     await this.#options.node.storage.wipe();
   }
 
-  #between(change: () => Promise<void>): Promise<void> {
+  #transition(change: () => Promise<void>): Promise<void> {
     this.#isChanging = true;
-    this.#change = this.#carryOut(change);
+    this.#change = this.#runTransition(change);
     return this.#change;
   }
 
-  async #carryOut(change: () => Promise<void>): Promise<void> {
+  async #runTransition(change: () => Promise<void>): Promise<void> {
     const { changed, moved, fail } = this.#options;
     try {
-      await this.#life?.stop();
-      this.#life = null;
+      await this.#replica?.stop();
+      this.#replica = null;
       changed();
       await change();
     } catch (error) {
@@ -197,7 +197,7 @@ export class Lives {
   }
 
   /** What this incarnation knows is worth nothing, and who it is must never act again. */
-  async #forget(): Promise<void> {
+  async #resetIdentity(): Promise<void> {
     const { storage, transport } = this.#options.node;
     await storage.wipe();
     await this.#identify(null);
@@ -218,7 +218,7 @@ export class Lives {
   }
 
   #enter(snapshot: Snapshot, validity: Validity | null, state = NO_LOG, until: MonotonicMs | null = null): void {
-    const life = this.#become(snapshot, state, validity, until);
+    const life = this.#createReplica(snapshot, state, validity, until);
     this.#options.moved();
     this.#options.node.transport.setLocal(this.local());
     life.start();
@@ -226,14 +226,14 @@ export class Lives {
   }
 
   /** @param promisedUntil in the life before; null: by the disk */
-  #become(
+  #createReplica(
     snapshot: Snapshot,
     { hardState, entries }: LogState,
     validity: Validity | null,
     promisedUntil: MonotonicMs | null,
-  ): Life {
+  ): Replica {
     const { after, moved: _, ...options } = this.#options;
-    const life = new Life({
+    const life = new Replica({
       ...options,
       self: this.me(),
       snapshot,
@@ -243,7 +243,7 @@ export class Lives {
       promisedUntil,
       after: (batch, now) => after(life, batch, now),
     });
-    this.#life = life;
+    this.#replica = life;
     // The application said so before there was this group.
     if (!this.#options.pod.eligible) life.offer({ kind: "setEligible", eligible: false });
     return life;

@@ -6,16 +6,16 @@ import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../locks/message.ts";
-import { KNOWS_PAIRS, type PeerMessage, type TransportHandlers } from "../ports/transport.ts";
+import { MIN_REVISION_TWO_VOTERS, type PeerMessage, type TransportHandlers } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
-import { Pod } from "./lock/pod.ts";
+import { PodState } from "./lock/pod.ts";
 import { waitsFor } from "./cluster-view.ts";
-import { Keeper, type Outcome } from "./founding/keeper.ts";
-import type { OwnSituation } from "./founding/next-step.ts";
-import { Search } from "./founding/search.ts";
-import type { Life } from "./life.ts";
-import { Lives } from "./lives.ts";
+import { GroupLeaseManager, type Outcome } from "./founding/keeper.ts";
+import type { LocalState } from "./founding/next-step.ts";
+import { PeerSearch } from "./founding/search.ts";
+import type { Replica } from "./life.ts";
+import { ReplicaManager } from "./lives.ts";
 import type { NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 
@@ -24,10 +24,10 @@ const SEEDS = 2 ** 32;
 export class TenureNode {
   readonly options: NodeOptions;
   readonly peers: Peers;
-  readonly pod: Pod;
-  readonly #keeper: Keeper;
-  readonly #search: Search;
-  readonly lives: Lives;
+  readonly pod: PodState;
+  readonly #keeper: GroupLeaseManager;
+  readonly #search: PeerSearch;
+  readonly replicas: ReplicaManager;
   readonly #listeners = new Set<(now?: Now) => void>();
   #failed = false;
   #leaving = false;
@@ -35,9 +35,9 @@ export class TenureNode {
   constructor(options: NodeOptions) {
     this.options = options;
     const { clock, name, transport, entropy, groupLease, addresses, timing } = options;
-    this.pod = new Pod(clock, options.applicationTimeoutMs, timing.leaseDurationMs);
-    this.peers = new Peers(name, transport, () => this.lives.membership());
-    this.lives = new Lives({
+    this.pod = new PodState(clock, options.applicationTimeoutMs, timing.leaseDurationMs);
+    this.peers = new Peers(name, transport, () => this.replicas.membership());
+    this.replicas = new ReplicaManager({
       node: options,
       pod: this.pod,
       observe: (event) => this.observe(event),
@@ -45,74 +45,74 @@ export class TenureNode {
       changed: (now) => this.changed(now),
       moved: () => {
         this.peers.keep();
-        this.#keeper.hurry();
+        this.#keeper.wake();
       },
       fail: (error) => this.fail(error),
     });
-    this.#search = new Search({
+    this.#search = new PeerSearch({
       clock,
       transport,
       addresses,
-      leader: () => this.#keeper.sight?.object?.record?.leader ?? null,
-      isNeeded: () => this.#hearsNobody(),
+      leader: () => this.#keeper.observed?.object?.record?.leader ?? null,
+      isNeeded: () => this.#hasNoLeader(),
       hasTime: () => this.outsider && this.#keeper.isFresh,
-      met: (members) => this.#met(members),
+      met: (members) => this.#onMembersFound(members),
       leaseDurationMs: timing.leaseDurationMs,
       foundNobody: () => {
-        this.#keeper.hurry();
+        this.#keeper.wake();
         // Else it founds a group right now.
         if (this.outsider || this.isBesideOthers) this.observe({ kind: "waitingForGroup", why: this.waitsFor });
       },
     });
-    this.#keeper = new Keeper({
+    this.#keeper = new GroupLeaseManager({
       store: groupLease,
       clock,
       clockDrift: timing.clockDrift,
       random: () => entropy.seed() / SEEDS,
       situation: (now) => this.#situation(now),
-      newGroup: (after) => this.lives.newGroup(after),
-      onOutcome: (outcome) => this.#heard(outcome),
+      newGroup: (after) => this.replicas.newGroup(after),
+      onOutcome: (outcome) => this.#onGroupLeaseOutcome(outcome),
       fail: (error) => this.fail(error),
     });
   }
 
   get self(): Member | null {
-    return this.lives.self;
+    return this.replicas.self;
   }
 
   /** Null in no group, and after a failure. */
-  get life(): Life | null {
-    return this.#failed ? null : this.lives.current;
+  get replica(): Replica | null {
+    return this.#failed ? null : this.replicas.current;
   }
 
   get groupId(): string | null {
-    return this.lives.current?.groupId ?? null;
+    return this.replicas.current?.groupId ?? null;
   }
 
   get tokenBase(): number | null {
-    return this.lives.current?.tokenBase ?? null;
+    return this.replicas.current?.tokenBase ?? null;
   }
 
   /** What is known of it, and why it cannot be read or written. */
-  get groupLease(): Pick<Keeper, "sight" | "trouble"> {
+  get groupLease(): Pick<GroupLeaseManager, "observed" | "trouble"> {
     return this.#keeper;
   }
 
   /** The group lease names a group, and this pod is not part of it. */
   get outsider(): boolean {
-    const record = this.#keeper.sight?.object?.record ?? null;
-    return this.lives.current === null && record !== null && !record.isReleased;
+    const record = this.#keeper.observed?.object?.record ?? null;
+    return this.replicas.current === null && record !== null && !record.isReleased;
   }
 
   /** It founds no group yet, because pods of another protocol run, or did a moment ago. */
   get isBesideOthers(): boolean {
-    return this.lives.current === null && this.#search.otherProtocol.isNear(this.options.clock.monotonic());
+    return this.replicas.current === null && this.#search.otherProtocol.isNear(this.options.clock.monotonic());
   }
 
   get waitsFor(): string {
     const others = this.isBesideOthers ? this.#search.otherProtocol.pods : null;
     const troubles = [this.#keeper.trouble, this.#search.trouble].filter((trouble) => trouble !== null);
-    return waitsFor(this.#keeper.sight?.object?.record ?? null, troubles, others);
+    return waitsFor(this.#keeper.observed?.object?.record ?? null, troubles, others);
   }
 
   onChange(listener: (now?: Now) => void): () => void {
@@ -122,11 +122,11 @@ export class TenureNode {
 
   /** Reads the disk, listens, and joins in. Throws `storage_*`, or what the peer port says. */
   async start(): Promise<void> {
-    await this.lives.resume();
-    this.#search.otherProtocol.ranHere(this.lives.earlier?.promiseMs ?? 0, this.options.clock.monotonic());
+    await this.replicas.resume();
+    this.#search.otherProtocol.ranHere(this.replicas.earlier?.promiseMs ?? 0, this.options.clock.monotonic());
     this.peers.keep();
-    await this.options.transport.start(this.lives.local(), this.#handlers());
-    this.lives.current?.start();
+    await this.options.transport.start(this.replicas.local(), this.#handlers());
+    this.replicas.current?.start();
     this.#keeper.start();
     this.changed();
   }
@@ -139,22 +139,22 @@ export class TenureNode {
     this.#leaving = true;
     this.#search.stop();
     // A group that is about to be founded or entered is entered, and then left.
-    if (this.lives.current === null) await this.#keeper.stop();
-    if (this.lives.isChanging) await this.lives.settled();
-    const life = this.lives.current;
+    if (this.replicas.current === null) await this.#keeper.stop();
+    if (this.replicas.isChanging) await this.replicas.settled();
+    const life = this.replicas.current;
     if (life === null) return;
     const isLast = await life.leave(drainTimeoutMs);
     if (!isLast) return;
     // Nobody may come in any more, nor hear from this member that the group lease goes on, also not after a restart.
-    await this.lives.finish();
+    await this.replicas.finish();
     await this.#keeper.release(life.groupId, Math.ceil(life.core.promise.largestMs));
   }
 
   async close(): Promise<void> {
     this.#search.stop();
     await this.#keeper.close();
-    if (this.lives.isChanging) await this.lives.settled();
-    await this.lives.current?.stop();
+    if (this.replicas.isChanging) await this.replicas.settled();
+    await this.replicas.current?.stop();
     await this.options.transport.close();
     this.options.groupLease.close();
     await this.options.storage.close();
@@ -175,28 +175,28 @@ export class TenureNode {
 
   changed(now?: Now): void {
     for (const listener of this.#listeners) listener(now);
-    if (this.#hearsNobody(now)) this.#search.begin();
+    if (this.#hasNoLeader(now)) this.#search.begin();
   }
 
   /** In no group, nor about to enter one. */
-  get #isHomeless(): boolean {
-    return this.lives.current === null && !this.lives.isChanging && !this.#leaving && !this.#failed;
+  get #needsGroup(): boolean {
+    return this.replicas.current === null && !this.replicas.isChanging && !this.#leaving && !this.#failed;
   }
 
-  #hearsNobody(now?: Now): boolean {
-    if (this.lives.isChanging || this.#leaving || this.#failed) return false;
-    if (this.lives.current === null) return true;
-    const { core, lock } = this.lives.current;
+  #hasNoLeader(now?: Now): boolean {
+    if (this.replicas.isChanging || this.#leaving || this.#failed) return false;
+    if (this.replicas.current === null) return true;
+    const { core, lock } = this.replicas.current;
     const at = now ?? this.options.clock.now();
     return core.lockView(at).role !== "leader" && lock.isLeaderless(at);
   }
 
   /** Members of a group that this pod may join. They are asked once there is a connection, and again in each round. */
-  #met(members: readonly Member[]): void {
+  #onMembersFound(members: readonly Member[]): void {
     const { clock, transport } = this.options;
     for (const member of members) {
       this.peers.welcome(member, clock.monotonic());
-      if (this.#isHomeless) transport.sendTo(member.name, { kind: "joinRequest" });
+      if (this.#needsGroup) transport.sendTo(member.name, { kind: "joinRequest" });
     }
   }
 
@@ -207,9 +207,10 @@ export class TenureNode {
       connected: (peer, _groupId, version, revision) => {
         this.peers.connected(peer, { version, revision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
-        if (this.#isHomeless) transport.sendTo(peer.name, { kind: "joinRequest" });
+        if (this.#needsGroup) transport.sendTo(peer.name, { kind: "joinRequest" });
         // What it said first came before there was a connection to answer on, and its next word may be far off.
-        if (this.lives.current?.core.isRemoved(peer.id) === true) this.lives.current.joinRequests.turnAway(peer);
+        if (this.replicas.current?.core.isRemoved(peer.id) === true)
+          this.replicas.current.joinRequests.rejectRemoved(peer);
       },
       disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
       fault: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
@@ -223,15 +224,15 @@ export class TenureNode {
 
   #received(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
     const { clock } = this.options;
-    const life = this.lives.current;
+    const life = this.replicas.current;
     this.peers.heard(from, clock.monotonic());
     switch (message.kind) {
       case "joinRequest":
         this.peers.welcome(from, clock.monotonic());
         life?.joinRequests.asked(from, clock.now());
-        return life?.lookAtMembers(clock.now()) === true ? this.#keeper.hurry() : undefined;
+        return life?.reconcileMembership(clock.now()) === true ? this.#keeper.wake() : undefined;
       case "joinElsewhere":
-        return this.peers.leadsOn(from, message.leader) ? this.#met([message.leader]) : undefined;
+        return this.peers.leadsOn(from, message.leader) ? this.#onMembersFound([message.leader]) : undefined;
       case "joinAccepted":
         return this.#joined(message.snapshot);
       case "removed":
@@ -241,9 +242,9 @@ export class TenureNode {
         if (life === null || groupId !== life.groupId) return;
         // Also one that is in no configuration of this node: those may be old, and the answers say newer ones.
         this.peers.welcome(from, clock.monotonic());
-        if (life.core.isRemoved(from.id)) return life.joinRequests.turnAway(from);
+        if (life.core.isRemoved(from.id)) return life.joinRequests.rejectRemoved(from);
         if (isLockMessage(message)) return life.namedLocks.step({ kind: "message", from, message });
-        if (life.offer({ kind: "message", from, message, isEarlier: revision < KNOWS_PAIRS })) return;
+        if (life.offer({ kind: "message", from, message, isEarlier: revision < MIN_REVISION_TWO_VOTERS })) return;
         this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
     }
   }
@@ -251,30 +252,30 @@ export class TenureNode {
   /** A leader says that a committed configuration names this incarnation. It has never voted or promised anything. */
   #joined(snapshot: Snapshot): void {
     const { configuration, groupId, tokenBase } = snapshot;
-    const newest = this.#keeper.sight?.object?.record?.tokenBase ?? 0;
+    const newest = this.#keeper.observed?.object?.record?.tokenBase ?? 0;
     // G5: the group may be over.
-    if (!isMemberOf(configuration, this.lives.me().id) || !this.#isHomeless || tokenBase < newest) return;
-    void this.lives.join(snapshot, this.#keeper.validityOf(groupId));
+    if (!isMemberOf(configuration, this.replicas.me().id) || !this.#needsGroup || tokenBase < newest) return;
+    void this.replicas.join(snapshot, this.#keeper.validityOf(groupId));
   }
 
   #removed(): void {
-    if (this.lives.isChanging || this.#leaving) return;
+    if (this.replicas.isChanging || this.#leaving) return;
     this.observe({ kind: "removed" });
-    void this.lives.end();
+    void this.replicas.end();
   }
 
-  #heard(outcome: Outcome): Promise<void> | void {
+  #onGroupLeaseOutcome(outcome: Outcome): Promise<void> | void {
     switch (outcome.kind) {
       case "founded":
-        return this.lives.found(outcome.record, outcome.predecessor, outcome.validity);
+        return this.replicas.bootstrap(outcome.record, outcome.predecessor, outcome.validity);
       case "over":
         this.observe({ kind: "groupOver", groupId: outcome.groupId });
-        return this.lives.end();
+        return this.replicas.end();
       case "namedAlone":
-        return this.lives.current?.perform(outcome);
+        return this.replicas.current?.perform(outcome);
       case "prolonged": {
-        if (this.lives.current?.groupId !== outcome.groupId || this.lives.isChanging) return;
-        this.lives.current.offer({ kind: "groupLease", ...outcome.validity });
+        if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isChanging) return;
+        this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
         const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
         return this.observe({ kind: "groupLeaseRenewed", leftMs });
       }
@@ -283,20 +284,20 @@ export class TenureNode {
     }
   }
 
-  #situation(now: Now): OwnSituation {
-    const own = this.lives.current?.ownGroup(now) ?? null;
-    const [durationMs, isBusy] = [this.lives.groupLeaseDurationMs(now), this.lives.isChanging || this.#failed];
+  #situation(now: Now): LocalState {
+    const own = this.replicas.current?.ownGroup(now) ?? null;
+    const [durationMs, isBusy] = [this.replicas.groupLeaseDurationMs(now), this.replicas.isChanging || this.#failed];
     return { own, durationMs, isLeaving: this.#leaving, isBusy, ...this.#search.situation(now) };
   }
 
-  #afterBatch(life: Life, batch: readonly Effects[], now: Now): void {
+  #afterBatch(life: Replica, batch: readonly Effects[], now: Now): void {
     const kinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
     if (kinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted")) this.peers.keep();
     this.peers.forget(now.monotonicMs);
     if (kinds.includes("removed")) return this.#removed();
     if (!this.#leaving && life.mayBeOut(now)) life.askToJoin();
-    if (life.lookAtMembers(now)) this.#keeper.hurry();
-    life.lookAtApplication(now);
-    if (life.mayWriteGroupLease(kinds, now)) this.#keeper.hurrySoon();
+    if (life.reconcileMembership(now)) this.#keeper.wake();
+    life.checkApplicationActivity(now);
+    if (life.mayWriteGroupLease(kinds, now)) this.#keeper.wakeDebounced();
   }
 }

@@ -4,11 +4,11 @@
  */
 import { type Now, term } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
-import type { Application, ClusterAnswer, HistoryAnswer, Overview, PeerFault } from "../ports/application.ts";
+import type { Application, ClusterResponse, HistoryResponse, Overview, PeerFault } from "../ports/application.ts";
 import type { NodeSample } from "../ports/observer.ts";
 import { allMembers } from "../raft/entry.ts";
 import { membersOf, silence, troubleOf } from "./cluster-view.ts";
-import type { LockRoom } from "./locks/room.ts";
+import type { NamedLockDriver } from "./locks/room.ts";
 import type { TenureNode } from "./node.ts";
 
 export class NodeOverview implements Overview {
@@ -35,15 +35,15 @@ export class NodeOverview implements Overview {
     this.#startedAtMs = node.options.clock.monotonic();
   }
 
-  cluster(): ClusterAnswer {
+  cluster(): ClusterResponse {
     const { name, group, clock, timing, version } = this.#node.options;
-    const { life, groupId, tokenBase, peers, self, pod } = this.#node;
+    const { replica: life, groupId, tokenBase, peers, self, pod } = this.#node;
     const groupLeaseTrouble = this.#node.groupLease.trouble;
     const standing = this.#application.standing();
     const { leaseDurationMs, clockDrift } = timing;
     const base = { group, groupId, self: name, tokenBase, leaseDurationMs, standing, faults: this.#faults() };
     const now = clock.now();
-    const durationMs = this.#node.groupLease.sight?.object?.record?.durationMs;
+    const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
       leftMs: life?.groupLeaseLeftMs(now) ?? null,
       trouble: groupLeaseTrouble,
@@ -74,14 +74,14 @@ export class NodeOverview implements Overview {
     };
   }
 
-  history(): HistoryAnswer {
-    const { options, life } = this.#node;
+  history(): HistoryResponse {
+    const { options, replica: life } = this.#node;
     return { group: options.group, tenures: life?.history(options.clock.now()) ?? [] };
   }
 
   /** What a scrape reads. */
   sample(): NodeSample {
-    const { life, self, pod } = this.#node;
+    const { replica: life, self, pod } = this.#node;
     const now = this.#node.options.clock.now();
     const standing = this.#application.standing();
     const view = life?.core.view(now) ?? null;
@@ -105,12 +105,12 @@ export class NodeOverview implements Overview {
       eligible: pod.eligible,
       draining: life?.lock.draining ?? false,
       applicationSilentMs: pod.activity.silentMs(now.monotonicMs),
-      ...sampleOf(pod.asks.room, now),
+      ...sampleOf(pod.lockRequests.driver, now),
     };
   }
 }
 
-function sampleOf(room: LockRoom | null, now: Now): Pick<NodeSample, "locks" | "locksHeld"> {
+function sampleOf(room: NamedLockDriver | null, now: Now): Pick<NodeSample, "locks" | "locksHeld"> {
   const locksHeld = room?.holds.length ?? 0;
   const table = room?.table(now) ?? null;
   if (table === null) return { locksHeld, locks: null };

@@ -9,8 +9,8 @@ import { isLockMessage, type LockMessage } from "../locks/message.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Message } from "../raft/message.ts";
-import { Life } from "./life.ts";
-import { Pod } from "./lock/pod.ts";
+import { Replica } from "./life.ts";
+import { PodState } from "./lock/pod.ts";
 
 /** From about then on, a takeover takes as long as any later one. */
 const TAKEOVERS = 12;
@@ -54,9 +54,9 @@ export async function warmUp(timing: LeaseTiming, carry: (message: Message) => M
     const transport = { address: "", send, sendTo: () => false };
     const entropy = { id: () => self.id, seed: () => seed };
     const settings = { timing, priority: 0, drainTimeoutMs: 0, applicationTimeoutMs: 0, groupLeaseDurationMs: null };
-    return new Life({
+    return new Replica({
       node: { ...settings, clock, storage, transport, entropy },
-      pod: new Pod(clock, 0, timing.leaseDurationMs),
+      pod: new PodState(clock, 0, timing.leaseDurationMs),
       self,
       snapshot,
       state: { hardState, entries: [] },
@@ -68,7 +68,7 @@ export async function warmUp(timing: LeaseTiming, carry: (message: Message) => M
       fail: nothing,
     });
   });
-  const holder = (): Life | undefined => lives.find(({ lock }) => lock.standing(now).isLeader);
+  const holder = (): Replica | undefined => lives.find(({ lock }) => lock.status(now).isLeader);
   // The first leader is elected when time has passed; the others follow at once.
   for (let tick = 0; tick < MAX_TICKS && holder() === undefined; tick += 1) {
     const ms = Math.max(now.monotonicMs, Math.min(...lives.map(({ core }) => core.wakeAt(now))));

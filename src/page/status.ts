@@ -4,10 +4,10 @@
  */
 import { holderOf } from "../cli/holder.ts";
 import { lockRows } from "../cli/locks.ts";
-import { span } from "../cli/span.ts";
-import { troublesOf } from "../cli/trouble.ts";
-import type { ClusterAnswer, ClusterMember, HistoryAnswer } from "../ports/application.ts";
-import type { LocksAnswer } from "../ports/named-locks.ts";
+import { formatElapsed } from "../cli/span.ts";
+import { diagnose } from "../cli/trouble.ts";
+import type { ClusterResponse, ClusterMember, HistoryResponse } from "../ports/application.ts";
+import type { LockListResponse } from "../ports/named-locks.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
 import { type Dial, Ring, ROLES } from "./ring.ts";
 import { tenureRows } from "./tenures.ts";
@@ -19,9 +19,9 @@ const MAX_IN_RING = 7;
 
 /** What was seen, and when, on this page's clock. */
 interface Look {
-  readonly seen: ClusterAnswer;
+  readonly seen: ClusterResponse;
   readonly atMs: number;
-  readonly history: HistoryAnswer;
+  readonly history: HistoryResponse;
   readonly historyAtMs: number;
 }
 
@@ -38,14 +38,14 @@ async function read<T>(path: string): Promise<T> {
 async function lookAgain(): Promise<void> {
   try {
     if (!document.hidden) {
-      const cluster = await read<ClusterAnswer>("cluster");
+      const cluster = await read<ClusterResponse>("cluster");
       const atMs = performance.now();
       const seen = { ...cluster, members: cluster.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
       // Holders change when the answer for this pod's application does.
       const last = look;
       const isKnown = last?.seen.self === seen.self && last.seen.standing.index === seen.standing.index;
       const historyAtMs = isKnown ? last.historyAtMs : atMs;
-      const history = isKnown ? last.history : await read<HistoryAnswer>("history");
+      const history = isKnown ? last.history : await read<HistoryResponse>("history");
       look = { seen, atMs, history, historyAtMs };
       drawWords(look);
     }
@@ -63,12 +63,12 @@ function drawWords({ seen: cluster, atMs, history, historyAtMs }: Look): void {
   setText(byId("self"), `as ${cluster.self} sees it, term ${cluster.term}`);
   setText(byId("holder"), `${holder?.name ?? "Nobody"} holds the lock`);
   setAttributes(byId("holder"), { class: holder === null ? "trouble" : "" });
-  const since = typeof holder?.forMs === "number" ? [`for ${span(holder.forMs)}`] : [];
+  const since = typeof holder?.forMs === "number" ? [`for ${formatElapsed(holder.forMs)}`] : [];
   setText(
     byId("since"),
     [...since, ...(typeof holder?.token === "number" ? [`token ${holder.token}`] : [])].join(", "),
   );
-  const troubles = troublesOf(cluster).map(({ kind, text, hints }) =>
+  const troubles = diagnose(cluster).map(({ kind, text, hints }) =>
     element("li", kind, text, ...(hints.length === 0 ? [] : [element("pre", "", hints.join("\n"))])),
   );
   setChildren(byId("troubles"), troubles);
@@ -81,7 +81,7 @@ function drawWords({ seen: cluster, atMs, history, historyAtMs }: Look): void {
 
 function memberRow(member: ClusterMember, isHolder: boolean): HTMLElement {
   const { self, connected, lastContactMs, voter, version, eligible } = member;
-  const lost = lastContactMs === null ? "never heard" : `lost for ${span(lastContactMs)}`;
+  const lost = lastContactMs === null ? "never heard" : `lost for ${formatElapsed(lastContactMs)}`;
   const role = ROLES[member.role] ?? "unknown";
   const cells = [
     member.name,
@@ -108,7 +108,7 @@ function drawLeases({ seen, atMs }: Look): void {
     lockMs / leaseDurationMs,
     Math.min(1, groupMs / (seen.groupLease.wholeMs ?? Infinity)),
   ];
-  const groupLeft = groupMs === 0 ? "ended" : span(groupMs);
+  const groupLeft = groupMs === 0 ? "ended" : formatElapsed(groupMs);
   byId("lock").style.width = `${100 * lockPart}%`;
   byId("group-lease").style.width = `${100 * groupPart}%`;
   setText(byId("lock-left"), lockMs === 0 ? "ended" : `${(lockMs / 1_000).toFixed(1)} s`);
@@ -144,7 +144,7 @@ function frame(): void {
 /** They may be thousands, and do without a dial. */
 async function lookAtLocks(): Promise<void> {
   try {
-    const rows = document.hidden ? [] : lockRows(await read<LocksAnswer>("locks"));
+    const rows = document.hidden ? [] : lockRows(await read<LockListResponse>("locks"));
     if (!document.hidden) {
       byId("locks-title").hidden = rows.length === 0;
       const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", text))));

@@ -1,12 +1,12 @@
 /** Past holders on one time line. The log has no times, so there is a bar only for what this pod saw itself. */
-import { span } from "../cli/span.ts";
-import type { HistoryAnswer } from "../ports/application.ts";
+import { formatElapsed } from "../cli/span.ts";
+import type { HistoryResponse } from "../ports/application.ts";
 import { element } from "./dom.ts";
 
 const SHOWN = 16;
 
 /** @param passedMs since the answer */
-export function tenureRows({ tenures }: HistoryAnswer, isHeld: boolean, passedMs: number): readonly HTMLElement[] {
+export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, passedMs: number): readonly HTMLElement[] {
   const shown = tenures.slice(0, SHOWN);
   const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
   const wholeMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + passedMs);
@@ -22,7 +22,7 @@ export function tenureRows({ tenures }: HistoryAnswer, isHeld: boolean, passedMs
     const isSeen = firstSeenMs !== null;
     const cells = [
       name,
-      isNow ? `holds for ${span(heldMs)}` : isSeen ? `${how} after ${span(heldMs)}` : how,
+      isNow ? `holds for ${formatElapsed(heldMs)}` : isSeen ? `${how} after ${formatElapsed(heldMs)}` : how,
       // Nobody here knows when the oldest began.
       isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not seen by this pod",
       String(token),

@@ -21,7 +21,7 @@ export const REASONS = [
 export type Reason = (typeof REASONS)[number];
 
 /** The answer of `/leader`. Field names and order are the public contract. */
-export interface LeaderAnswer {
+export interface LeaderResponse {
   readonly isLeader: boolean;
   /** The current holder as far as this node knows. */
   readonly name: string | null;
@@ -73,7 +73,7 @@ export interface PeerFault {
   readonly agoMs: number;
 }
 
-export interface ClusterAnswer {
+export interface ClusterResponse {
   readonly group: string;
   readonly groupId: string | null;
   readonly self: string;
@@ -90,7 +90,7 @@ export interface ClusterAnswer {
   /** What stands in the way, in plain words; null when all is well. */
   readonly trouble: string | null;
   /** The present answer of `leader`, for people: it does not count as a question of the application. */
-  readonly standing: LeaderAnswer;
+  readonly standing: LeaderResponse;
   readonly members: readonly ClusterMember[];
   /** Newest first. */
   readonly faults?: readonly PeerFault[];
@@ -108,7 +108,7 @@ export interface PastTenure {
   readonly lastSeenMs: number | null;
 }
 
-export interface HistoryAnswer {
+export interface HistoryResponse {
   readonly group: string;
   /** Newest first, at most MAX_HISTORY. */
   readonly tenures: readonly PastTenure[];
@@ -121,7 +121,7 @@ export interface Application {
    * @param client the name of the process that asks: a token is for the first that asks under it. Without one it
    * gets the answer of the pod
    */
-  leader(client?: string | null): LeaderAnswer;
+  leader(client?: string | null): LeaderResponse;
   /** A connection of that process is open until the returned function is called, once. */
   connects(client: string): () => void;
   /** A question waits for its answer until the returned function is called, once. */
@@ -144,11 +144,11 @@ export interface Application {
   setEligible(eligible: boolean): Promise<void>;
   eligible(): boolean;
   /** The present answer of `leader`, for people: it does not count as a question of the application. */
-  standing(now?: Now): LeaderAnswer;
+  standing(now?: Now): LeaderResponse;
 }
 
 /** The group as people look at it. */
 export interface Overview {
-  cluster(): ClusterAnswer;
-  history(): HistoryAnswer;
+  cluster(): ClusterResponse;
+  history(): HistoryResponse;
 }

@@ -3,21 +3,21 @@
  * at every call, never cached; a doubt is "not the leader".
  */
 import type { FencingToken, Term } from "../base/types.ts";
-import { type LeaderAnswer, REASONS } from "./application.ts";
+import { type LeaderResponse, REASONS } from "./application.ts";
 
 /** Why a process has, or has not, a named lock. */
 export const LOCK_REASONS = [...REASONS, "free", "kept", "old-version"] as const;
 export type LockReason = (typeof LOCK_REASONS)[number];
 
 /** The answer of `/locks/NAME/leader`: that of `/leader`, with reasons of its own. */
-export type LockAnswer = Omit<LeaderAnswer, "reason"> & { readonly reason: LockReason };
+export type LockResponse = Omit<LeaderResponse, "reason"> & { readonly reason: LockReason };
 
 /** Why a process has, or has not, a share of a set. */
 export const SHARE_REASONS = [...REASONS, "old-version", "other-size"] as const;
 export type ShareReason = (typeof SHARE_REASONS)[number];
 
 /** The answer of `/shares/SET`: what one process has of the set. */
-export interface ShareAnswer {
+export interface ShareResponse {
   /** `wanted`: the group wants it back, when that suits. */
   readonly locks: readonly { readonly name: string; readonly token: FencingToken; readonly wanted: boolean }[];
   readonly self: string;
@@ -32,7 +32,7 @@ export interface ShareAnswer {
 }
 
 /** One process, and the lock that it asks for. */
-export interface LockQuestion {
+export interface LockRequest {
   /** See `isLockName`; or that of a share, see `shareName`. */
   readonly name: string;
   /** The name that the process has given itself; null: all that have none count as one. */
@@ -42,7 +42,7 @@ export interface LockQuestion {
 }
 
 /** The answer of `/locks`. */
-export interface LocksAnswer {
+export interface LockListResponse {
   readonly group: string;
   readonly self: string;
   /** The pod whose answer has all locks; null: none is known. */
@@ -68,35 +68,35 @@ export interface GroupLock {
  * What a waiting client is notified of: it holds the lock, the lock's state has changed, a client has its first
  * response from the leader, or the leader has no room for the lock.
  */
-export type LockNews = "turn" | "change" | "answer" | "refusal";
+export type LockNotification = "turn" | "change" | "answer" | "refusal";
 
 export interface NamedLocks {
   /**
    * A process asks. `isAnswered`: the leader has said who has the lock since this process began to ask. Throws
    * `too_many_locks`, also when a request is repeated, and the client is then no longer in the queue.
    */
-  ask(question: LockQuestion): { readonly answer: LockAnswer; readonly isAnswered: boolean };
+  ask(question: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean };
   /** The same for a share. */
-  share(question: LockQuestion): { readonly answer: ShareAnswer; readonly isAnswered: boolean };
+  share(question: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean };
   /** A connection of that process is open until the returned function is called, once. */
   connects(client: string): () => void;
   /**
    * A question waits for its answer until the returned function is called, once. `tell`: there may be another one.
    */
-  waits(question: LockQuestion, tell: (news: LockNews) => void): () => void;
+  waits(question: LockRequest, tell: (news: LockNotification) => void): () => void;
   /**
    * The client has stopped waiting. It keeps its place in the queue but is passed over until its next request, and a
    * grant that it has not received is released. Has no effect while the client has another request pending for the
    * lock.
    */
-  suspend(question: LockQuestion): void;
+  suspend(question: LockRequest): void;
   /** The same, and the client also loses its place. */
-  leave(question: LockQuestion): void;
+  leave(question: LockRequest): void;
   /**
    * "I have stopped; the next one may have it." For `keepMs`, nobody may.
    *
    * @param token the one that it gives up; null: whichever it has. Throws `not_holder`
    */
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void;
-  list(): LocksAnswer;
+  list(): LockListResponse;
 }

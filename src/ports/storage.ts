@@ -25,14 +25,14 @@ export interface Snapshot extends CoreSnapshot {
 }
 
 /** The last group of a directory that an earlier version wrote. It is over, and nobody else may know of it. */
-export interface EarlierGroup {
+export interface LegacyGroup {
   readonly tokenBase: number;
   /** The longest time for which its lock was promised. */
   readonly promiseMs: number;
 }
 
 export interface StoredState {
-  readonly earlier?: EarlierGroup;
+  readonly earlier?: LegacyGroup;
   readonly identity: Identity | null;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;

@@ -40,10 +40,10 @@ export interface LocalPeer {
 }
 
 /** From this revision on, a release knows the rule of two voters (src/raft/pair.ts). */
-export const KNOWS_PAIRS = 2;
+export const MIN_REVISION_TWO_VOTERS = 2;
 /** From these on, it gets messages about named locks, and about shares of their sets. */
-export const KNOWS_LOCKS = 2;
-export const KNOWS_SHARES = 3;
+export const MIN_REVISION_LOCKS = 2;
+export const MIN_REVISION_SHARES = 3;
 
 export interface TransportHandlers {
   /**
@@ -69,7 +69,7 @@ export interface TransportHandlers {
 }
 
 /** Who listens at an address that was asked. */
-export type Listening =
+export type ProbeResult =
   | {
       readonly kind: "peer";
       readonly member: Member;
@@ -98,7 +98,7 @@ export interface Transport {
    * Asks who listens there, and remembers where that peer is. Null: nobody, or nobody of this service whose group could
    * be this node's. Never rejects.
    */
-  ask(address: PeerAddress): Promise<Listening | null>;
+  ask(address: PeerAddress): Promise<ProbeResult | null>;
   /** Sends to the peer that is connected under that name. Returns false when the message was dropped. */
   sendTo(name: string, message: MembershipMessage): boolean;
   /**

@@ -13,7 +13,7 @@ import { logIndex, type Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
-import { needsToBeAlone } from "./pair.ts";
+import { needsTiebreaker } from "./pair.ts";
 import { appendOwn, openRound } from "./replication.ts";
 import type { CoreState } from "./state.ts";
 import { transferTarget } from "./transfer.ts";
@@ -40,7 +40,7 @@ function areVotersCommitted({ committedConfiguration, voters }: CoreState): bool
 /** Appends the configuration that `change` leads to; nothing where it is not allowed or changes nothing. */
 export function changeMembers(state: CoreState, change: MemberChange, now: Now, out: Outbox): void {
   const { leadership, log } = state;
-  if (leadership === null || !mayChange(state, now) || needsToBeAlone(state, change)) return;
+  if (leadership === null || !mayChange(state, now) || needsTiebreaker(state, change)) return;
   const configuration = changed(state, change);
   if (configuration === null) return;
   const index = logIndex(log.lastIndex + 1);

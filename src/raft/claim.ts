@@ -37,7 +37,7 @@ export function noteDeadline(state: CoreState, leadership: Leadership, now: Now)
   const end = leadership.tenancy.held ? lockEnd(state) : null;
   if (end === null) return;
   const until = now.monotonicMs + (end - now.holderMs);
-  leadership.toldUntil = monotonicMs(Math.max(leadership.toldUntil ?? until, until));
+  leadership.issuedDeadline = monotonicMs(Math.max(leadership.issuedDeadline ?? until, until));
 }
 
 /** With the noop, and again after a lapse. False where there is no claim to be made; else a round must carry it. */
@@ -68,7 +68,7 @@ export function reclaim(state: CoreState, out: Outbox): void {
   const { claim, held } = tenancy;
   if (claim === null || !held) return;
   tenancy.lapse();
-  leadership.toldUntil = null;
+  leadership.issuedDeadline = null;
   out.event({ kind: "released", claim, term });
   appendRelease(state, claim, out);
 }
@@ -77,7 +77,7 @@ export function reclaim(state: CoreState, out: Outbox): void {
 export function holdIfAllowed(state: CoreState, now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  const { tenancy, waitUntil, toldUntil } = leadership;
+  const { tenancy, waitUntil, issuedDeadline: toldUntil } = leadership;
   const { claim } = tenancy;
   if (claim === null || !tenancy.isSecured || tenancy.held || !state.eligible) return;
   if (now.monotonicMs < waitUntil || (toldUntil !== null && now.monotonicMs < toldUntil)) return;
@@ -100,11 +100,11 @@ export function committedAsLeader(state: CoreState, committed: readonly Entry[],
   for (const { index } of committed) if (index === tenancy.claim) tenancy.secured(index);
   // A member that a later configuration leaves out is still to hear that this one is committed.
   const isLatest = state.commitIndex >= state.log.configurationIndex;
-  if (isLatest && committed.some(({ kind }) => kind === "config")) bidFarewell(state, leadership, now, out);
+  if (isLatest && committed.some(({ kind }) => kind === "config")) dropRemovedMembers(state, leadership, now, out);
 }
 
 /** Sends a removed member the commit that removed it, then stops tracking it. */
-function bidFarewell(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
+function dropRemovedMembers(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
   const gone = [...leadership.progress.values()].filter(({ member }) => !state.isMember(member.id));
   for (const progress of gone) {
     sendAppend(state, progress, now, out);

@@ -21,7 +21,7 @@ import { changeMembers, mayChange } from "./change.ts";
 import { onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
 import { expire, reclaim } from "./claim.ts";
 import type { Effects, Input, MemberChange } from "./effect.ts";
-import { onAppendRequest, tellLeader } from "./follower.ts";
+import { onAppendRequest, replyToLeader } from "./follower.ts";
 import { checkState, checkTransition, remember } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
@@ -30,11 +30,11 @@ import type { Configuration, CoreSnapshot } from "./entry.ts";
 import type { Message } from "./message.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import { Outbox } from "./outbox.ts";
-import { forgetPartner, learnPartner, mayLead, namedAlone, needsToBeAlone, pairOf, type PairView } from "./pair.ts";
+import { forgetPartner, learnPartner, mayLead, setTiebreaker, needsTiebreaker, pairOf, type PairView } from "./pair.ts";
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
-import { doWhatIsDue, heir, resign, transferTarget } from "./transfer.ts";
+import { doWhatIsDue, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
 
@@ -74,7 +74,7 @@ export class Core {
   wakeAt(now: Now): MonotonicMs {
     const { leadership, electionDeadline } = this.#state;
     if (leadership === null) return electionDeadline;
-    const { resignation, tenancy, toldUntil } = leadership;
+    const { resignation, tenancy, issuedDeadline: toldUntil } = leadership;
     const instants: number[] = [leadership.nextRoundAt];
     // What was still ahead at the last step and is past by now has not been acted upon yet.
     const last = this.#lastNow;
@@ -111,7 +111,7 @@ export class Core {
 
   /** Whom a resignation at `now` would hand over to; null: nobody who is able. */
   transferTarget(to: string | null, now: Now): Member | null {
-    return transferTarget(this.#state, to, now) ?? heir(this.#state, to, now);
+    return transferTarget(this.#state, to, now) ?? pendingSuccessor(this.#state, to, now);
   }
 
   /** The token that a claim at this index has or had. */
@@ -186,7 +186,7 @@ export class Core {
 
   /** Whether the group's object has to name this leader alone before that change. */
   needsToBeAlone(change: MemberChange): boolean {
-    return needsToBeAlone(this.#state, change);
+    return needsTiebreaker(this.#state, change);
   }
 
   /** Until when this node has promised to stand by a leader, itself included; and the longest D. */
@@ -223,19 +223,19 @@ export class Core {
       case "reserve":
         return reserveTokens(state, input.entries, now, out);
       case "groupLease":
-        return state.prolongGroupLease(input.end, ceilingOf({ ...input, tokenBase: state.tokenBase }));
+        return state.extendGroupLease(input.end, ceilingOf({ ...input, tokenBase: state.tokenBase }));
       case "namedAlone":
-        return namedAlone(state.leadership, input.leadership);
+        return setTiebreaker(state.leadership, input.leadership);
       case "setEligible":
         state.eligible = input.eligible;
-        return tellLeader(state, now, out);
+        return replyToLeader(state, now, out);
       case "setAsking":
         state.asking = input.asking;
         state.named = input.named;
         return;
       case "leave":
         state.leaving = true;
-        return tellLeader(state, now, out);
+        return replyToLeader(state, now, out);
       case "change":
         return changeMembers(state, input.change, now, out);
       default:

@@ -54,7 +54,7 @@ export function hearAppend(state: CoreState, from: Member, heard: FromLeader, no
   state.leaderLeaseMs = heard.leaseDurationMs;
   state.attempts = 0;
   state.handedOverTo = null;
-  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.patienceMs);
+  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.electionTimeoutMs);
   return true;
 }
 
@@ -78,7 +78,7 @@ export function promiseAndReply(
  * Tells the leader at once that this node leaves, or whether it may hold. Each later reply repeats it, and round 0
  * acknowledges nothing.
  */
-export function tellLeader(state: CoreState, now: Now, out: Outbox): void {
+export function replyToLeader(state: CoreState, now: Now, out: Outbox): void {
   const leader = state.log.members.find((member) => member.id === state.leader);
   if (leader === undefined || leader.id === state.self.id) return;
   reply(state, leader, 0, true, logIndex(0), now, out);
@@ -130,7 +130,7 @@ function reply(
   const { term, eligible, asking, named, priority, leaving, tokenCeiling } = state;
   const leftMs = (state.groupLeaseEnd ?? now.holderMs) - now.holderMs;
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
-  const word = { life: state.life, at: now.holderMs };
+  const word = { life: state.bootId, at: now.holderMs };
   const about = { eligible, asking, ...(named ? { named } : {}), priority, leaving, groupLeaseLeftMs, word };
   out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...about, tokenCeiling });
 }

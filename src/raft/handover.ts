@@ -17,7 +17,12 @@ import type { CoreState, Progress } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
 /** Hands over to that member, if it has the whole log and all of it is committed. The caller's own tenure is over. */
-export function handOver(state: CoreState, { member, match, word, wordAt }: Progress, now: Now, out: Outbox): void {
+export function handOver(
+  state: CoreState,
+  { member, match, origin: word, originReceivedAt: wordAt }: Progress,
+  now: Now,
+  out: Outbox,
+): void {
   const { term, round, log, commitIndex } = state;
   const { lastIndex } = log;
   if (word === null || match !== lastIndex || commitIndex !== lastIndex) return;
@@ -30,7 +35,7 @@ export function handOver(state: CoreState, { member, match, word, wordAt }: Prog
   state.handedOverTo = member;
   // As if the successor had spoken just now.
   state.lastAppendAt = now.monotonicMs;
-  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.patienceMs);
+  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.electionTimeoutMs);
 }
 
 /**
@@ -42,7 +47,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   const isFollower = state.role === "follower" && state.leader === from.id && state.isVoter(state.self.id);
   if (!isFollower || term !== state.term || round < state.round || lastIndex !== state.log.lastIndex) return;
   // Said to an earlier process of this node, which may have led already.
-  if (word.life !== state.life) return;
+  if (word.life !== state.bootId) return;
   commitTo(state, lastIndex, out);
   const old = state.lock.latest;
   // The old leader's D may be longer than this node's.

@@ -14,9 +14,9 @@ import {
   type Now,
   type Term,
 } from "../base/types.ts";
-import { HolderLease, type Inheritance } from "../lease/holder-lease.ts";
+import { HolderLease, type TransferredLease } from "../lease/holder-lease.ts";
 import { newestOfMajority } from "../lease/majority.ts";
-import { Tenancy } from "../lease/tenancy.ts";
+import { ClaimState } from "../lease/tenancy.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { appendClaim, committedAsLeader } from "./claim.ts";
 import { commitTo } from "./commit.ts";
@@ -43,7 +43,7 @@ export function becomeLeader(state: CoreState, waitUntil: MonotonicMs, now: Now,
 export function lead(
   state: CoreState,
   waitUntil: MonotonicMs,
-  inherited: Inheritance | null,
+  inherited: TransferredLease | null,
   now: Now,
   out: Outbox,
 ): Leadership {
@@ -52,10 +52,10 @@ export function lead(
   state.leaderships += 1;
   const leadership: Leadership = {
     number: state.leaderships,
-    isNamedAlone: false,
+    holdsTiebreaker: false,
     electedAt: now,
     waitUntil,
-    toldUntil: null,
+    issuedDeadline: null,
     firstRound: (inherited?.round ?? 0) + 1,
     firstIndex: logIndex(log.lastIndex + 1),
     tookOver: inherited !== null,
@@ -63,7 +63,7 @@ export function lead(
     persisted: log.lastIndex,
     progress: new Map(),
     lease: new HolderLease(self.id, usableMs, inherited ?? { round: 0, end: null }),
-    tenancy: new Tenancy(),
+    tenancy: new ClaimState(),
     nextRoundAt: now.monotonicMs,
     resignation: null,
   };
@@ -88,8 +88,8 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   progress.named = reply.named ?? false;
   progress.priority = reply.priority;
   progress.leaving = reply.leaving;
-  progress.word = reply.word;
-  progress.wordAt = now.holderMs;
+  progress.origin = reply.word;
+  progress.originReceivedAt = now.holderMs;
   if (!reply.accepted) {
     // A reply that was overtaken must not undo what is known to match.
     const before = progress.next;
@@ -126,7 +126,7 @@ function prolongGroupLease(state: CoreState, { lease }: Leadership, reply: Appen
   const { round, groupLeaseLeftMs, tokenCeiling = state.tokenCeiling } = reply;
   const sentAt = lease.notedAt(round);
   if (sentAt === null || groupLeaseLeftMs <= 0) return;
-  state.prolongGroupLease(holderMs(sentAt + usableLeaseMs(groupLeaseLeftMs, state.timing.clockDrift)), tokenCeiling);
+  state.extendGroupLease(holderMs(sentAt + usableLeaseMs(groupLeaseLeftMs, state.timing.clockDrift)), tokenCeiling);
 }
 
 /** The node reports that its disk has caught up. */

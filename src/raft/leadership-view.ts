@@ -4,7 +4,7 @@
  */
 import type { HolderMs, LogIndex, Member, MemberId, MonotonicMs, Term } from "../base/types.ts";
 import { leaseEnd } from "./leadership.ts";
-import type { Word } from "./message.ts";
+import type { OriginTimestamp } from "./message.ts";
 import type { CoreState, Leadership } from "./state.ts";
 
 export interface LeadershipView {
@@ -14,7 +14,7 @@ export interface LeadershipView {
   /** As the latest configuration has it; null: none is known. */
   readonly leader: Member | null;
   /** Of this process, as its words have it. */
-  readonly life: number;
+  readonly bootId: number;
   /** When the promises end that this node made in earlier terms, or may have made before it started. */
   readonly earlierPromiseEnd: MonotonicMs;
   /** The longest D that it has promised, as long as anything may rest on that. */
@@ -51,15 +51,15 @@ export interface LeadingView {
   /** Whether the latest configuration has this member. */
   hasMember(member: MemberId): boolean;
   /** The newest word of a member, and when it was heard; null: none yet. */
-  wordOf(member: MemberId): { readonly word: Word; readonly at: HolderMs } | null;
+  lastContactOf(member: MemberId): { readonly word: OriginTimestamp; readonly at: HolderMs } | null;
 }
 
 export function leadershipViewOf(state: CoreState): LeadershipView {
-  const { term, round, life, earlierPromiseEnd, largestPromiseMs, handedOverTo, leadership, log } = state;
+  const { term, round, bootId: life, earlierPromiseEnd, largestPromiseMs, handedOverTo, leadership, log } = state;
   const leader = log.members.find(({ id }) => id === state.leader) ?? null;
   const leads = leadership === null ? null : leadingViewOf(state, leadership);
   const { longGrantsEnd } = state.promise;
-  return { term, round, leader, life, earlierPromiseEnd, largestPromiseMs, longGrantsEnd, handedOverTo, leads };
+  return { term, round, leader, bootId: life, earlierPromiseEnd, largestPromiseMs, longGrantsEnd, handedOverTo, leads };
 }
 
 function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
@@ -78,8 +78,8 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     voters: state.voterIds,
     isResigning: resignation !== null,
     hasMember: (member) => state.isMember(member),
-    wordOf: (member) => {
-      const { word = null, wordAt } = progress.get(member) ?? {};
+    lastContactOf: (member) => {
+      const { origin: word = null, originReceivedAt: wordAt } = progress.get(member) ?? {};
       return word === null || wordAt === undefined ? null : { word, at: wordAt };
     },
   };

@@ -13,7 +13,7 @@ import type { CoreSnapshot, Entry } from "./entry.ts";
  * When a node has said something, for nobody but itself: another one only sends it back, as it does with a round. So
  * the node knows that what it is told now was said later than that.
  */
-export interface Word {
+export interface OriginTimestamp {
   /** Of the process that said it: a number drawn at its start. */
   readonly life: number;
   /** By its own holder clock. */
@@ -100,7 +100,7 @@ export interface AppendReply {
   readonly groupLeaseLeftMs: number;
   /** The token ceiling that the sender knows (G8). Versions before 0.6.0 do not send it. */
   readonly tokenCeiling?: number;
-  readonly word: Word;
+  readonly word: OriginTimestamp;
 }
 
 /**
@@ -126,7 +126,7 @@ export interface Handover {
   /** What was left of the sender's lease, in ms, as it heard `word`; 0: nothing. */
   readonly leaseLeftMs: number;
   /** The last one of the receiver's. */
-  readonly word: Word;
+  readonly word: OriginTimestamp;
 }
 
 export type Message =

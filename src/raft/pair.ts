@@ -30,7 +30,7 @@ export function pairOf(state: CoreState): PairView | null {
   const { voterIds: voters, leadership, log, commitIndex, partner } = state;
   const other = otherVoter(state, log.configuration);
   if (other === null) return null;
-  const { number = null, isNamedAlone = false } = leadership ?? {};
+  const { number = null, holdsTiebreaker: isNamedAlone = false } = leadership ?? {};
   const isCommitted = commitIndex >= log.votersIndex;
   const isMutual = partner === other;
   return { voters, other, isCommitted, isMutual, leadership: number, isNamedAlone, heardAt: state.otherHeardAt };
@@ -42,12 +42,12 @@ function otherVoter({ self }: CoreState, { voters }: Configuration): MemberId | 
 }
 
 /** The object's writer says that its write has named this node alone in that leadership; or, null, that this ends. */
-export function namedAlone(leadership: Leadership | null, number: number | null): void {
-  if (leadership !== null) leadership.isNamedAlone = number === leadership.number;
+export function setTiebreaker(leadership: Leadership | null, number: number | null): void {
+  if (leadership !== null) leadership.holdsTiebreaker = number === leadership.number;
 }
 
 /** Whether the object has to name this leader alone before that change. */
-export function needsToBeAlone(state: CoreState, change: MemberChange): boolean {
+export function needsTiebreaker(state: CoreState, change: MemberChange): boolean {
   const changesVoters = change.kind === "promote" || (change.kind !== "addLearner" && state.isVoter(change.id));
   return changesVoters && pairOf(state)?.isNamedAlone === false;
 }

@@ -5,7 +5,7 @@
  */
 
 /** Numbers in [0, 1), by Steele & Vigna's SplitMix construction on 32 bits. */
-export class Dice {
+export class Prng {
   #state: number;
 
   constructor(seed: number) {

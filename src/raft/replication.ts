@@ -48,8 +48,8 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       priority: 0,
       leaving: false,
       isEarlier: false,
-      word: null,
-      wordAt: holderMs(0),
+      origin: null,
+      originReceivedAt: holderMs(0),
     };
     leadership.progress.set(member.id, fresh);
     return fresh;

@@ -18,15 +18,15 @@ import {
 import type { HolderLease } from "../lease/holder-lease.ts";
 import { VoterPromise } from "../lease/promise.ts";
 import { LockRegister, type LockState } from "../lease/register.ts";
-import type { Tenancy } from "../lease/tenancy.ts";
+import type { ClaimState } from "../lease/tenancy.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
 import type { Configuration, Entry } from "./entry.ts";
 import { type LogBase, RaftLog } from "./log.ts";
-import type { LeaseTerms, Word } from "./message.ts";
+import type { LeaseTerms, OriginTimestamp } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
-import { Dice } from "./random.ts";
+import { Prng } from "./random.ts";
 
 export interface CoreOptions {
   readonly self: Member;
@@ -67,9 +67,9 @@ export interface Progress {
   leaving: boolean;
   /** Its release does not know the rule of pair.ts. */
   isEarlier: boolean;
-  word: Word | null;
+  origin: OriginTimestamp | null;
   /** When `word` was heard. */
-  wordAt: HolderMs;
+  originReceivedAt: HolderMs;
 }
 
 /** A resignation, from the moment on which this leader does not hold any more. */
@@ -79,7 +79,7 @@ export interface Resignation {
   /** The name of the successor that was asked for; null: anybody. */
   readonly to: string | null;
   /** The last deadline that the application was told; null: it has stopped, or was told none. */
-  readonly toldUntil: MonotonicMs | null;
+  readonly issuedDeadline: MonotonicMs | null;
   readonly startedAt: MonotonicMs;
   /** Nobody can: when this node gives up the term, so that there is a new one. */
   stepsDownAt: MonotonicMs | null;
@@ -89,12 +89,12 @@ export interface Leadership {
   /** Tells it from all others of this process. */
   readonly number: number;
   /** See pair.ts. */
-  isNamedAlone: boolean;
+  holdsTiebreaker: boolean;
   readonly electedAt: Now;
   /** L5: the lock is not held before it. Later votes may bring it forward. */
   waitUntil: MonotonicMs;
   /** The last deadline that this node's own application may have been told; after a lapse it holds no sooner again. */
-  toldUntil: MonotonicMs | null;
+  issuedDeadline: MonotonicMs | null;
   readonly firstRound: number;
   /** Of its own entries. */
   readonly firstIndex: LogIndex;
@@ -104,7 +104,7 @@ export interface Leadership {
   persisted: LogIndex;
   readonly progress: Map<MemberId, Progress>;
   readonly lease: HolderLease;
-  readonly tenancy: Tenancy;
+  readonly tenancy: ClaimState;
   nextRoundAt: MonotonicMs;
   resignation: Resignation | null;
 }
@@ -119,14 +119,14 @@ export class CoreState {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly priority: number;
-  readonly dice: Dice;
+  readonly dice: Prng;
   readonly log: RaftLog;
   readonly tokenBase: number;
   readonly lock: LockRegister;
   readonly promise: VoterPromise;
   readonly bootedAt: Now;
   /** Tells this process from those before it. */
-  readonly life: number;
+  readonly bootId: number;
 
   term: Term;
   /** The newest round of this term that this node has sent or heard. */
@@ -180,17 +180,17 @@ export class CoreState {
     this.self = options.self;
     this.timing = options.timing;
     this.priority = options.priority;
-    this.dice = new Dice(options.seed);
+    this.dice = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);
     this.lock = new LockRegister(options.tokenBase, options.lock);
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;
     this.bootedAt = options.bootedAt;
-    this.life = options.seed;
+    this.bootId = options.seed;
     this.tokenBase = options.tokenBase;
     this.tokenCeiling = options.tokenBase;
-    if (options.groupLeaseEnd !== null) this.prolongGroupLease(options.groupLeaseEnd, ceilingOf(options));
+    if (options.groupLeaseEnd !== null) this.extendGroupLease(options.groupLeaseEnd, ceilingOf(options));
     // A node that has just joined has a snapshot of a term in which it has never voted.
     const behind = options.hardState.term < options.base.term;
     this.term = behind ? options.base.term : options.hardState.term;
@@ -201,7 +201,7 @@ export class CoreState {
     this.leaderLeaseMs = options.timing.leaseDurationMs;
     assert(this.log.lastTerm <= this.term, "no entry is newer than the current term");
     // Nobody has promised anything to anybody in a new group, so its first election need not wait for U.
-    const patience = this.largestPromiseMs === 0 ? 0 : this.patienceMs;
+    const patience = this.largestPromiseMs === 0 ? 0 : this.electionTimeoutMs;
     const isOnlyVoter = this.voters.length === 1 && this.isVoter(this.self.id);
     // There is nobody else to hear, or to leave the first try to.
     this.electionDeadline = isOnlyVoter
@@ -235,13 +235,13 @@ export class CoreState {
   }
 
   /** U of the leader last heard, in ms: within it a follower neither campaigns nor grants a PreVote. */
-  get patienceMs(): number {
+  get electionTimeoutMs(): number {
     return usableLeaseMs(this.leaderLeaseMs, this.timing.clockDrift);
   }
 
   /** `from` + `delayMs` + a random part of the election window: the first try, inside the drift margin. */
   drawFirstTry(from: MonotonicMs, delayMs: number): MonotonicMs {
-    return monotonicMs(from + delayMs + this.dice.next() * (this.leaderLeaseMs - this.patienceMs));
+    return monotonicMs(from + delayMs + this.dice.next() * (this.leaderLeaseMs - this.electionTimeoutMs));
   }
 
   /** A try that follows one that failed or another's: `delayMs`, then a random part of the wide spread. */
@@ -251,7 +251,7 @@ export class CoreState {
 
   /** A random instant soon after `from`; spread wider than the network is slow even where the drift bound is small. */
   drawSoon(from: MonotonicMs): MonotonicMs {
-    const spreadMs = Math.max(this.leaderLeaseMs - this.patienceMs, this.leaderLeaseMs / 8);
+    const spreadMs = Math.max(this.leaderLeaseMs - this.electionTimeoutMs, this.leaderLeaseMs / 8);
     return monotonicMs(from + this.dice.next() * spreadMs);
   }
 
@@ -279,7 +279,7 @@ export class CoreState {
   }
 
   /** Neither the end nor the ceiling ever falls, so an older report changes nothing. */
-  prolongGroupLease(end: HolderMs, tokenCeiling: number): void {
+  extendGroupLease(end: HolderMs, tokenCeiling: number): void {
     if (this.groupLeaseEnd === null || end > this.groupLeaseEnd) this.groupLeaseEnd = end;
     this.tokenCeiling = Math.max(this.tokenCeiling, tokenCeiling);
   }

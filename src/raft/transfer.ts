@@ -18,14 +18,14 @@ export function resign(state: CoreState, to: string | null, stopped: boolean, no
   const { leadership } = state;
   if (leadership === null || leadership.tenancy.revoked) return;
   const { claim, held } = leadership.tenancy;
-  const toldUntil = stopped ? null : leadership.toldUntil;
+  const toldUntil = stopped ? null : leadership.issuedDeadline;
   leadership.tenancy.revoke();
   if (claim !== null && held) out.event({ kind: "released", claim, term: state.term });
   // Carried out at the end of this step or a later one; see doWhatIsDue.
   const startedAt = now.monotonicMs;
-  leadership.resignation = { claim, to, toldUntil, startedAt, stepsDownAt: null };
+  leadership.resignation = { claim, to, issuedDeadline: toldUntil, startedAt, stepsDownAt: null };
   // A standby that answers from now on may become a voter, and take over.
-  const next = heir(state, to, now);
+  const next = pendingSuccessor(state, to, now);
   if (next !== null && !state.isVoter(next.id)) leadership.nextRoundAt = startedAt;
 }
 
@@ -37,7 +37,7 @@ function handOverWhenDue(
   now: Now,
   out: Outbox,
 ): void {
-  const { claim, to, toldUntil, startedAt, stepsDownAt } = resignation;
+  const { claim, to, issuedDeadline: toldUntil, startedAt, stepsDownAt } = resignation;
   const { leaseDurationMs, heartbeatIntervalMs } = state.timing;
   if (stepsDownAt !== null) {
     if (now.monotonicMs >= stepsDownAt) becomeFollower(state, state.term, null, now, out);
@@ -49,7 +49,7 @@ function handOverWhenDue(
   const able = successors(state, isLate ? null : to, now);
   const next = isLate ? able.find((progress) => hasAll(state, progress)) : able[0];
   if (next !== undefined && isOver) handOver(state, next, now, out);
-  const isHopeful = able.length > 0 || heir(state, to, now) !== null;
+  const isHopeful = able.length > 0 || pendingSuccessor(state, to, now) !== null;
   if (state.leadership === null || (isHopeful && now.monotonicMs < startedAt + leaseDurationMs)) return;
   // Nobody to hand over to: commit the release if that is possible, then a new term decides.
   if (claim !== null && isOver) appendRelease(state, claim, out);
@@ -81,10 +81,10 @@ function successors(state: CoreState, to: string | null, now: Now): readonly Pro
  * Where no voter can take over: who may be able to soon. A learner, which the node then makes a voter
  * (src/node/membership/policy.ts), or a voter that has not answered a new leader yet.
  */
-export function heir(state: CoreState, to: string | null, now: Now): Member | null {
+export function pendingSuccessor(state: CoreState, to: string | null, now: Now): Member | null {
   const { leadership } = state;
   if (leadership === null || transferTarget(state, null, now) !== null) return null;
-  const isNew = now.monotonicMs < leadership.electedAt.monotonicMs + state.patienceMs;
+  const isNew = now.monotonicMs < leadership.electedAt.monotonicMs + state.electionTimeoutMs;
   const mayCome = ({ member, heardAt }: Progress): boolean =>
     state.isVoter(member.id) ? isNew && heardAt === null : true;
   const others = trackedMembers(state, leadership).filter(mayCome);
@@ -94,7 +94,7 @@ export function heir(state: CoreState, to: string | null, now: Now): Member | nu
 /** Never heard counts as heard: see the callers. */
 function isAble(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
   const { member, heardAt, eligible, leaving, isEarlier } = progress;
-  const isRecent = heardAt === null || heardAt >= now.monotonicMs - state.patienceMs;
+  const isRecent = heardAt === null || heardAt >= now.monotonicMs - state.electionTimeoutMs;
   // A leader that leaves cannot remove itself: somebody has to lead, if only until an eligible one can.
   const isFit = eligible || (state.leaving && to === null && !leaving);
   return mayLead(state, member, isEarlier) && isFit && isRecent && (to === null || member.name === to);

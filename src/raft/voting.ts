@@ -37,7 +37,7 @@ function hearsLeader(state: CoreState, now: Now): boolean {
     return !state.leadership.tenancy.revoked && end !== null && now.holderMs < end;
   }
   const heardAt = state.leaderHeardAt;
-  return heardAt !== null && now.monotonicMs < heardAt + state.patienceMs;
+  return heardAt !== null && now.monotonicMs < heardAt + state.electionTimeoutMs;
 }
 
 /**

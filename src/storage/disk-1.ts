@@ -4,7 +4,7 @@
  * next start does the rest.
  */
 import * as v from "valibot";
-import type { EarlierGroup } from "../ports/storage.ts";
+import type { LegacyGroup } from "../ports/storage.ts";
 import { memberId, nameSchema } from "../schemas/state.ts";
 import { crc32 } from "./crc32.ts";
 import { corrupt, unknownVersion } from "./failures.ts";
@@ -27,7 +27,7 @@ const earlierShape = v.object({ tokenBase: count, promiseMs: v.pipe(v.number(), 
 const recordShape = v.object({ hardState: v.optional(v.object({ largestPromiseMs: v.number() })) });
 
 /** To be called before `wal` is read. Resolves to what a new group has to know of the one before it. */
-export async function carryOverDisk1(files: Files, walFile: string): Promise<{ readonly earlier?: EarlierGroup }> {
+export async function migrateFromV1(files: Files, walFile: string): Promise<{ readonly earlier?: LegacyGroup }> {
   const wal = await files.read(walFile);
   const version = wal === null ? null : versionOf(wal);
   const names = await files.list();

@@ -15,7 +15,7 @@ import { messageOf } from "../base/errors.ts";
 import { WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../base/limits.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../ports/storage.ts";
 import { lockDirectory } from "./directory-lock.ts";
-import { carryOverDisk1 } from "./disk-1.ts";
+import { migrateFromV1 } from "./disk-1.ts";
 import { corrupt, unreadable } from "./failures.ts";
 import { type Files, type OpenFile, replaceFile, TEMPORARY } from "./files.ts";
 import { StoredLog } from "./log.ts";
@@ -76,7 +76,7 @@ export class DiskStorage implements Storage {
   async load(): Promise<StoredState> {
     return this.#alone(async () => {
       assert(!this.#loaded, "storage is loaded once");
-      const earlier = await carryOverDisk1(this.#files, WAL_FILE);
+      const earlier = await migrateFromV1(this.#files, WAL_FILE);
       const bytes = await this.#files.read(WAL_FILE);
       this.#loaded = true;
       if (bytes === null) {

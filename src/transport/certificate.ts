@@ -9,7 +9,7 @@ import { TenureError } from "../base/errors.ts";
  * Valid are: a DNS name that covers `<name>.<service>` (a wildcard stands for one whole label; RFC 9525, 6.3), and the
  * DNS name `<service>` itself, letter by letter: a wildcard above the service is not a peer's. Null: it is a peer's.
  */
-export function objectionToCertificate(
+export function validateCertificate(
   certificate: X509Certificate | undefined,
   name: string,
   service: string,
@@ -23,12 +23,12 @@ export function objectionToCertificate(
 }
 
 /** Whether a connection that began with this certificate has to be made again, so that TLS looks at the present one. */
-export function hasRunOut(certificate: X509Certificate | undefined): boolean {
+export function isExpired(certificate: X509Certificate | undefined): boolean {
   return certificate !== undefined && Date.now() > certificate.validToDate.getTime();
 }
 
 /** What is wrong with a chain that TLS did not accept, from OpenSSL's code, such as CERT_HAS_EXPIRED. */
-export function objectionToChain(code: string): TenureError {
+export function validateChain(code: string): TenureError {
   const hint = HINTS.find(([codes]) => codes.test(code))?.[1];
   const words = code.toLowerCase().replaceAll("_", " ");
   return objection(hint === undefined ? words : `${words}: ${hint}`);

@@ -23,7 +23,7 @@ export class Connection<Frame extends object> {
   readonly #reader: FrameReader;
   #error: Error | null = null;
   /** Set by an end or a failure of our own: what still comes is thrown away. */
-  #isDeaf = false;
+  #ignoresInput = false;
   #silentTicks = 0;
   #cut: NodeJS.Timeout | null = null;
 
@@ -57,22 +57,22 @@ export class Connection<Frame extends object> {
 
   /** False when the connection is closing. */
   write(frame: Buffer): boolean {
-    if (this.#isDeaf || !this.#socket.writable) return false;
+    if (this.#ignoresInput || !this.#socket.writable) return false;
     this.#socket.write(frame);
     return true;
   }
 
   /** Writes what is queued, then closes; cuts the connection when that takes longer than PEER_CLOSE_TIMEOUT_MS. */
   end(): void {
-    if (this.#isDeaf) return;
-    this.#isDeaf = true;
+    if (this.#ignoresInput) return;
+    this.#ignoresInput = true;
     this.#socket.end();
     this.#cut = setTimeout(() => this.#socket.destroy(), PEER_CLOSE_TIMEOUT_MS);
   }
 
   /** As `end`, after a last word if there is one; `closed` is told this error. */
   endWith(error: TenureError, lastWord: Buffer | null): void {
-    if (this.#isDeaf) return;
+    if (this.#ignoresInput) return;
     this.#error ??= error;
     if (lastWord !== null) this.write(lastWord);
     this.end();
@@ -80,7 +80,7 @@ export class Connection<Frame extends object> {
 
   /** Closes at once and drops what is queued. `closed` is told the error unless another came first. */
   fail(error: TenureError | null): void {
-    this.#isDeaf = true;
+    this.#ignoresInput = true;
     this.#error ??= error;
     this.#socket.destroy();
   }
@@ -96,18 +96,18 @@ export class Connection<Frame extends object> {
 
   #received(chunk: Buffer): void {
     this.#silentTicks = 0;
-    if (this.#isDeaf) return;
+    if (this.#ignoresInput) return;
     this.#reader.add(chunk);
-    for (let frames = 1; !this.#isDeaf; frames += 1) {
+    for (let frames = 1; !this.#ignoresInput; frames += 1) {
       const frame = this.#next();
       if (frame === null) return;
       this.#owner.frame(frame);
-      if (frames === MAX_FRAMES_AT_ONCE) this.#letOthersGoFirst();
+      if (frames === MAX_FRAMES_AT_ONCE) this.#yieldToEventLoop();
     }
   }
 
   /** Without it, the event loop reads up to 32 chunks of one connection before it looks at any other. */
-  #letOthersGoFirst(): void {
+  #yieldToEventLoop(): void {
     this.#socket.pause();
     setImmediate(() => this.#socket.resume());
   }

@@ -10,7 +10,7 @@ import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import { explain } from "./explain.ts";
 import type { Found, Introduced } from "./handshake.ts";
-import { Outgoing } from "./outgoing.ts";
+import { OutboundConnection } from "./outgoing.ts";
 import type { OutgoingPeer, TlsSide } from "./outgoing.ts";
 
 export interface DiallerEvents {
@@ -37,7 +37,7 @@ const NO_ADDRESS = new TenureError("peer_unreachable", "no address of it is know
 export class Dialler {
   readonly #options: DiallerOptions;
   #isStopped = false;
-  #outgoing: Outgoing | null = null;
+  #outgoing: OutboundConnection | null = null;
   /** Failed rounds in a row. */
   #failures = 0;
   /** Ends the wait between two rounds, if there is one. */
@@ -115,7 +115,7 @@ export class Dialler {
     const { name, local, tls, events } = this.#options;
     return new Promise((resolve) => {
       let wasGood = false;
-      this.#outgoing = new Outgoing({
+      this.#outgoing = new OutboundConnection({
         address,
         name,
         local,

@@ -4,7 +4,7 @@
  * The text of one cause is always the same: no port of ours, no time, no address of OpenSSL's memory.
  */
 import { systemCodeOf, TenureError } from "../base/errors.ts";
-import { objectionToChain } from "./certificate.ts";
+import { validateChain } from "./certificate.ts";
 
 const SYSTEM_TEXTS: ReadonlyMap<string, string> = new Map([
   ["ECONNREFUSED", "connection refused: nothing listens there"],
@@ -26,7 +26,7 @@ export function explain(error: Error): TenureError {
   if (code === null) return new TenureError("peer_unreachable", error.message);
   if (code.startsWith("ERR_SSL_")) return explainTls(code);
   // Those of a certificate's verification, such as CERT_HAS_EXPIRED, do not begin like those of the system.
-  if (!code.startsWith("E")) return objectionToChain(code);
+  if (!code.startsWith("E")) return validateChain(code);
   return new TenureError("peer_unreachable", SYSTEM_TEXTS.get(code) ?? code);
 }
 

@@ -6,21 +6,21 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { TenureError } from "../base/errors.ts";
 import { MAX_TLS_HANDSHAKE_BYTES } from "../base/limits.ts";
-import type { HandshakeRation, Step } from "./handshake-ration.ts";
+import type { HandshakeRateLimiter, Step } from "./handshake-ration.ts";
 
 type Done = (error?: Error | null) => void;
 
 export class HandshakeGate extends Duplex {
   readonly #socket: Socket;
   readonly #address: string;
-  readonly #ration: HandshakeRation;
+  readonly #ration: HandshakeRateLimiter;
   #isOpen = false;
   #receivedBytes = 0;
   /** What came last, until its turn. */
   #step: Step | null = null;
 
   /** `socket` may still be connecting. `address`: of the other end, whose time is counted. */
-  constructor(socket: Socket, address: string, ration: HandshakeRation) {
+  constructor(socket: Socket, address: string, ration: HandshakeRateLimiter) {
     super();
     this.#socket = socket;
     this.#address = address;

@@ -20,7 +20,7 @@ export interface Step {
   readonly work: () => void;
 }
 
-export class HandshakeRation {
+export class HandshakeRateLimiter {
   /** Those that wait for their turn, oldest first. */
   readonly #steps = new Set<Step>();
   /** The time that handshakes took by address, in ms, until a peer is found there; the latest last. */

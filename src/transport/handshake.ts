@@ -5,7 +5,7 @@
 import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
 import { isLockMessage, withoutShares } from "../locks/message.ts";
-import { KNOWS_LOCKS, KNOWS_SHARES, type LocalPeer, type PeerMessage } from "../ports/transport.ts";
+import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES, type LocalPeer, type PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
@@ -54,8 +54,8 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
 /** The message, as a peer of that revision can read it; null: it knows nothing of it. */
 export function messageFor(revision: number, message: PeerMessage): PeerMessage | null {
   if (isLockMessage(message)) {
-    if (revision < KNOWS_LOCKS) return null;
-    return revision < KNOWS_SHARES ? withoutShares(message) : message;
+    if (revision < MIN_REVISION_LOCKS) return null;
+    return revision < MIN_REVISION_SHARES ? withoutShares(message) : message;
   }
   if (revision >= REVISION) return message;
   const known = { ...message };
@@ -87,7 +87,11 @@ export function refusalOf({ code, message }: TenureError): Refusal {
 }
 
 /** Null: nothing against it. `dialled`: the pod that this node looked for; null: anybody's. */
-export function objectionTo(local: LocalPeer, other: Hello | Welcome, dialled: string | null): TenureError | null {
+export function validateHandshake(
+  local: LocalPeer,
+  other: Hello | Welcome,
+  dialled: string | null,
+): TenureError | null {
   if (dialled !== null && other.from.name !== dialled) {
     return new TenureError("peer_name", `looked for ${dialled}, found ${other.from.name}`);
   }

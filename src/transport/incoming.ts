@@ -8,10 +8,10 @@ import { TenureError } from "../base/errors.ts";
 import { MAX_FRAME_BYTES, MAX_HANDSHAKE_FRAME_BYTES, PEER_PING_INTERVAL_MS, PEER_SILENCE_MS } from "../base/limits.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
-import { hasRunOut, objectionToCertificate } from "./certificate.ts";
+import { isExpired, validateCertificate } from "./certificate.ts";
 import { decodeDiallerFrame, decodeHello, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
-import { agreedGroupId, isSelf, objectionTo, refusalOf, revisionOf, welcomeTo } from "./handshake.ts";
+import { agreedGroupId, isSelf, validateHandshake, refusalOf, revisionOf, welcomeTo } from "./handshake.ts";
 import type { Introduced } from "./handshake.ts";
 import type { DiallerFrame, Hello, Refusal } from "./wire.ts";
 
@@ -46,7 +46,7 @@ const PONG = encode({ kind: "pong" });
 /** In ticks of PEER_PING_INTERVAL_MS. Who has nothing to say pings at every second one of its own. */
 const SILENT_TICKS = 2 * Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS) + 1;
 
-export class Incoming {
+export class InboundConnection {
   readonly #options: IncomingOptions;
   readonly #connection: Connection<Hello | DiallerFrame>;
   /** The name introduced, right or wrong, for faults. */
@@ -75,7 +75,7 @@ export class Incoming {
 
   /** Every PEER_PING_INTERVAL_MS: the dialler pings, so a connection without a byte is dead. */
   tick(): void {
-    if (hasRunOut(this.#options.tls?.certificate)) this.end();
+    if (isExpired(this.#options.tls?.certificate)) this.end();
     if (this.#connection.tick() < SILENT_TICKS) return;
     this.fail(new TenureError("peer_timeout", `nothing came for ${2 * PEER_SILENCE_MS} ms, not even a ping`));
   }
@@ -112,7 +112,9 @@ export class Incoming {
     }
     const { admit, asked } = this.#options.events;
     const objection =
-      untrusted ?? objectionTo(local, hello, null) ?? (hello.to === null ? null : admit(hello.from, hello.groupId));
+      untrusted ??
+      validateHandshake(local, hello, null) ??
+      (hello.to === null ? null : admit(hello.from, hello.groupId));
     if (objection !== null) return this.#refuse(objection);
     if (hello.to === null) {
       asked(hello.from, hello.groupId);
@@ -132,7 +134,7 @@ export class Incoming {
 
   #objectionToCertificate(hello: Hello): TenureError | null {
     const { tls } = this.#options;
-    return tls === null ? null : objectionToCertificate(tls.certificate, hello.from.name, tls.service);
+    return tls === null ? null : validateCertificate(tls.certificate, hello.from.name, tls.service);
   }
 
   #deliver(message: PeerMessage): void {

@@ -9,16 +9,16 @@ import type { Server as TlsServer, TLSSocket } from "node:tls";
 import { present } from "../base/assert.ts";
 import { systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_PEER_CONNECTIONS, MAX_PEER_PENDING, PEER_BACKLOG, PEER_HANDSHAKE_TIMEOUT_MS } from "../base/limits.ts";
-import { addressOf, oneTooMany } from "../net/crowd.ts";
+import { addressOf, pickEvictionVictim } from "../net/crowd.ts";
 import { listen } from "../net/listen.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
-import { objectionToChain } from "./certificate.ts";
+import { validateChain } from "./certificate.ts";
 import { explain } from "./explain.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
-import type { HandshakeRation } from "./handshake-ration.ts";
+import type { HandshakeRateLimiter } from "./handshake-ration.ts";
 import type { Caller, Introduced } from "./handshake.ts";
-import { Incoming } from "./incoming.ts";
+import { InboundConnection } from "./incoming.ts";
 import type { IncomingTls } from "./incoming.ts";
 import type { TlsSide } from "./outgoing.ts";
 import type { TlsFiles, TlsMaterial } from "./tls-files.ts";
@@ -46,7 +46,7 @@ interface Pending {
   readonly address: string;
   readonly timer: NodeJS.Timeout;
   /** Set once TLS is done, at once without TLS: it then tells its faults itself. */
-  incoming: Incoming | null;
+  incoming: InboundConnection | null;
 }
 
 export class Listener {
@@ -59,7 +59,7 @@ export class Listener {
   /** The oldest first. */
   readonly #pending = new Set<Pending>();
   /** By name and incarnation. */
-  readonly #peers = new Map<string, Incoming>();
+  readonly #peers = new Map<string, InboundConnection>();
 
   constructor(options: ListenerOptions) {
     this.#options = options;
@@ -119,7 +119,7 @@ export class Listener {
     };
     socket.on("close", () => this.#gone(pending));
     this.#pending.add(pending);
-    const tooMany = this.#pending.size > MAX_PEER_PENDING ? oneTooMany(this.#pending) : undefined;
+    const tooMany = this.#pending.size > MAX_PEER_PENDING ? pickEvictionVictim(this.#pending) : undefined;
     if (this.#options.tls === null) this.#introduce(pending, socket, null);
     else this.#secure(pending, this.#options.tls.ration);
     if (tooMany !== undefined) {
@@ -128,7 +128,7 @@ export class Listener {
     }
   }
 
-  #secure(pending: Pending, ration: HandshakeRation): void {
+  #secure(pending: Pending, ration: HandshakeRateLimiter): void {
     const gate = new HandshakeGate(pending.socket, pending.address, ration);
     gate.on("error", (error) => {
       if (error instanceof TenureError) this.#fail(pending, error);
@@ -148,7 +148,7 @@ export class Listener {
 
   #introduce(pending: Pending, socket: Socket, secured: TLSSocket | null): void {
     const { tls, local, events } = this.#options;
-    const incoming: Incoming = new Incoming({
+    const incoming: InboundConnection = new InboundConnection({
       socket,
       tls: tls === null || secured === null ? null : incomingTls(secured, tls.service),
       local,
@@ -169,7 +169,7 @@ export class Listener {
   }
 
   /** Moves a connection from the unfinished ones to the peers, in place of an older one of the same incarnation. */
-  #admit(pending: Pending, incoming: Incoming, caller: Caller): TenureError | null {
+  #admit(pending: Pending, incoming: InboundConnection, caller: Caller): TenureError | null {
     const { member } = caller;
     const peer = `${member.name} ${member.id}`;
     const older = this.#peers.get(peer);
@@ -184,7 +184,7 @@ export class Listener {
     return null;
   }
 
-  #forget(incoming: Incoming): void {
+  #forget(incoming: InboundConnection): void {
     const { member } = incoming;
     if (member === null) return;
     const peer = `${member.name} ${member.id}`;
@@ -229,5 +229,5 @@ function incomingTls(socket: TLSSocket, service: string): IncomingTls {
   const certificate = socket.getPeerX509Certificate();
   const isAccepted = socket.authorized && !socket.isSessionReused();
   const code = certificate === undefined ? "none was presented" : String(socket.authorizationError);
-  return { chainObjection: isAccepted ? null : objectionToChain(code), certificate, service };
+  return { chainObjection: isAccepted ? null : validateChain(code), certificate, service };
 }

@@ -3,43 +3,43 @@ import * as v from "valibot";
 import {
   MAX_CLIENT_LENGTH,
   MAX_LEASE_DURATION_MS,
-  MAX_LOCK_HEADS,
+  MAX_TRANSFERRED_WAITERS,
   MAX_LOCK_KEEP_MS,
   MAX_LOCK_PEERS,
   MAX_LOCK_ROWS,
   MAX_LOCKS,
   MAX_SHARED_LOCKS,
 } from "../base/limits.ts";
-import { lockSpanMs } from "../lease/timing.ts";
+import { namedLockTtlMs } from "../lease/timing.ts";
 import type {
-  LockAsk,
-  LockAskRow,
-  LockTable,
+  LockReport,
+  LockReportRow,
+  LockTableChunk,
   LockTablePeer,
   LockTableRow,
-  LockTell,
-  LockTellRow,
-  Seat,
-  ShareAskRow,
-  ShareTellRow,
+  LockUpdate,
+  LockUpdateRow,
+  Assignee,
+  ShareReportRow,
+  ShareUpdateRow,
 } from "../locks/message.ts";
 import { isLockName } from "../locks/name.ts";
 import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../schemas/state.ts";
-import { instant, spanUpTo, word } from "./spans.ts";
+import { instant, durationUpTo, word } from "./spans.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be the name of a lock");
 const flag = v.boolean();
 /** "" for those without one. */
 const CLIENT = new RegExp(`^[\\w.-]{0,${MAX_CLIENT_LENGTH}}$`, "u");
-const lockSpan = spanUpTo(lockSpanMs(MAX_LEASE_DURATION_MS));
-const keepMs = spanUpTo(MAX_LOCK_KEEP_MS);
-const waitedMs = spanUpTo(Number.MAX_SAFE_INTEGER);
+const lockSpan = durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS));
+const keepMs = durationUpTo(MAX_LOCK_KEEP_MS);
+const waitedMs = durationUpTo(Number.MAX_SAFE_INTEGER);
 
 const seatFields = {
   client: v.custom<string>((value) => typeof value === "string" && CLIENT.test(value), "must be the name of a process"),
   of: v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
 };
-const seat: Schema<Seat> = v.object(seatFields);
+const seat: Schema<Assignee> = v.object(seatFields);
 const set = v.custom<string>(
   (value) => typeof value === "string" && value.endsWith("/") && isLockName(`${value}0`),
   "must be the name of a set",
@@ -51,7 +51,7 @@ const rowsOf = <Row extends { readonly name: string }>(row: Schema<Row>): Schema
     v.check((rows) => new Set(rows.map((each) => each.name)).size === rows.length, "must name each lock once"),
   );
 
-const askRow: Schema<LockAskRow> = v.object({
+const askRow: Schema<LockReportRow> = v.object({
   name,
   token: v.nullable(token),
   held: flag,
@@ -62,9 +62,9 @@ const askRow: Schema<LockAskRow> = v.object({
   seat: v.exactOptional(seat),
 });
 
-const shareAskRow: Schema<ShareAskRow> = v.object({ set, ...seatFields, waitedMs: v.nullable(waitedMs) });
+const shareAskRow: Schema<ShareReportRow> = v.object({ set, ...seatFields, waitedMs: v.nullable(waitedMs) });
 
-export const lockAsk: Schema<LockAsk> = v.object({
+export const lockAsk: Schema<LockReport> = v.object({
   kind: v.literal("lockAsk"),
   term: liveTerm,
   round: count,
@@ -75,7 +75,7 @@ export const lockAsk: Schema<LockAsk> = v.object({
   shares: v.exactOptional(list(shareAskRow, 0, MAX_LOCK_ROWS)),
 });
 
-const tellRow: Schema<LockTellRow> = v.object({
+const tellRow: Schema<LockUpdateRow> = v.object({
   name,
   holder: v.nullable(nameSchema),
   token: v.nullable(token),
@@ -84,9 +84,9 @@ const tellRow: Schema<LockTellRow> = v.object({
   wanted: v.exactOptional(v.literal(true)),
 });
 
-const shareTellRow: Schema<ShareTellRow> = v.object({ set, of: v.nullable(count), refused: flag });
+const shareTellRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
 
-export const lockTell: Schema<LockTell> = v.object({
+export const lockTell: Schema<LockUpdate> = v.object({
   kind: v.literal("lockTell"),
   term: liveTerm,
   firstRound: count,
@@ -106,10 +106,10 @@ const tableRow: Schema<LockTableRow> = v.object({
   name,
   holder: v.nullable(v.object({ peer: count, token, seat: v.exactOptional(v.nullable(seat)) })),
   kept: v.nullable(v.object({ by: nameSchema, forMs: keepMs })),
-  waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_LOCK_HEADS),
+  waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_TRANSFERRED_WAITERS),
 });
 
-export const lockTable: Schema<LockTable> = v.pipe(
+export const lockTable: Schema<LockTableChunk> = v.pipe(
   v.object({
     kind: v.literal("lockTable"),
     term: liveTerm,

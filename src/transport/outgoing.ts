@@ -16,12 +16,12 @@ import {
   PEER_HANDSHAKE_TIMEOUT_MS,
 } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
-import { hasRunOut, objectionToCertificate, objectionToChain } from "./certificate.ts";
+import { isExpired, validateCertificate, validateChain } from "./certificate.ts";
 import { decodeAcceptorFrame, decodeAnswer, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
-import type { HandshakeRation } from "./handshake-ration.ts";
-import { agreedGroupId, introduce, isSelf, objectionTo, programOf, refusalOf, revisionOf } from "./handshake.ts";
+import type { HandshakeRateLimiter } from "./handshake-ration.ts";
+import { agreedGroupId, introduce, isSelf, validateHandshake, programOf, refusalOf, revisionOf } from "./handshake.ts";
 import type { Found, Introduced } from "./handshake.ts";
 import { Pings } from "./pings.ts";
 import type { TlsFiles } from "./tls-files.ts";
@@ -32,7 +32,7 @@ export interface TlsSide {
   readonly files: TlsFiles;
   /** Certificates are checked against it. */
   readonly service: string;
-  readonly ration: HandshakeRation;
+  readonly ration: HandshakeRateLimiter;
 }
 
 export interface OutgoingPeer extends Found {
@@ -96,7 +96,7 @@ interface Ready {
   readonly pings: Pings;
 }
 
-export class Outgoing {
+export class OutboundConnection {
   readonly #options: OutgoingOptions;
   #state: State;
   /** Ends a step that takes too long. */
@@ -147,7 +147,7 @@ export class Outgoing {
   /** Every PEER_PING_INTERVAL_MS. */
   tick(): void {
     if (this.#state.step !== "ready") return;
-    if (hasRunOut(this.#state.certificate)) this.#state.connection.end();
+    if (isExpired(this.#state.certificate)) this.#state.connection.end();
     else this.#state.pings.tick();
   }
 
@@ -190,7 +190,7 @@ export class Outgoing {
     if (state.step !== "securing") return;
     const { connection, secured } = state;
     if (secured?.authorized === false) {
-      const objection = objectionToChain(String(secured.authorizationError));
+      const objection = validateChain(String(secured.authorizationError));
       this.#state = { step: "distrusting", connection, secured, objection };
       return;
     }
@@ -250,9 +250,9 @@ export class Outgoing {
 
   #objectionTo(welcome: Welcome, certificate: X509Certificate | undefined): TenureError | null {
     const { name, local, tls } = this.#options;
-    const rules = objectionTo(local, welcome, name);
+    const rules = validateHandshake(local, welcome, name);
     if (rules !== null || tls === null) return rules;
-    return objectionToCertificate(certificate, welcome.from.name, tls.service);
+    return validateCertificate(certificate, welcome.from.name, tls.service);
   }
 
   #refused(state: State & Opened, refusal: Refusal): void {

@@ -10,7 +10,7 @@ import type { MemberId } from "../base/types.ts";
 import { isLockMessage } from "../locks/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type {
-  Listening,
+  ProbeResult,
   LocalPeer,
   MembershipMessage,
   PeerMessage,
@@ -23,12 +23,12 @@ import { AddressBook } from "./address-book.ts";
 import { encode, outsiderOf } from "./codec.ts";
 import { Dialler } from "./dialler.ts";
 import { explain } from "./explain.ts";
-import { HandshakeRation } from "./handshake-ration.ts";
+import { HandshakeRateLimiter } from "./handshake-ration.ts";
 import { type Caller, type Found, type Introduced, messageFor } from "./handshake.ts";
 import { Listener } from "./listener.ts";
 import type { TlsSide } from "./outgoing.ts";
 import { reachableHost } from "./own-address.ts";
-import { Questions } from "./questions.ts";
+import { Prober } from "./questions.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
 export interface PeerTransportOptions {
@@ -48,12 +48,12 @@ export interface PeerTransportOptions {
 export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
   readonly #book = new AddressBook();
-  readonly #questions: Questions;
+  readonly #questions: Prober;
   readonly #diallers = new Map<string, Dialler>();
   /** Diallers at work or on their way out, until their last connection is closed. */
   readonly #running = new Set<Promise<void>>();
   /** One for both directions: they share the event loop. */
-  readonly #ration = new HandshakeRation();
+  readonly #ration = new HandshakeRateLimiter();
   #members: readonly Member[] = [];
   #local: LocalPeer | null = null;
   #handlers: TransportHandlers | null = null;
@@ -67,7 +67,7 @@ export class PeerTransport implements Transport {
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#port = options.port;
-    this.#questions = new Questions({
+    this.#questions = new Prober({
       found: (peer, address) => this.#met(peer, address),
       failed: (error, address) => this.#fail(explain(error), hostPort(address)),
     });
@@ -136,7 +136,7 @@ export class PeerTransport implements Transport {
     this.#dialNew();
   }
 
-  async ask(address: PeerAddress): Promise<Listening | null> {
+  async ask(address: PeerAddress): Promise<ProbeResult | null> {
     if (hostPort(address) === this.#address) return null;
     return this.#questions.ask(address, { local: this.#localNow(), tls: this.#tlsSide() });
   }

@@ -2,43 +2,43 @@
  * Asks who listens at an address: this node introduces itself, reads the answer, and closes the connection.
  */
 import { systemCodeOf, TenureError } from "../base/errors.ts";
-import { MAX_PEER_QUESTIONS, PEER_QUESTION_TIMEOUT_MS } from "../base/limits.ts";
+import { MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
-import type { Listening } from "../ports/transport.ts";
-import { Outgoing } from "./outgoing.ts";
+import type { ProbeResult } from "../ports/transport.ts";
+import { OutboundConnection } from "./outgoing.ts";
 import type { OutgoingOptions, OutgoingPeer } from "./outgoing.ts";
 
 const UNCLEAR = { kind: "unclear" } as const;
 /** With these, a peer of this protocol says that it is there, and not for this node. */
 const CLEAR_REFUSALS: ReadonlySet<string> = new Set(["peer_group", "peer_name", "peer_certificate", "peer_too_many"]);
 
-export interface QuestionEvents {
+export interface ProbeEvents {
   found(peer: OutgoingPeer, address: PeerAddress): void;
   failed(error: Error, address: PeerAddress): void;
 }
 
-export class Questions {
-  readonly #events: QuestionEvents;
+export class Prober {
+  readonly #events: ProbeEvents;
   /** Connections, each with the promise of its end. */
-  readonly #open = new Map<Outgoing, Promise<void>>();
+  readonly #open = new Map<OutboundConnection, Promise<void>>();
   /** Who waits for one of them to end, in order. */
   readonly #waiting: (() => void)[] = [];
   #isClosed = false;
 
-  constructor(events: QuestionEvents) {
+  constructor(events: ProbeEvents) {
     this.#events = events;
   }
 
   /** Unclear when nobody answers within PEER_QUESTION_TIMEOUT_MS. A later answer is `found` all the same. */
-  async ask(address: PeerAddress, ends: Pick<OutgoingOptions, "local" | "tls">): Promise<Listening | null> {
-    while (this.#open.size >= MAX_PEER_QUESTIONS && !this.#isClosed) {
+  async ask(address: PeerAddress, ends: Pick<OutgoingOptions, "local" | "tls">): Promise<ProbeResult | null> {
+    while (this.#open.size >= MAX_CONCURRENT_PROBES && !this.#isClosed) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
     if (this.#isClosed) return null;
-    const { promise, resolve } = Promise.withResolvers<Listening | null>();
+    const { promise, resolve } = Promise.withResolvers<ProbeResult | null>();
     const closed = Promise.withResolvers<void>();
-    const timer = setTimeout(() => resolve(UNCLEAR), PEER_QUESTION_TIMEOUT_MS);
-    const outgoing = new Outgoing({
+    const timer = setTimeout(() => resolve(UNCLEAR), PROBE_TIMEOUT_MS);
+    const outgoing = new OutboundConnection({
       ...ends,
       address,
       name: null,
@@ -78,7 +78,7 @@ export class Questions {
 }
 
 /** What it says of an address that a question has failed there. */
-function meaningOf(error: Error): Listening | null {
+function meaningOf(error: Error): ProbeResult | null {
   if (!(error instanceof TenureError)) return systemCodeOf(error) === "ECONNREFUSED" ? null : UNCLEAR;
   if (error.code === "peer_protocol") return { kind: "otherProtocol", name: null };
   return CLEAR_REFUSALS.has(error.code) ? null : UNCLEAR;

@@ -4,13 +4,13 @@
  */
 import * as v from "valibot";
 import { MAX_APPEND_ENTRIES, MAX_GROUP_LEASE_DURATION_MS, MAX_LEASE_DURATION_MS, MAX_MEMBERS } from "../base/limits.ts";
-import { lockSpanMs } from "../lease/timing.ts";
+import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
 import { lockAsk, lockTable, lockTell } from "./lock-schemas.ts";
-import { spanUpTo, word } from "./spans.ts";
+import { durationUpTo, word } from "./spans.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
 const { liveTerm, memberId, memberSchema, snapshot, term } = state;
@@ -18,7 +18,7 @@ const { liveTerm, memberId, memberSchema, snapshot, term } = state;
 const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
 const flag = v.boolean();
 
-const spanMs = spanUpTo(MAX_LEASE_DURATION_MS);
+const spanMs = durationUpTo(MAX_LEASE_DURATION_MS);
 
 /** D of a leader: above 0, or no promise could be made of it. */
 const leaseMs = v.pipe(
@@ -28,7 +28,7 @@ const leaseMs = v.pipe(
 
 const leaseTerms = {
   leaseDurationMs: leaseMs,
-  longGrantsMs: v.exactOptional(spanUpTo(lockSpanMs(MAX_LEASE_DURATION_MS))),
+  longGrantsMs: v.exactOptional(durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS))),
 };
 
 const appendRequest: Schema<AppendRequest> = v.pipe(
@@ -59,7 +59,7 @@ const appendReply: Schema<AppendReply> = v.object({
   named: v.exactOptional(v.literal(true)),
   priority: integer,
   leaving: flag,
-  groupLeaseLeftMs: spanUpTo(MAX_GROUP_LEASE_DURATION_MS),
+  groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
   word,
 });

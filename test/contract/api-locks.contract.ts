@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import { LOCK_NEWS_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
+import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
 import { shareName } from "../../src/locks/name.ts";
 import { json, wire } from "../support/http.ts";
 import { startBench } from "../support/lock-api.ts";
@@ -51,7 +51,7 @@ describe("asking for a named lock", () => {
     const startedAt = performance.now();
     locks.giveTo("report", "app-3");
     const answer = await wait();
-    expect(performance.now() - startedAt).toBeGreaterThanOrEqual(LOCK_NEWS_MS - 1);
+    expect(performance.now() - startedAt).toBeGreaterThanOrEqual(WAITER_NOTIFY_DELAY_MS - 1);
     expect(json(answer)).toMatchObject({ isLeader: false, name: "app-3" });
     ({ index } = json(answer) as { index: number });
     const waiting = wait();

@@ -7,7 +7,7 @@ import Ajv2020 from "ajv/dist/2020.js";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import {
-  LOCK_PATIENCE_MS,
+  WAITER_TIMEOUT_MS,
   MAX_BODY_BYTES,
   MAX_HISTORY,
   MAX_LOCK_KEEP_MS,
@@ -15,7 +15,7 @@ import {
   MAX_NAME_LENGTH,
   MAX_SHARED_LOCKS,
   MAX_WAIT_MS,
-  SHARE_REST_MS,
+  REBALANCE_DELAY_MS,
 } from "../../src/base/limits.ts";
 import { ERRORS, TenureError } from "../../src/base/errors.ts";
 import { REASONS } from "../../src/ports/application.ts";
@@ -251,10 +251,10 @@ describe("the document", () => {
     expect(schemas["LockReason"]).toMatchObject({ enum: LOCK_REASONS });
     expect(schemas["ShareReason"]).toMatchObject({ enum: SHARE_REASONS });
     expect(schemas["ShareRequest"]).toMatchObject({ properties: { of: { maximum: MAX_SHARED_LOCKS } } });
-    expect(TEXT).toContain(`no process has joined for ${SHARE_REST_MS / 1_000} s`);
+    expect(TEXT).toContain(`no process has joined for ${REBALANCE_DELAY_MS / 1_000} s`);
     expect(schemas["LockResignRequest"]).toMatchObject({ properties: { keepMs: { maximum: MAX_LOCK_KEEP_MS } } });
     expect(TEXT).toContain(`The lock name: 1 to ${MAX_LOCK_NAME_BYTES} bytes`);
-    expect(TEXT).toContain(`stops polling for ${LOCK_PATIENCE_MS / 1_000} s is removed`);
+    expect(TEXT).toContain(`stops polling for ${WAITER_TIMEOUT_MS / 1_000} s is removed`);
     const codes = Object.entries(ERRORS).flatMap(([code, { status }]) => (status === 0 ? [] : [code]));
     const error = schemas["Error"] as { properties: { error: { properties: { code: { enum: string[] } } } } };
     expect(error.properties.error.properties.code.enum.toSorted()).toEqual(codes.toSorted());

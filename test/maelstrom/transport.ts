@@ -1,9 +1,9 @@
 /** The peers of a node under Maelstrom, whose network has no connections: each message says who speaks. */
 import type { MemberId } from "../../src/base/types.ts";
 import {
-  KNOWS_PAIRS,
-  KNOWS_SHARES,
-  type Listening,
+  MIN_REVISION_TWO_VOTERS,
+  MIN_REVISION_SHARES,
+  type ProbeResult,
   type LocalPeer,
   type PeerMessage,
   type Transport,
@@ -51,7 +51,7 @@ export class MaelstromTransport implements Transport {
     this.#greet();
   }
 
-  async ask({ port }: { readonly port: number }): Promise<Listening | null> {
+  async ask({ port }: { readonly port: number }): Promise<ProbeResult | null> {
     const who = (await this.#network.ask(this.#network.nodes[port - 1] ?? "", this.hello()))?.who;
     return who !== undefined && this.#suits(who) ? { kind: "peer", member: who.self, groupId: who.groupId } : null;
   }
@@ -80,10 +80,10 @@ export class MaelstromTransport implements Transport {
     const isNew = before?.self.id !== who.self.id || before.groupId !== who.groupId;
     if (isNew && this.#wanted.includes(from)) {
       this.#connected.set(from, who);
-      this.#handlers?.connected(who.self, this.#agreed(who), who.version, KNOWS_SHARES);
+      this.#handlers?.connected(who.self, this.#agreed(who), who.version, MIN_REVISION_SHARES);
     }
     if (message === undefined || to !== this.#local?.self.id) return;
-    this.#handlers?.message(who.self, message, this.#agreed(who), KNOWS_PAIRS);
+    this.#handlers?.message(who.self, message, this.#agreed(who), MIN_REVISION_TWO_VOTERS);
   }
 
   #greet(): void {

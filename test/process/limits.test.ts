@@ -19,7 +19,7 @@ import {
   MAX_WAIT_MS,
   MAX_WAITERS,
 } from "../../src/base/limits.ts";
-import type { LocksAnswer, ShareAnswer } from "../../src/ports/named-locks.ts";
+import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { ask, json, type Wire, wire } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
@@ -142,7 +142,7 @@ describe("at the limits", { timeout: TIMEOUT_MS }, () => {
     const setBytes = MAX_LOCK_NAME_BYTES - `/${MAX_SHARED_LOCKS - 1}`.length;
     const sets = Array.from({ length: MAX_LOCKS / MAX_SHARED_LOCKS }, (_, at) => longest(`set-${at}`, setBytes));
     const tokensOf = async (pod: Sidecar): Promise<string> => {
-      const { held } = (await call(pod, "GET", "/locks")) as LocksAnswer;
+      const { held } = (await call(pod, "GET", "/locks")) as LockListResponse;
       return held.map(({ token }) => token).join();
     };
     let tokens = "";
@@ -151,7 +151,7 @@ describe("at the limits", { timeout: TIMEOUT_MS }, () => {
       await openConnections(pod, 1, () => rawRequest("GET", `/locks/${sets[0]}%2F0/leader?client=${CLIENT}`));
       await group.until(`${MAX_LOCKS} locks`, async () => {
         const shares = sets.map((set) => call(pod, "PUT", `/shares/${set}?client=${CLIENT}`, { of: MAX_SHARED_LOCKS }));
-        const answers = (await Promise.all(shares)) as ShareAnswer[];
+        const answers = (await Promise.all(shares)) as ShareResponse[];
         return answers.flatMap(({ locks }) => locks).length === MAX_LOCKS ? true : null;
       });
       tokens = await tokensOf(pod);

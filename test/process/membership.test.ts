@@ -5,7 +5,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { ClusterAnswer } from "../../src/ports/application.ts";
+import type { ClusterResponse } from "../../src/ports/application.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, incarnationOf, journalOf, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
@@ -20,7 +20,7 @@ const HANDOVER = { env: { TENURE_SIGTERM: "handover" } };
 const QUICK = { env: { TENURE_GROUP_LEASE_DURATION: "3s" } };
 
 /** Waits until so many voters and learners are committed, and the holder is connected to all. */
-async function members(group: LocalGroup, voters: number, learners = 0): Promise<ClusterAnswer> {
+async function members(group: LocalGroup, voters: number, learners = 0): Promise<ClusterResponse> {
   return group.until(`${voters} voters and ${learners} learners`, async () => {
     const cluster = await (await group.holder()).cluster();
     const voting = cluster.members.filter(({ voter }) => voter).length;

@@ -1,6 +1,6 @@
 /** Named locks of real sidecars: a queue over three pods, a pod that is killed, and pods of a released version. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { LockAnswer, LocksAnswer } from "../../src/ports/named-locks.ts";
+import type { LockResponse, LockListResponse } from "../../src/ports/named-locks.ts";
 import { ask, json } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
@@ -11,15 +11,15 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const put = async ({ ports }: Sidecar, name: string, query = ""): Promise<LockAnswer> =>
+const put = async ({ ports }: Sidecar, name: string, query = ""): Promise<LockResponse> =>
   // The lock API's contract.
-  json(await ask({ port: ports.api, method: "PUT", path: `/locks/${name}/leader?${query}` })) as LockAnswer;
+  json(await ask({ port: ports.api, method: "PUT", path: `/locks/${name}/leader?${query}` })) as LockResponse;
 
 const resign = async ({ ports }: Sidecar, name: string, client: string): Promise<number> =>
   (await ask({ port: ports.api, method: "POST", path: `/locks/${name}/resign?client=${client}` })).status;
 
 /** Asks until it has the lock. */
-const hold = (group: LocalGroup, sidecar: Sidecar, name: string, client: string): Promise<LockAnswer> =>
+const hold = (group: LocalGroup, sidecar: Sidecar, name: string, client: string): Promise<LockResponse> =>
   group.until(`${client} to have ${name}`, async () => {
     const answer = await put(sidecar, name, `client=${client}`);
     return answer.isLeader ? answer : null;
@@ -40,7 +40,7 @@ describe("a named lock of three pods", () => {
     const second = await waiting;
     expect(second.isLeader).toBe(true);
     expect(second.token).toBeGreaterThan(first.token ?? 0);
-    const all = json(await ask({ port: leader.ports.api, path: "/locks" })) as LocksAnswer;
+    const all = json(await ask({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
     expect(all.locks).toEqual([expect.objectContaining({ name: "report", holder: other.name, token: second.token })]);
     expect(await leader.metric('tenure_locks{state="held"}')).toBe(1);
 

@@ -1,6 +1,6 @@
 /** Shares of real sidecars: 64 locks over three pods, and a leader of version 0.3.0, which knows none. */
 import { expect, it, onTestFinished } from "vitest";
-import type { LocksAnswer, ShareAnswer } from "../../src/ports/named-locks.ts";
+import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { ask, json } from "../support/http.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
@@ -12,12 +12,12 @@ retryTimeouts();
 
 const headers = { "content-type": "application/json" };
 
-const share = async ({ ports }: Sidecar, query = "client=a"): Promise<ShareAnswer> => {
+const share = async ({ ports }: Sidecar, query = "client=a"): Promise<ShareResponse> => {
   const body = '{"of":64}';
   // The lock API's contract.
   return json(
     await ask({ port: ports.api, method: "PUT", path: `/shares/orders?${query}`, headers, body }),
-  ) as ShareAnswer;
+  ) as ShareResponse;
 };
 
 it("64 locks are spread over three pods, and those that are wanted move when they are given back", async () => {
@@ -42,7 +42,7 @@ it("64 locks are spread over three pods, and those that are wanted move when the
     return (await share(other)).locks.length === 21 || null;
   });
   expect((await waiting).index, "a long poll hears of it").toBeGreaterThan(index);
-  const { locks } = json(await ask({ port: leader.ports.api, path: "/locks" })) as LocksAnswer;
+  const { locks } = json(await ask({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
   expect(locks?.filter(({ holder }) => holder === other.name)).toHaveLength(21);
   expect(locks).toHaveLength(64);
 });

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { brokenFacts, type Surface, surfaceOf } from "../../scripts/surface.ts";
-import { earlierMetrics } from "../../src/earlier/metrics.ts";
+import { legacyMetrics } from "../../src/earlier/metrics.ts";
 import { EVENTS } from "../../src/earlier/tables.ts";
 import { createMetrics } from "../../src/ops/metrics.ts";
 import { nodeSample } from "../support/node-sample.ts";
@@ -27,7 +27,7 @@ function today(): Surface {
     ready: () => true,
     version: "",
     watch: watchOptions(),
-    more: earlierMetrics(null),
+    more: legacyMetrics(null),
   });
   return new Map([
     ...surfaceOf(readTree()),

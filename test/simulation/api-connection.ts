@@ -5,13 +5,13 @@
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Callers, createCallers } from "../../src/api/callers.ts";
-import { askForLock, askForShare } from "../../src/api/lock-question.ts";
+import { handleLockRequest, handleShareRequest } from "../../src/api/lock-question.ts";
 import type { LockQuery, LongPollQuery } from "../../src/api/query.ts";
 import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_WAITERS } from "../../src/base/limits.ts";
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";
-import type { LockAnswer, ShareAnswer } from "../../src/ports/named-locks.ts";
+import type { LockResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { runAs } from "./api-timers.ts";
 import type { Life } from "./life.ts";
 
@@ -81,15 +81,15 @@ export class ApiConnection {
   }
 
   /** `PUT /locks/NAME/leader`. */
-  acquire(name: string, query: LockQuery, onResponse: OnResponse<LockAnswer>): void {
+  acquire(name: string, query: LockQuery, onResponse: OnResponse<LockResponse>): void {
     const question = { name, client: this.#client, wants: "lock" } as const;
-    this.#request(onResponse, (res, waiters) => askForLock(res, question, query, this.life.locks, waiters));
+    this.#request(onResponse, (res, waiters) => handleLockRequest(res, question, query, this.life.locks, waiters));
   }
 
   /** `PUT /shares/SET`, where `name` comes from `shareName`. */
-  share(name: string, poll: LongPollQuery | null, onResponse: OnResponse<ShareAnswer>): void {
+  share(name: string, poll: LongPollQuery | null, onResponse: OnResponse<ShareResponse>): void {
     const question = { name, client: this.#client, wants: "lock" } as const;
-    this.#request(onResponse, (res, waiters) => askForShare(res, question, poll, this.life.locks, waiters));
+    this.#request(onResponse, (res, waiters) => handleShareRequest(res, question, poll, this.life.locks, waiters));
   }
 
   /** `POST /locks/NAME/resign`. Returns false if the client had already lost the lock. */
@@ -119,7 +119,7 @@ export class ApiConnection {
     serverOf(this.life).callers.nameOf(req, this.#query);
   }
 
-  #request<Answer extends LockAnswer | ShareAnswer>(
+  #request<Answer extends LockResponse | ShareResponse>(
     onResponse: OnResponse<Answer>,
     handle: (res: ServerResponse, waiters: Waiters) => void,
   ): void {
@@ -148,7 +148,7 @@ export class ApiConnection {
     }
   }
 
-  #parse<Answer extends LockAnswer | ShareAnswer>(body: string): Response<Answer> {
+  #parse<Answer extends LockResponse | ShareResponse>(body: string): Response<Answer> {
     const parsed = JSON.parse(body) as Answer | { readonly error: { readonly code: string } };
     if ("error" in parsed) {
       if (parsed.error.code === "too_many_locks") return { kind: "refused" };

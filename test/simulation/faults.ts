@@ -309,7 +309,7 @@ export class Faults {
   /** A leader that does not hold yet gives up, as on SIGTERM: it hands over when its wait is over, not before. */
   #resignWaiting(target: Machine): boolean {
     if (target.paused || !target.leads || target.life?.seen?.held !== null) return false;
-    return target.life.node.life?.offer({ kind: "resign", to: null, stopped: false }) ?? false;
+    return target.life.node.replica?.offer({ kind: "resign", to: null, stopped: false }) ?? false;
   }
 
   #makeIneligible(target: Machine): boolean {
@@ -321,7 +321,7 @@ export class Faults {
     // It has been told to stop, finishes its work and says so; or it never does.
     if (held && chance.happens(0.5)) {
       this.undoLater(() => {
-        if (target.life === life && !target.paused && life?.node.life?.lock.draining === true)
+        if (target.life === life && !target.paused && life?.node.replica?.lock.draining === true)
           target.requests.resign(null);
       }, 0.3);
     }

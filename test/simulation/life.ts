@@ -146,7 +146,7 @@ export class Life {
 
   /** A core that nobody has seen yet: it begins with what is on the disk. */
   adopt(): void {
-    const core = this.node.life?.core ?? null;
+    const core = this.node.replica?.core ?? null;
     if (core !== null && core !== this.core && !this.ended) this.#begin(core);
   }
 

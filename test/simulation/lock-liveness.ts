@@ -2,8 +2,8 @@
  * Liveness of named locks once the group has a stable leader: locks become available, no waiter starves although other
  * clients time out and disconnect, shares become even, and requests beyond the limit are refused promptly.
  */
-import { LOCK_PATIENCE_MS, SHARE_WAIT_MS } from "../../src/base/limits.ts";
-import { lockSpanMs } from "../../src/lease/timing.ts";
+import { WAITER_TIMEOUT_MS, MAX_REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
+import { namedLockTtlMs } from "../../src/lease/timing.ts";
 import { shareName } from "../../src/locks/name.ts";
 import { ApiConnection } from "./api-connection.ts";
 import { describeNodes, longestLeaseMs, waitUntil } from "./calm.ts";
@@ -46,7 +46,7 @@ export function checkLockLiveness(world: World, clients: Clients, stableSinceMs:
 function recoveryMs(world: World): number {
   const { paceMs, honestDrift } = world.swarm;
   const leaseMs = longestLeaseMs(world);
-  return (lockSpanMs(leaseMs) + leaseMs + KEEP_PACES * paceMs + LOCK_PATIENCE_MS) / (1 - honestDrift);
+  return (namedLockTtlMs(leaseMs) + leaseMs + KEEP_PACES * paceMs + WAITER_TIMEOUT_MS) / (1 - honestDrift);
 }
 
 /**
@@ -113,7 +113,7 @@ function checkShares(world: World, users: readonly ShareUser[]): void {
     return each.length === 0 || (total === PARTITIONS && Math.max(...each) - Math.min(...each) <= 1);
   };
   const stepMs = responseMs(world);
-  const boundMs = SHARE_WAIT_MS / (1 - swarm.honestDrift) + 2 * (REVOCATION_PACES * swarm.paceMs + stepMs);
+  const boundMs = MAX_REBALANCE_DELAY_MS / (1 - swarm.honestDrift) + 2 * (REVOCATION_PACES * swarm.paceMs + stepMs);
   const missing = `an even assignment of ${PARTITIONS} partitions (it was ${counts().join(", ")})`;
   waitUntil(world, isEven, { untilMs: agenda.nowMs + boundMs, stepMs, rule: "even shares", missing });
 }
@@ -125,7 +125,7 @@ function checkShares(world: World, users: readonly ShareUser[]): void {
 function checkLimit(world: World): void {
   const { agenda, machines, swarm } = world;
   const boundMs = responseMs(world);
-  world.runUntil(agenda.nowMs + (KEEP_PACES * swarm.paceMs + LOCK_PATIENCE_MS) / (1 - swarm.honestDrift) + boundMs);
+  world.runUntil(agenda.nowMs + (KEEP_PACES * swarm.paceMs + WAITER_TIMEOUT_MS) / (1 - swarm.honestDrift) + boundMs);
   const served = machines.filter((machine) => isServed(world, machine));
   // The leader retains the requests of members that it cannot reach or that are ineligible, and those count as well.
   // That includes a pod that has been replaced, until the leader evicts it.

@@ -6,7 +6,7 @@
  * short, and it disconnects when it gives up waiting.
  */
 import type { LockQuery } from "../../src/api/query.ts";
-import type { LockAnswer } from "../../src/ports/named-locks.ts";
+import type { LockResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
 import type { Hold } from "./named-lock-checks.ts";
@@ -59,7 +59,7 @@ export class LockUser extends LockProgram<Attempt> {
     });
   }
 
-  #onResponse(attempt: Attempt, response: Response<LockAnswer>): void {
+  #onResponse(attempt: Attempt, response: Response<LockResponse>): void {
     const { chance, checks, swarm, tally } = this.around;
     const next = (action: () => void, delayMs = 0): void => this.later(attempt, delayMs, action);
     if (attempt.isHung) return;

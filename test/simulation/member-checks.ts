@@ -2,7 +2,7 @@
  * Members change one step at a time, each on top of a committed one, and a removed member never comes back
  * (dissertation, 4.1).
  */
-import { MAX_VOTERS, MEMBER_PATIENCE_MS } from "../../src/base/limits.ts";
+import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import type { MemberId } from "../../src/base/types.ts";
 import type { Configuration, Entry } from "../../src/raft/entry.ts";
 import type { CoreView } from "../../src/raft/view.ts";
@@ -71,7 +71,7 @@ export class MemberChecks {
       const incarnation = members.of(id);
       const isLeft = incarnation?.diedAtMs !== null || incarnation.machine.wasToldToGo;
       const heardAt = before.peers.find(({ member }) => member.id === id)?.heardAt ?? before.leaderSeenAt ?? nowMs;
-      const isGone = isLeft || leaving || nowMs - heardAt > MEMBER_PATIENCE_MS;
+      const isGone = isLeft || leaving || nowMs - heardAt > MEMBER_EVICTION_TIMEOUT_MS;
       check(isGone, "removal", () => `n${machine.position} removes ${name}, which is neither gone nor silent for long`);
     }
   }

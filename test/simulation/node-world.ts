@@ -5,7 +5,7 @@
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../../src/base/types.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
-import type { Standing } from "../../src/node/lock/answer.ts";
+import type { LeaderStatus } from "../../src/node/lock/answer.ts";
 import type { TenureNode } from "../../src/node/node.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { Core } from "../../src/raft/core.ts";
@@ -137,7 +137,7 @@ export class NodeWorld {
   }
 
   core(ordinal: number): Core | null {
-    return this.#machine(ordinal).life?.node.life?.core ?? null;
+    return this.#machine(ordinal).life?.node.replica?.core ?? null;
   }
 
   self(ordinal: number): Member {
@@ -155,13 +155,13 @@ export class NodeWorld {
   }
 
   /** What its application would be told at this instant. */
-  standing(ordinal: number): Standing {
-    return present(this.node(ordinal).life, "it is in a group").lock.standing(this.clock.now());
+  standing(ordinal: number): LeaderStatus {
+    return present(this.node(ordinal).replica, "it is in a group").lock.status(this.clock.now());
   }
 
   /** Those whose application would be told "leader" at this instant. */
   holders(): readonly number[] {
-    return this.ordinals().filter((ordinal) => this.node(ordinal).life !== null && this.standing(ordinal).isLeader);
+    return this.ordinals().filter((ordinal) => this.node(ordinal).replica !== null && this.standing(ordinal).isLeader);
   }
 
   leader(): number {
@@ -198,7 +198,7 @@ export class NodeWorld {
 
   /** The application of the holder hands over, and time passes until that one holds. */
   async moveTo(ordinal: number): Promise<void> {
-    const group = present(this.node(this.leader()).life, "the leader has a group");
+    const group = present(this.node(this.leader()).replica, "the leader has a group");
     const moved = group.lock.resign(nameOf(ordinal), null);
     await this.until(`${nameOf(ordinal)} holds`, () => this.holders()[0] === ordinal);
     await moved;

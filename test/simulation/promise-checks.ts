@@ -34,7 +34,7 @@ export class PromiseChecks {
   starts(life: Life): void {
     const { largestPromiseMs } = life.machine.disk.hardState;
     const before = largestPromiseMs > 0 ? this.#models.get(life) : undefined;
-    const isRestart = !life.node.lives.isChanging;
+    const isRestart = !life.node.replicas.isChanging;
     const deadline = before?.deadline ?? life.clock.monotonic() + (isRestart ? largestPromiseMs : 0);
     this.#models.set(life, { deadline, round: null, campaign: null });
   }

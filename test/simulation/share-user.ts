@@ -6,7 +6,7 @@
  */
 import type { LongPollQuery } from "../../src/api/query.ts";
 import { shareName } from "../../src/locks/name.ts";
-import type { ShareAnswer } from "../../src/ports/named-locks.ts";
+import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
 import type { Hold } from "./named-lock-checks.ts";
@@ -55,7 +55,7 @@ export class ShareUser extends LockProgram<Membership> {
     });
   }
 
-  #onResponse(membership: Membership, response: Response<ShareAnswer>): void {
+  #onResponse(membership: Membership, response: Response<ShareResponse>): void {
     const { chance, checks, swarm, tally } = this.around;
     const { client, of, holds, releasing } = membership;
     if (response.kind !== "answer") {

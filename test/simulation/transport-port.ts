@@ -12,14 +12,14 @@ import type { Member } from "../../src/raft/entry.ts";
 import type { Message } from "../../src/raft/message.ts";
 import type { PeerAddress } from "../../src/ports/discovery.ts";
 import {
-  type Listening,
+  type ProbeResult,
   type LocalPeer,
   type MembershipMessage,
   type PeerMessage,
   type Transport,
   type TransportHandlers,
-  KNOWS_PAIRS,
-  KNOWS_SHARES,
+  MIN_REVISION_TWO_VOTERS,
+  MIN_REVISION_SHARES,
 } from "../../src/ports/transport.ts";
 import { AddressBook } from "../../src/transport/address-book.ts";
 import { positionAt } from "./directory.ts";
@@ -82,7 +82,7 @@ export class SimulatedTransport implements Transport {
   }
 
   /** There and back, or nothing within a second. */
-  ask(address: PeerAddress): Promise<Listening | null> {
+  ask(address: PeerAddress): Promise<ProbeResult | null> {
     return new Promise((resolve) => {
       this.#soon(() => {
         const to = this.#reach(address);
@@ -233,7 +233,7 @@ export class SimulatedTransport implements Transport {
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
-    handlers.connected(peer, groupId, other.version, KNOWS_SHARES);
+    handlers.connected(peer, groupId, other.version, MIN_REVISION_SHARES);
     to.#soon(() => to.#calledBy(this));
     return true;
   }
@@ -270,7 +270,9 @@ export class SimulatedTransport implements Transport {
     if (isOther && this.#around.network.settings.ordered) return;
     if (groupId !== null && groupId !== this.#local.groupId) return;
     if (isOther) this.#around.tally.acrossLives += 1;
-    this.life.machine.whenAwake(this.life, () => this.#handlers?.message(from, message, groupId, KNOWS_PAIRS));
+    this.life.machine.whenAwake(this.life, () =>
+      this.#handlers?.message(from, message, groupId, MIN_REVISION_TWO_VOTERS),
+    );
   }
 }
 

@@ -6,9 +6,9 @@ import { TenureError } from "../../src/base/errors.ts";
 import { fencingToken, memberId, term } from "../../src/base/types.ts";
 import type {
   Application,
-  ClusterAnswer,
-  HistoryAnswer,
-  LeaderAnswer,
+  ClusterResponse,
+  HistoryResponse,
+  LeaderResponse,
   Overview,
   PastTenure,
   Reason,
@@ -76,7 +76,7 @@ export function createFakeApplication(): FakeApplication {
   const check = (): void => {
     if (broken !== null) throw broken;
   };
-  const answer = (): LeaderAnswer => {
+  const answer = (): LeaderResponse => {
     const nowMs = performance.now();
     const isLeader = token !== null && nowMs < deadlineMs;
     return {
@@ -178,7 +178,7 @@ function idOf(name: string): ReturnType<typeof memberId> {
   return memberId(Buffer.from(name.padEnd(16, "_")).toString("hex"));
 }
 
-function clusterAnswer(standing: LeaderAnswer): ClusterAnswer {
+function clusterAnswer(standing: LeaderResponse): ClusterResponse {
   const { self, group, name: holder } = standing;
   return {
     group,
@@ -210,7 +210,7 @@ function clusterAnswer(standing: LeaderAnswer): ClusterAnswer {
   };
 }
 
-function historyAnswer(): HistoryAnswer {
+function historyAnswer(): HistoryResponse {
   const past = (name: string, token: number, end: PastTenure["end"], firstSeenMs: number | null) => ({
     name,
     id: idOf(name),

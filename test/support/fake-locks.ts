@@ -2,9 +2,9 @@
 import { TenureError } from "../../src/base/errors.ts";
 import { fencingToken, term } from "../../src/base/types.ts";
 import type {
-  LockAnswer,
-  LockNews,
-  LockQuestion,
+  LockResponse,
+  LockNotification,
+  LockRequest,
   LockReason,
   NamedLocks,
   ShareReason,
@@ -25,7 +25,7 @@ interface Lock {
   holder: { readonly pod: string; readonly client: string | null; readonly token: number } | null;
   index: number;
   readonly line: (string | null)[];
-  readonly listeners: Map<(news: LockNews) => void, string | null>;
+  readonly listeners: Map<(news: LockNotification) => void, string | null>;
 }
 
 const SELF = "app-1";
@@ -54,7 +54,7 @@ export function createFakeLocks(): FakeLocks {
     lock.index += 1;
     tell(lock);
   };
-  const answer = (lock: Lock, client: string | null): LockAnswer => {
+  const answer = (lock: Lock, client: string | null): LockResponse => {
     const holder = unknown === null ? lock.holder : null;
     const isLeader = holder?.pod === SELF && holder.client === client;
     const reason = holder === null ? "free" : holder.pod === SELF ? "other-process" : "follower";
@@ -77,7 +77,7 @@ export function createFakeLocks(): FakeLocks {
   };
   return {
     heard,
-    ask({ name, client, wants }: LockQuestion) {
+    ask({ name, client, wants }: LockRequest) {
       check();
       const lock = find(name);
       heard.push(`${client ?? "somebody"} ${wants === "lock" ? "asks for" : "looks at"} ${name}`);

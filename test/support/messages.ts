@@ -11,7 +11,7 @@ import type {
   PreVoteRequest,
   VoteReply,
   VoteRequest,
-  Word,
+  OriginTimestamp,
 } from "../../src/raft/message.ts";
 import { D } from "./timing.ts";
 
@@ -85,7 +85,7 @@ export interface AppendReplyFields {
   readonly leaving?: boolean;
   readonly groupLeaseLeftMs?: number;
   readonly tokenCeiling?: number;
-  readonly word?: Word;
+  readonly word?: OriginTimestamp;
 }
 
 export function appendReply(atTerm: number, fields: AppendReplyFields = {}): AppendReply {
@@ -107,7 +107,7 @@ export function appendReply(atTerm: number, fields: AppendReplyFields = {}): App
 }
 
 /** What a node of the tests said at that time; their seed is 1. */
-export function wordAt(ms: number, life = 1): Word {
+export function wordAt(ms: number, life = 1): OriginTimestamp {
   return { life, at: holderMs(ms) };
 }
 

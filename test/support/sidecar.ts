@@ -9,7 +9,7 @@ import { request, Agent } from "node:http";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterAnswer } from "../../src/ports/application.ts";
+import type { ClusterResponse } from "../../src/ports/application.ts";
 import { Timeout } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
@@ -151,8 +151,8 @@ export class Sidecar {
     return JSON.parse(answer.text) as Leader;
   }
 
-  async cluster(): Promise<ClusterAnswer> {
-    return JSON.parse((await this.ask("GET", "/cluster")).text) as ClusterAnswer;
+  async cluster(): Promise<ClusterResponse> {
+    return JSON.parse((await this.ask("GET", "/cluster")).text) as ClusterResponse;
   }
 
   ask(method: string, path: string, options: AskOptions = {}): Promise<Answer> {

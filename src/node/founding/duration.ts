@@ -23,7 +23,7 @@ export const NEW_GROUP_MS = FEW_MS;
 /** What a pod goes by that knows no group, nor an object that says how long to wait. */
 export const UNKNOWN_GROUP_MS = MAJORITY_MS;
 
-export class Duration {
+export class GroupLeaseDuration {
   readonly #fixedMs: number | null;
   #currentMs: number;
   #next: { readonly ms: number; readonly since: MonotonicMs } | null = null;

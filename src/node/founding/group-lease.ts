@@ -7,7 +7,7 @@ import { usableLeaseMs } from "../../lease/timing.ts";
 import { ceilingOf } from "../../lease/token.ts";
 import type { GroupObject, GroupRecord } from "../../ports/group-lease.ts";
 
-export interface Sight {
+export interface ObservedLease {
   /** Null: there is no object. */
   readonly object: GroupObject | null;
   /** What the newest group wrote last, also where the object is missing or empty by now; null: never seen. */
@@ -27,17 +27,17 @@ export interface Validity {
   readonly tokenCeiling: number;
 }
 
-export class GroupLease {
+export class GroupLeaseTracker {
   readonly #clockDrift: number;
-  #sight: Sight | null = null;
-  #right: (Validity & { readonly groupId: string }) | null = null;
+  #sight: ObservedLease | null = null;
+  #validity: (Validity & { readonly groupId: string }) | null = null;
 
   constructor(clockDrift: number) {
     this.#clockDrift = clockDrift;
   }
 
   /** The object as last seen; null: never yet. */
-  get sight(): Sight | null {
+  get observed(): ObservedLease | null {
     return this.#sight;
   }
 
@@ -47,12 +47,12 @@ export class GroupLease {
    * @param asked when it was sent
    * @param longestGapMs from an answer to the next question, for what they show to count as unchanged
    */
-  answered(object: GroupObject | null, asked: Now, now: Now, longestGapMs: number): void {
+  onRead(object: GroupObject | null, asked: Now, now: Now, longestGapMs: number): void {
     const before = this.#sight;
     const isSame = before !== null && before.object?.version === object?.version;
     const record = object?.record ?? null;
     // A newer version was written after the last read that did not show it had been sent.
-    if (before !== null && !isSame && record !== null) this.#rely(record, before.askedAt);
+    if (before !== null && !isSame && record !== null) this.#extendValidity(record, before.askedAt);
     const isUnchanged = isSame && asked.monotonicMs - before.answeredAt <= longestGapMs;
     this.#sight = {
       ...this.#sightOf(object, asked, now),
@@ -62,8 +62,8 @@ export class GroupLease {
   }
 
   /** A write of this process has succeeded; `sent`: noted before it was sent. */
-  written(version: string, record: GroupRecord, sent: Now, now: Now): void {
-    this.#rely(record, sent.holderMs);
+  onWrite(version: string, record: GroupRecord, sent: Now, now: Now): void {
+    this.#extendValidity(record, sent.holderMs);
     this.#sight = this.#sightOf({ version, record }, sent, now);
   }
 
@@ -73,12 +73,12 @@ export class GroupLease {
   }
 
   validityOf(groupId: string): Validity | null {
-    if (this.#right?.groupId !== groupId) return null;
-    const { end, tokenCeiling } = this.#right;
+    if (this.#validity?.groupId !== groupId) return null;
+    const { end, tokenCeiling } = this.#validity;
     return { end, tokenCeiling };
   }
 
-  #sightOf(object: GroupObject | null, asked: Now, { monotonicMs, holderMs: firstSeenAt }: Now): Sight {
+  #sightOf(object: GroupObject | null, asked: Now, { monotonicMs, holderMs: firstSeenAt }: Now): ObservedLease {
     const record = object?.record ?? null;
     const before = this.#sight?.newest ?? null;
     const newest = record !== null && record.tokenBase >= (before?.tokenBase ?? 0) ? record : before;
@@ -86,11 +86,11 @@ export class GroupLease {
     return { object, newest, firstSeenAt, since, answeredAt, askedAt };
   }
 
-  #rely(record: GroupRecord, from: HolderMs): void {
+  #extendValidity(record: GroupRecord, from: HolderMs): void {
     const { groupId, durationMs, isReleased } = record;
     if (isReleased) return;
     const end = holderMs(from + usableLeaseMs(durationMs, this.#clockDrift));
     const known = this.endOf(groupId);
-    this.#right = { groupId, end: known === null || end > known ? end : known, tokenCeiling: ceilingOf(record) };
+    this.#validity = { groupId, end: known === null || end > known ? end : known, tokenCeiling: ceilingOf(record) };
   }
 }

@@ -7,9 +7,16 @@ import { type ErrorCode, TenureError } from "../../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../ports/group-lease.ts";
-import { GroupLease, type Sight, type Validity } from "./group-lease.ts";
-import { decide, type Decision, durationToWrite, type OwnGroup, type OwnSituation, type Step } from "./next-step.ts";
-import { GIVEN_UP, Patience } from "./patience.ts";
+import { GroupLeaseTracker, type ObservedLease, type Validity } from "./group-lease.ts";
+import {
+  decide,
+  type Decision,
+  durationToWrite,
+  type OwnGroup,
+  type LocalState,
+  type GroupLeaseAction,
+} from "./next-step.ts";
+import { GIVEN_UP, RequestCanceller } from "./patience.ts";
 
 /** The first pause after a failed request, and the longest: a fiftieth of T would be too rare where T is long. */
 const TAKEOVER_MS = 10;
@@ -40,13 +47,13 @@ export type Outcome =
   /** Once for each new reason. */
   | { readonly kind: "troubled"; readonly code: ErrorCode; readonly message: string };
 
-export interface KeeperOptions {
+export interface GroupLeaseManagerOptions {
   readonly store: GroupLeaseStore;
   readonly clock: Clock;
   readonly clockDrift: number;
   /** From 0 up to, not including, 1: so that pods do not ask in step. */
   readonly random: () => number;
-  readonly situation: (now: Now) => OwnSituation;
+  readonly situation: (now: Now) => LocalState;
   /** What a new group of this pod begins with, after the newest one that it knows. */
   readonly newGroup: (after: GroupRecord | null) => GroupRecord;
   /** Resolves once the pod has acted on it. */
@@ -62,10 +69,10 @@ interface Attempt {
   readonly over: string | null;
 }
 
-export class Keeper {
-  readonly #options: KeeperOptions;
-  readonly #lease: GroupLease;
-  readonly #patience: Patience;
+export class GroupLeaseManager {
+  readonly #options: GroupLeaseManagerOptions;
+  readonly #lease: GroupLeaseTracker;
+  readonly #patience: RequestCanceller;
   #attempt: Attempt | null = null;
   /** The last failure of each kind, until a request of that kind succeeds. */
   readonly #failures: { read: TenureError | null; write: TenureError | null } = { read: null, write: null };
@@ -80,20 +87,20 @@ export class Keeper {
   #willHurry = false;
   #running: Promise<void> = Promise.resolve();
 
-  constructor(options: KeeperOptions) {
+  constructor(options: GroupLeaseManagerOptions) {
     this.#options = options;
-    this.#lease = new GroupLease(options.clockDrift);
-    this.#patience = new Patience(options.clock);
+    this.#lease = new GroupLeaseTracker(options.clockDrift);
+    this.#patience = new RequestCanceller(options.clock);
     this.#random = options.random();
   }
 
-  get sight(): Sight | null {
-    return this.#lease.sight;
+  get observed(): ObservedLease | null {
+    return this.#lease.observed;
   }
 
   /** Half of the wait for a new group is still to come. */
   get isFresh(): boolean {
-    const { sight } = this;
+    const { observed: sight } = this;
     const waitMs = sight?.object?.record?.durationMs ?? 0;
     return sight !== null && this.#options.clock.monotonic() - sight.since < waitMs / 2;
   }
@@ -113,18 +120,18 @@ export class Keeper {
   }
 
   /** Something has changed that the next step may depend on. */
-  hurry(): void {
+  wake(): void {
     this.#wake?.();
   }
 
   /** Once a takeover that has just begun is over: somebody waits for that. */
-  hurrySoon(): void {
+  wakeDebounced(): void {
     if (this.#willHurry) return;
     this.#willHurry = true;
     const { clock } = this.#options;
     clock.wakeAt(monotonicMs(clock.monotonic() + TAKEOVER_MS), () => {
       this.#willHurry = false;
-      this.hurry();
+      this.wake();
     });
   }
 
@@ -132,14 +139,14 @@ export class Keeper {
   async close(): Promise<void> {
     this.#told = GIVEN_UP;
     const stopped = this.stop();
-    this.#patience.giveUp();
+    this.#patience.cancel();
     await stopped;
   }
 
   /** What is under way is to be known, within a while. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.hurry();
+    this.wake();
     await this.#patience.within(LAST_ANSWER_MS, this.#running);
   }
 
@@ -159,13 +166,13 @@ export class Keeper {
     // What this pod has seen may be older than its group.
     let isSeenNow = false;
     while (this.#options.clock.monotonic() < untilMs) {
-      const record = this.sight?.object?.record ?? null;
+      const record = this.observed?.object?.record ?? null;
       const isToBeReleased = record?.groupId === groupId && !record.isReleased;
       if (isToBeReleased)
         await this.#write({ ...record, isReleased: true, longestLeaseMs, leader: null, holder: null });
       else if (isSeenNow) return;
       if (this.trouble !== null) await this.#sleep(this.#retryMs);
-      await this.#look();
+      await this.#read();
       isSeenNow = this.#failures.read === null;
     }
   }
@@ -182,17 +189,17 @@ export class Keeper {
     const { clock, clockDrift, situation } = this.#options;
     const now = clock.now();
     const around = situation(now);
-    const groupId = this.sight?.object?.record?.groupId;
+    const groupId = this.observed?.object?.record?.groupId;
     const shownEnd = groupId === undefined ? null : this.#lease.endOf(groupId);
-    const [sight, retryAt, random] = [this.sight, this.#retryAt, this.#random];
+    const [sight, retryAt, random] = [this.observed, this.#retryAt, this.#random];
     return decide({ ...around, own: this.#withEnd(around.own), sight, retryAt, random, shownEnd, clockDrift }, now);
   }
 
-  async #carryOut(step: Exclude<Step, { readonly kind: "nothing" }>): Promise<void> {
+  async #carryOut(step: Exclude<GroupLeaseAction, { readonly kind: "nothing" }>): Promise<void> {
     const { onOutcome } = this.#options;
     switch (step.kind) {
       case "look":
-        return this.#look();
+        return this.#read();
       case "over":
         return onOutcome(step);
       case "renew":
@@ -208,7 +215,7 @@ export class Keeper {
 
   #newAttempt(predecessor: GroupRecord | null): Attempt {
     const { clock, newGroup } = this.#options;
-    const sight = present(this.sight, "a pod reads the Lease before it bootstraps a group");
+    const sight = present(this.observed, "a pod reads the Lease before it bootstraps a group");
     const record = newGroup(predecessor);
     const durationMs = durationToWrite(sight, record.durationMs, clock.now());
     return { record: { ...record, durationMs }, predecessor, over: sight.object?.version ?? null };
@@ -220,14 +227,14 @@ export class Keeper {
     return own === null || end === null || (own.end !== null && own.end > end) ? own : { ...own, end };
   }
 
-  async #look(): Promise<void> {
+  async #read(): Promise<void> {
     const { clock, situation, store } = this.#options;
     const asked = clock.now();
     try {
-      const object = await this.#patience.answerOf(store.read());
+      const object = await this.#patience.track(store.read());
       const now = clock.now();
       const waitMs = object?.record?.durationMs ?? situation(now).durationMs;
-      this.#lease.answered(object, asked, now, Math.max(waitMs / 5, MIN_GAP_MS));
+      this.#lease.onRead(object, asked, now, Math.max(waitMs / 5, MIN_GAP_MS));
       this.#succeeded("read");
       await this.#settleAttempt(object);
       this.#tellEnd(object);
@@ -241,14 +248,14 @@ export class Keeper {
     const { clock, store } = this.#options;
     const sent = clock.now();
     try {
-      const version = await this.#patience.answerOf(store.write(record, this.sight?.object?.version ?? null));
+      const version = await this.#patience.track(store.write(record, this.observed?.object?.version ?? null));
       if (version === null) {
         // Somebody else was first.
         this.#retryAt = clock.monotonic();
         return false;
       }
       const now = clock.now();
-      this.#lease.written(version, record, sent, now);
+      this.#lease.onWrite(version, record, sent, now);
       this.#succeeded("write");
       await this.#settleAttempt({ version, record });
       this.#tellEnd({ version, record });
@@ -295,7 +302,7 @@ export class Keeper {
     this.#told = message;
     this.#retryAt = monotonicMs(this.#options.clock.monotonic() + this.#retryMs);
     // The lock may wait for the first request that succeeds after an outage.
-    const mostMs = Math.max(MIN_RETRY_MS, (this.sight?.object?.record?.durationMs ?? Infinity) / 20);
+    const mostMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
     this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, mostMs);
   }
 

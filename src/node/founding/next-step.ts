@@ -3,11 +3,11 @@
  * looks again. A pure function of what is known, rule by rule (docs/internals/group-lease.md).
  */
 import { type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import { lockSpanMs, usableLeaseMs } from "../../lease/timing.ts";
+import { namedLockTtlMs, usableLeaseMs } from "../../lease/timing.ts";
 import { ceilingOf } from "../../lease/token.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
-import type { Sight } from "./group-lease.ts";
-import { isAlone, isLost, isPairDue, mayGoOnAlone, type OwnPair, pairFor } from "./two-voters.ts";
+import type { ObservedLease } from "./group-lease.ts";
+import { isAlone, isLost, isPairDue, mayFailOver, type OwnPair, pairFor } from "./two-voters.ts";
 
 /** The group that this pod is a member of. */
 export interface OwnGroup {
@@ -31,7 +31,7 @@ export interface OwnGroup {
 }
 
 /** What the node knows of itself. */
-export interface OwnSituation {
+export interface LocalState {
   readonly own: OwnGroup | null;
   /** T as this pod would set it, in ms: whole seconds. */
   readonly durationMs: number;
@@ -45,9 +45,9 @@ export interface OwnSituation {
   readonly isBusy: boolean;
 }
 
-export interface Situation extends OwnSituation {
+export interface PolicyInput extends LocalState {
   /** Null: no answer yet. */
-  readonly sight: Sight | null;
+  readonly sight: ObservedLease | null;
   /** The last request has failed, or somebody else was first: to look again then. Null: the object is as seen. */
   readonly retryAt: MonotonicMs | null;
   /** From 0 up to, not including, 1: so that pods do not ask in step. */
@@ -57,7 +57,7 @@ export interface Situation extends OwnSituation {
   readonly clockDrift: number;
 }
 
-export type Step =
+export type GroupLeaseAction =
   | { readonly kind: "nothing" }
   | { readonly kind: "look" }
   /** The group of this pod is over: forget it, and join as a new member. */
@@ -70,23 +70,23 @@ export type Step =
   | { readonly kind: "found"; readonly after: GroupRecord | null };
 
 export interface Decision {
-  readonly step: Step;
+  readonly step: GroupLeaseAction;
   /** When to decide again, if nothing happens before. */
   readonly againAt: MonotonicMs;
 }
 
 /** A step by what the object shows. */
-type Seen = Situation & { readonly sight: Sight };
+type Seen = PolicyInput & { readonly sight: ObservedLease };
 
-const NOTHING: Step = { kind: "nothing" };
-const LOOK: Step = { kind: "look" };
-const GIVE_BACK: Step = { kind: "giveBack" };
+const NOTHING: GroupLeaseAction = { kind: "nothing" };
+const LOOK: GroupLeaseAction = { kind: "look" };
+const GIVE_BACK: GroupLeaseAction = { kind: "giveBack" };
 /** How often a pod looks that has no group, or hears no leader: a group may be released, or founded, at any moment. */
 const SEARCHING_MS = 1_000;
 /** What is new without being urgent is written at most this often: the holder, for people, and a longer T. */
 const NEWS_INTERVAL_MS = 1_000;
 
-export function decide(situation: Situation, now: Now): Decision {
+export function decide(situation: PolicyInput, now: Now): Decision {
   const { sight, retryAt } = situation;
   if (sight === null || retryAt !== null) {
     // What was seen last may be out of date.
@@ -119,13 +119,13 @@ function changesAt({ own, sight, clockDrift }: Seen, now: Now): readonly number[
   return [lostAt, now.monotonicMs + renewMs].filter((at) => at > now.monotonicMs);
 }
 
-function nextStep(situation: Seen, now: Now): Step {
+function nextStep(situation: Seen, now: Now): GroupLeaseAction {
   const step = stepOf(situation, now);
   const isEnd = step.kind === "found" || (step.kind === "renew" && step.alone === null);
   return isEnd && situation.own?.pair?.isNamedAlone === true ? GIVE_BACK : step;
 }
 
-function stepOf(situation: Seen, now: Now): Step {
+function stepOf(situation: Seen, now: Now): GroupLeaseAction {
   const { own, sight, isLeaving, isBusy } = situation;
   const record = sight.object?.record ?? null;
   if (isBusy || (isLeaving && (own === null || own.standing === "alone"))) return NOTHING;
@@ -138,11 +138,11 @@ function stepOf(situation: Seen, now: Now): Step {
     }
     if (own.standing === "follows") return NOTHING;
   }
-  return mayFound(situation, record, now) ? { kind: "found", after: sight.newest } : NOTHING;
+  return mayBootstrap(situation, record, now) ? { kind: "found", after: sight.newest } : NOTHING;
 }
 
 /** G5. A missing or blank object, or one of before this group's time, is no reason, unless a group lives by it. */
-function isOver({ shownEnd }: Situation, own: OwnGroup, record: GroupRecord, now: Now): boolean {
+function isOver({ shownEnd }: PolicyInput, own: OwnGroup, record: GroupRecord, now: Now): boolean {
   if (record.groupId === own.groupId) return record.isReleased;
   return record.tokenBase > own.tokenBase || (runs(shownEnd, now) && !runs(own.end, now));
 }
@@ -182,7 +182,7 @@ function isRenewalDue(
   );
 }
 
-function renewal({ sight, durationMs }: Seen, own: OwnGroup, now: Now): Step {
+function renewal({ sight, durationMs }: Seen, own: OwnGroup, now: Now): GroupLeaseAction {
   const { groupId, tokenBase, leader, isVacant } = own;
   const wholeSecondsMs = durationToWrite(sight, durationMs, now);
   const before = sight.object?.record ?? null;
@@ -202,24 +202,24 @@ function renewal({ sight, durationMs }: Seen, own: OwnGroup, now: Now): Step {
  * Pods that cannot read the new version keep relying on the one it replaces, and a pod that starts later waits only for
  * the new duration. The new duration therefore covers whatever is left of the old one.
  */
-export function durationToWrite(sight: Sight, wantedMs: number, now: Now): number {
+export function durationToWrite(sight: ObservedLease, wantedMs: number, now: Now): number {
   const record = sight.object?.record;
   // Only named locks can outlive a released group, and none of them outlives its group lease.
-  const grantsMs = record?.isReleased === true ? lockSpanMs(record.longestLeaseMs ?? 0) : Infinity;
+  const grantsMs = record?.isReleased === true ? namedLockTtlMs(record.longestLeaseMs ?? 0) : Infinity;
   const leftMs = sight.since + Math.min(waitMs(sight, 0), grantsMs) - now.monotonicMs;
   return Math.ceil(Math.max(wantedMs, leftMs) / 1_000) * 1_000;
 }
 
 /** G6. A pod that hears a leader that may renew does not come here. */
-function mayFound(situation: Seen, record: GroupRecord | null, now: Now): boolean {
+function mayBootstrap(situation: Seen, record: GroupRecord | null, now: Now): boolean {
   const { sight, own, durationMs, isNobodyElse, othersMayHold } = situation;
   if (othersMayHold) return false;
-  if (record?.isReleased === true || mayGoOnAlone(own, record, now)) return true;
+  if (record?.isReleased === true || mayFailOver(own, record, now)) return true;
   if (sight.object === null && sight.newest === null && own === null && isNobodyElse) return true;
   return now.monotonicMs - sight.since >= waitMs(sight, durationMs);
 }
 
 /** T of the object, as last seen. */
-function waitMs({ object, newest }: Sight, unknownMs: number): number {
+function waitMs({ object, newest }: ObservedLease, unknownMs: number): number {
   return (object?.record ?? newest)?.durationMs ?? unknownMs;
 }

@@ -3,12 +3,12 @@
  * nothing is founded beside them, whatever the object says (docs/internals/group-lease.md#g6).
  */
 import { type MonotonicMs, monotonicMs } from "../../base/types.ts";
-import type { Listening } from "../../ports/transport.ts";
+import type { ProbeResult } from "../../ports/transport.ts";
 
 /** Some rounds of questions: a single one may get no answer from a pod that is only slow. */
 const ROUNDS_MS = 3_000;
 
-export class OtherProtocol {
+export class IncompatiblePeers {
   readonly #quietMs: number;
   /** The pods that answered so, by name or else address, with the address. They may be out of reach, and still hold. */
   readonly #pods = new Map<string, string>();
@@ -62,7 +62,7 @@ export class OtherProtocol {
   }
 
   /** What was heard at each address that the service lists. */
-  answered(answers: ReadonlyMap<string, Listening | null>, now: MonotonicMs): void {
+  answered(answers: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs): void {
     this.#unaskedUntil = now;
     for (const address of this.#doubts.keys()) if (!answers.has(address)) this.#doubts.delete(address);
     for (const [pod, address] of this.#pods) if (!answers.has(address)) this.#pods.delete(pod);
@@ -81,7 +81,7 @@ export class OtherProtocol {
     if (this.#pods.delete(name) || this.#outsiders.has(name)) this.#outsiders.set(name, monotonicMs(now + ROUNDS_MS));
   }
 
-  #hear(address: string, answer: Listening | null, now: MonotonicMs): void {
+  #hear(address: string, answer: ProbeResult | null, now: MonotonicMs): void {
     if (answer?.kind === "unclear") {
       if (!this.#doubts.has(address)) this.#doubts.set(address, monotonicMs(now + ROUNDS_MS));
       return;

@@ -3,7 +3,7 @@ import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { Transport } from "../../ports/transport.ts";
 import type { Core } from "../../raft/core.ts";
-import type { Lock } from "../lock/lock.ts";
+import type { DefaultLock } from "../lock/lock.ts";
 import type { JoinRequests } from "../membership/join-requests.ts";
 import type { OwnGroup } from "./next-step.ts";
 import { ownPairOf } from "./two-voters.ts";
@@ -14,7 +14,7 @@ interface Membership {
   readonly wantedTokenCeiling: number;
   readonly isShortOfTokens: boolean;
   readonly core: Core;
-  readonly lock: Lock;
+  readonly lock: DefaultLock;
   readonly joinRequests: JoinRequests;
 }
 
@@ -41,7 +41,7 @@ export function ownGroupOf(life: Membership, { self, node, vacantMs }: Around, n
     end: groupLeaseEnd,
     leader: leads ? transport.address : (known?.address ?? null),
     holder: current === null ? null : { name: current.holder.name, token: current.token },
-    pair: ownPairOf(core, self, joinRequests.wantsToBeAlone, timing.clockDrift, now),
+    pair: ownPairOf(core, self, joinRequests.wantsTiebreaker, timing.clockDrift, now),
     isVacant: vacantMs > 2 * timing.leaseDurationMs,
   };
 }

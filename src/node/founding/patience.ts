@@ -5,7 +5,7 @@ import type { Clock } from "../../ports/clock.ts";
 
 export const GIVEN_UP = "no answer before the pod had to end";
 
-export class Patience {
+export class RequestCanceller {
   readonly #clock: Clock;
   #giveUp: (() => void) | null = null;
 
@@ -14,7 +14,7 @@ export class Patience {
   }
 
   /** One request at a time. Rejects with `group_lease_unavailable` when it is given up. */
-  answerOf<T>(request: Promise<T>): Promise<T> {
+  track<T>(request: Promise<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     request.then(resolve, reject);
     this.#giveUp = () => reject(new TenureError("group_lease_unavailable", GIVEN_UP));
@@ -23,12 +23,12 @@ export class Patience {
 
   /** The request that is under way then is given up. */
   async within(durationMs: number, work: Promise<void>): Promise<void> {
-    const cancel = this.#clock.wakeAt(monotonicMs(this.#clock.monotonic() + durationMs), () => this.giveUp());
+    const cancel = this.#clock.wakeAt(monotonicMs(this.#clock.monotonic() + durationMs), () => this.cancel());
     await work;
     cancel();
   }
 
-  giveUp(): void {
+  cancel(): void {
     this.#giveUp?.();
   }
 }

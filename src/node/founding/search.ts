@@ -7,9 +7,9 @@ import { hostPort, parseHostPort } from "../../base/host-port.ts";
 import { type Member, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
-import type { Listening, Transport, TransportHandlers } from "../../ports/transport.ts";
-import type { OwnSituation } from "./next-step.ts";
-import { OtherProtocol } from "./other-protocol.ts";
+import type { ProbeResult, Transport, TransportHandlers } from "../../ports/transport.ts";
+import type { LocalState } from "./next-step.ts";
+import { IncompatiblePeers } from "./other-protocol.ts";
 
 /** Between two rounds: a newcomer is to be a member within a second, and one that finds nobody should be no burden. */
 const FIRST_PAUSE_MS = 50;
@@ -38,8 +38,8 @@ export interface SearchOptions {
   readonly foundNobody: () => void;
 }
 
-export class Search {
-  readonly otherProtocol: OtherProtocol;
+export class PeerSearch {
+  readonly otherProtocol: IncompatiblePeers;
   readonly #options: SearchOptions;
   #isStopped = false;
   #isRunning = false;
@@ -50,7 +50,7 @@ export class Search {
 
   constructor(options: SearchOptions) {
     this.#options = options;
-    this.otherProtocol = new OtherProtocol(options.leaseDurationMs);
+    this.otherProtocol = new IncompatiblePeers(options.leaseDurationMs);
   }
 
   /** What other pods tell and ask of pods of another protocol. */
@@ -63,7 +63,7 @@ export class Search {
     };
   }
 
-  situation({ monotonicMs: at }: Now): Pick<OwnSituation, "isNobodyElse" | "othersMayHold"> {
+  situation({ monotonicMs: at }: Now): Pick<LocalState, "isNobodyElse" | "othersMayHold"> {
     return { isNobodyElse: this.#isNobodyElse, othersMayHold: this.otherProtocol.mayHold(at) };
   }
 
@@ -98,7 +98,7 @@ export class Search {
     this.#isRunning = false;
   }
 
-  async #askLeader(): Promise<Listening | null> {
+  async #askLeader(): Promise<ProbeResult | null> {
     const { leader, transport } = this.#options;
     const address = parseHostPort(leader() ?? "");
     return address === null || leader() === transport.address ? null : transport.ask(address);
@@ -120,7 +120,7 @@ export class Search {
       // Nothing is known of pods of another protocol, should the group be released now.
       return this.otherProtocol.begin(clock.monotonic());
     }
-    const answers = new Map<string, Listening | null>();
+    const answers = new Map<string, ProbeResult | null>();
     const ask = async (address: PeerAddress): Promise<unknown> =>
       answers.set(hostPort(address), await transport.ask(address));
     await Promise.all(listed.map(ask));
@@ -130,7 +130,7 @@ export class Search {
   }
 
   /** Whether a member of a group was among them. */
-  #heard(answers: readonly (Listening | null)[]): boolean {
+  #heard(answers: readonly (ProbeResult | null)[]): boolean {
     const members = answers.flatMap((answer) =>
       answer?.kind === "peer" && answer.groupId !== null ? [answer.member] : [],
     );

@@ -57,7 +57,7 @@ export function isAlone({ pair }: OwnGroup, named: Pair | null): boolean {
 }
 
 /** The other one is lost, and the object lets this one go on without it. */
-export function mayGoOnAlone(own: OwnGroup | null, record: GroupRecord | null, now: Now): boolean {
+export function mayFailOver(own: OwnGroup | null, record: GroupRecord | null, now: Now): boolean {
   const pair = own?.pair ?? null;
   const named = record?.pair ?? null;
   if (own === null || pair === null || named === null || record?.groupId !== own.groupId) return false;

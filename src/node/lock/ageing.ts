@@ -7,10 +7,10 @@
 import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 
-export class Ageing {
+export class DeadlineTimer {
   readonly #clock: Clock;
   readonly #next: (now: Now) => MonotonicMs | null;
-  readonly #aged: () => void;
+  readonly #onDeadline: () => void;
   #armed: { readonly at: MonotonicMs; readonly cancel: () => void } | null = null;
   #stopped = false;
 
@@ -21,19 +21,19 @@ export class Ageing {
   constructor(clock: Clock, next: (now: Now) => MonotonicMs | null, aged: () => void) {
     this.#clock = clock;
     this.#next = next;
-    this.#aged = aged;
+    this.#onDeadline = aged;
   }
 
   /** After whatever may have moved the instant. */
-  look(now: Now): void {
+  rearm(now: Now): void {
     const at = this.#stopped ? null : this.#next(now);
     if (at === null || (this.#armed !== null && this.#armed.at <= at)) return;
     this.#armed?.cancel();
     const cancel = this.#clock.wakeAt(at, () => {
       this.#armed = null;
       // First, because a timer may come a moment early: then the instant is still ahead, and no other call is late.
-      this.look(this.#clock.now());
-      this.#aged();
+      this.rearm(this.#clock.now());
+      this.#onDeadline();
     });
     this.#armed = { at, cancel };
   }

@@ -10,7 +10,7 @@ import type { Reason } from "../../ports/application.ts";
 import type { LockView } from "../../raft/view.ts";
 
 /** Everything but the counter. */
-export interface Standing {
+export interface LeaderStatus {
   readonly isLeader: boolean;
   readonly name: string | null;
   readonly token: FencingToken | null;
@@ -29,7 +29,7 @@ export interface Owner {
   readonly name: string;
 }
 
-export interface Circumstances {
+export interface StatusContext {
   readonly owner: Owner | null;
   readonly draining: boolean;
   readonly eligible: boolean;
@@ -37,7 +37,7 @@ export interface Circumstances {
   readonly bootedAt: MonotonicMs;
 }
 
-export function standingOf(view: LockView, around: Circumstances, now: Now): Standing {
+export function statusOf(view: LockView, around: StatusContext, now: Now): LeaderStatus {
   const { held, term } = view;
   const name = view.current?.holder.name ?? null;
   if (held === null || around.draining || !around.eligible) {
@@ -59,13 +59,13 @@ export function standingOf(view: LockView, around: Circumstances, now: Now): Sta
 }
 
 /** The standing of this pod, as one of its processes hears it: a token is for one of them. */
-export function standingFor(client: string, standing: Standing): Standing {
+export function statusForClient(client: string, standing: LeaderStatus): LeaderStatus {
   if (!standing.isLeader || standing.client === client) return standing;
   return { ...standing, isLeader: false, token: null, remainingMs: 0, deadline: null, reason: "other-process" };
 }
 
 /** The same standing, with no later deadline than that. */
-export function endingAt(deadline: MonotonicMs, standing: Standing, now: Now): Standing {
+export function endingAt(deadline: MonotonicMs, standing: LeaderStatus, now: Now): LeaderStatus {
   if (standing.deadline === null || standing.deadline <= deadline) return standing;
   return { ...standing, deadline, remainingMs: Math.max(0, Math.floor(deadline - now.monotonicMs)) };
 }
@@ -74,7 +74,7 @@ export function endingAt(deadline: MonotonicMs, standing: Standing, now: Now): S
  * The next instant at which time alone changes the answer; null: none. The core wakes at the end of its own lease, too,
  * but whatever it then does waits for a disk that hangs.
  */
-export function agesAt(view: LockView, { bootedAt }: Circumstances, now: Now): MonotonicMs | null {
+export function nextChangeAt(view: LockView, { bootedAt }: StatusContext, now: Now): MonotonicMs | null {
   const held = view.held === null ? null : monotonicMs(now.monotonicMs + (view.held.end - now.holderMs));
   const ends = [held, view.currentUntil, recentUntil(view, bootedAt)];
   const ahead = ends.filter((end) => end !== null).filter((end) => end > now.monotonicMs);
@@ -97,7 +97,7 @@ export function notHolderOf(token: FencingToken): TenureError {
   return new TenureError("not_holder", `token ${token} is not the one under which this pod holds the lock`);
 }
 
-function reasonOf(view: LockView, around: Circumstances, now: Now): Reason {
+function reasonOf(view: LockView, around: StatusContext, now: Now): Reason {
   if (around.draining) return "draining";
   if (!around.member) return "joining";
   if (!around.eligible) return "ineligible";

@@ -6,10 +6,10 @@
  */
 import { type MonotonicMs } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { Processes } from "./processes.ts";
+import { ClientSessions } from "./processes.ts";
 
 export class ApplicationActivity {
-  readonly processes: Processes;
+  readonly processes: ClientSessions;
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #timeoutMs: number;
   /** The start counts as a question: the application comes up after its sidecar. */
@@ -20,7 +20,7 @@ export class ApplicationActivity {
 
   /** @param timeoutMs without a question for so long it is silent; 0: it never is */
   constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
-    this.processes = new Processes(clock, timeoutMs, leaseDurationMs);
+    this.processes = new ClientSessions(clock, timeoutMs, leaseDurationMs);
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#askedAt = clock.monotonic();
@@ -53,17 +53,17 @@ export class ApplicationActivity {
 
   /** Nobody in this pod needs the lock. */
   isIdle(now: MonotonicMs): boolean {
-    return this.processes.wereHere ? !this.processes.ask(now) : this.isSilent(now);
+    return this.processes.hasSeenClient ? !this.processes.hasActiveClient(now) : this.isSilent(now);
   }
 
   /** Only some who give no name ask. They may be a health check, which does nothing with the lock. */
   isUncertain(now: MonotonicMs): boolean {
-    return !this.processes.wereHere && !this.isSilent(now);
+    return !this.processes.hasSeenClient && !this.isSilent(now);
   }
 
   /** Somebody in this pod wants the lock, and can be relied on to use it. */
   wants(now: MonotonicMs): boolean {
-    return this.processes.wereHere ? this.processes.ask(now) : this.isActive(now);
+    return this.processes.hasSeenClient ? this.processes.hasActiveClient(now) : this.isActive(now);
   }
 
   /**

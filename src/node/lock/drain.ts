@@ -51,21 +51,21 @@ export class Drain {
     return this.#to;
   }
 
-  aim(to: string | null): void {
+  setTarget(to: string | null): void {
     this.#to = to ?? this.#to;
   }
 
   confirm(to: string | null): void {
     this.#confirmed = true;
-    this.aim(to);
+    this.setTarget(to);
   }
 
   /** The drain time ends after `timeoutMs`, if it would not end sooner. */
-  hasten(now: Now, timeoutMs: number): void {
+  shortenTimeout(now: Now, timeoutMs: number): void {
     this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
   }
 
-  over(now: Now): boolean {
+  isComplete(now: Now): boolean {
     return this.#confirmed || this.wakeMs(now) === 0;
   }
 

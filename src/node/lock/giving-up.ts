@@ -7,13 +7,13 @@ import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import { Sleeper } from "../sleeper.ts";
 import { Drain, type DrainCause } from "./drain.ts";
-import type { Pod } from "./pod.ts";
-import type { Told } from "./told.ts";
+import type { PodState } from "./pod.ts";
+import type { IssuedDeadline } from "./told.ts";
 
-export interface GivingUpOptions {
+export interface DrainerOptions {
   readonly clock: Clock;
-  readonly pod: Pod;
-  readonly told: Told;
+  readonly pod: PodState;
+  readonly told: IssuedDeadline;
   /** The application has stopped. Resolves once the lock is released. */
   readonly release: (drain: Drain, now: Now) => Promise<void>;
   /** From now on this pod may have the lock again. */
@@ -22,15 +22,15 @@ export interface GivingUpOptions {
   readonly changed: () => void;
 }
 
-export class GivingUp {
-  readonly #options: GivingUpOptions;
+export class Drainer {
+  readonly #options: DrainerOptions;
   /** Woken when the drain may be over. */
   readonly #sleeper: Sleeper;
   #drain: Drain | null = null;
   #drained: Promise<void> | null = null;
   #stopped = false;
 
-  constructor(options: GivingUpOptions) {
+  constructor(options: DrainerOptions) {
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
   }
@@ -48,7 +48,7 @@ export class GivingUp {
   /** Begins this drain, or looks at it again. From here on no answer says "leader". Resolves once released. */
   async begin(drain: Drain): Promise<void> {
     if (this.#drain === drain) {
-      this.look();
+      this.wake();
     } else {
       this.#drain = drain;
       this.#drained = this.#finish(drain);
@@ -58,7 +58,7 @@ export class GivingUp {
   }
 
   /** It may be over by now. */
-  look(): void {
+  wake(): void {
     this.#sleeper.wake();
   }
 
@@ -70,7 +70,7 @@ export class GivingUp {
   /** Ends the wait of a drain: nobody carries its order out any more. */
   stop(): void {
     this.#stopped = true;
-    this.look();
+    this.wake();
   }
 
   async #finish(drain: Drain): Promise<void> {
@@ -78,14 +78,14 @@ export class GivingUp {
     const { cause, timeoutMs, token } = drain;
     if (cause !== "resign") observe({ kind: "draining", cause, timeoutMs });
     let now = clock.now();
-    while (!this.#stopped && !drain.over(now) && !told.isOwnerGone(token, now)) {
+    while (!this.#stopped && !drain.isComplete(now) && !told.isOwnerGone(token, now)) {
       const goneMs = (told.goneAt(token) ?? Infinity) - now.monotonicMs;
       await this.#sleeper.sleep(Math.min(drain.wakeMs(now), goneMs));
       now = clock.now();
     }
     if (this.#stopped) return;
     if (cause !== "resign" && drain.isAwaited) observe({ kind: "drained", confirmed: drain.confirmed });
-    told.forget();
+    told.clear();
     // A pod that stops hands over when there is somebody to take over: see leaving.ts.
     if (pod.stopping) return;
     await release(drain, now);

@@ -5,23 +5,23 @@ import { TenureError } from "../../base/errors.ts";
 import type { Now } from "../../base/types.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { NodeOptions } from "../options.ts";
-import type { Lock } from "./lock.ts";
-import type { Pod } from "./pod.ts";
+import type { DefaultLock } from "./lock.ts";
+import type { PodState } from "./pod.ts";
 
-export interface GivingWayOptions {
+export interface IdleHandoverOptions {
   readonly node: Pick<NodeOptions, "timing" | "applicationTimeoutMs">;
-  readonly pod: Pod;
-  readonly lock: Lock;
+  readonly pod: PodState;
+  readonly lock: DefaultLock;
   readonly offer: (input: Input) => boolean;
 }
 
-export class GivingWay {
-  readonly #options: GivingWayOptions;
+export class IdleHandover {
+  readonly #options: IdleHandoverOptions;
   /** What the core knows of the application. */
   #told = { asking: false, named: false };
   #gaveWayAt = -Infinity;
 
-  constructor(options: GivingWayOptions) {
+  constructor(options: IdleHandoverOptions) {
     this.#options = options;
   }
 
@@ -30,21 +30,21 @@ export class GivingWay {
    * whose application does; where that fails, it tries again after as long a silence. One that is asked without a name
    * only, as by a health check, makes room for a process that has one.
    */
-  look(now: Now): void {
+  tick(now: Now): void {
     const { node, pod, lock, offer } = this.#options;
     const { activity } = pod;
     const { monotonicMs } = now;
     const asking = activity.wants(monotonicMs);
-    const named = activity.processes.ask(monotonicMs);
+    const named = activity.processes.hasActiveClient(monotonicMs);
     if (asking !== this.#told.asking || named !== this.#told.named) {
       if (offer({ kind: "setAsking", asking, named })) this.#told = { asking, named };
     }
     const by = activity.isIdle(monotonicMs) ? "anybody" : activity.isUncertain(monotonicMs) ? "named" : null;
     // Whether a process with a name asks is known at once, and whether one without does, only after a while.
-    const isKnownAtOnce = by === "named" || activity.processes.wereHere;
+    const isKnownAtOnce = by === "named" || activity.processes.hasSeenClient;
     const restMs = isKnownAtOnce ? node.timing.leaseDurationMs : node.applicationTimeoutMs;
     if (by === null || monotonicMs - this.#gaveWayAt < restMs) return;
-    const successor = lock.draining || !lock.standing(now).isLeader ? null : lock.askingSuccessor(now, by);
+    const successor = lock.draining || !lock.status(now).isLeader ? null : lock.askingSuccessor(now, by);
     if (successor === null) return;
     this.#gaveWayAt = monotonicMs;
     // An application without a name may be at work, and gets the time to finish.

@@ -11,98 +11,98 @@ import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import {
-  agesAt,
-  type Circumstances,
+  nextChangeAt,
+  type StatusContext,
   notHolder,
   notHolderOf,
   recentUntil,
-  type Standing,
-  standingOf,
+  type LeaderStatus,
+  statusOf,
 } from "./answer.ts";
 import type { Drain, DrainCause } from "./drain.ts";
-import { GivingUp } from "./giving-up.ts";
-import type { Pod } from "./pod.ts";
-import { Told } from "./told.ts";
+import { Drainer } from "./giving-up.ts";
+import type { PodState } from "./pod.ts";
+import { IssuedDeadline } from "./told.ts";
 
-export interface LockOptions {
+export interface DefaultLockOptions {
   readonly core: Core;
   readonly clock: Clock;
   /** Resolves once the effects of this input have been carried out. */
   readonly perform: (input: Input) => Promise<void>;
   readonly drainTimeoutMs: number;
-  readonly pod: Pod;
+  readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
   /** Something that answers depend on may have changed. */
   readonly changed: () => void;
 }
 
-export class Lock {
-  readonly #options: LockOptions;
+export class DefaultLock {
+  readonly #options: DefaultLockOptions;
   readonly #core: Core;
   readonly #clock: Clock;
-  readonly #pod: Pod;
+  readonly #pod: PodState;
   readonly #bootedAt: MonotonicMs;
-  readonly #told: Told;
-  readonly #givingUp: GivingUp;
+  readonly #issued: IssuedDeadline;
+  readonly #drainer: Drainer;
 
-  constructor(options: LockOptions) {
+  constructor(options: DefaultLockOptions) {
     this.#options = options;
     this.#core = options.core;
     this.#clock = options.clock;
     this.#pod = options.pod;
-    this.#told = new Told(options.pod.activity.processes);
+    this.#issued = new IssuedDeadline(options.pod.activity.processes);
     this.#bootedAt = options.clock.monotonic();
-    this.#givingUp = new GivingUp({
+    this.#drainer = new Drainer({
       ...options,
-      told: this.#told,
+      told: this.#issued,
       release: (drain, now) => this.#release(drain, now),
       released: () => this.#mayHoldAgain(),
     });
   }
 
   get draining(): boolean {
-    return this.#givingUp.drain !== null || this.#pod.stopping;
+    return this.#drainer.drain !== null || this.#pod.stopping;
   }
 
   /** To whom the lock that is given up should go; null: to anybody. */
-  get heir(): string | null {
-    const to = this.#givingUp.drain?.to ?? null;
+  get successor(): string | null {
+    const to = this.#drainer.drain?.to ?? null;
     return this.#core.transferTarget(to, this.#clock.now()) === null ? null : to;
   }
 
-  standing(now: Now): Standing {
-    return standingOf(this.#core.lockView(now), this.#circumstances, now);
+  status(now: Now): LeaderStatus {
+    return statusOf(this.#core.lockView(now), this.#circumstances, now);
   }
 
   /**
    * The same for an application: the deadline that it is told counts until it has passed. The first process that asks
    * by name gets the token, and the others are told no deadline.
    */
-  tell(now: Now, client: string | null): Standing {
-    this.look(now);
-    return this.#told.tell(this.standing(now), client, now);
+  issueStatus(now: Now, client: string | null): LeaderStatus {
+    this.releaseIfOwnerGone(now);
+    return this.#issued.issue(this.status(now), client, now);
   }
 
   /** After a connection has ended, or time has passed: a process that is gone has stopped. */
-  look(now: Now): void {
+  releaseIfOwnerGone(now: Now): void {
     const { held } = this.#core.lockView(now);
-    const token = this.#givingUp.drain?.token ?? held?.tenure.token;
-    if (!this.#told.isOwnerGone(token, now)) return;
-    if (this.#givingUp.drain !== null) this.#givingUp.look();
-    else if (held !== null) void this.#giveUp("silence", 0, held.tenure.token, now);
+    const token = this.#drainer.drain?.token ?? held?.tenure.token;
+    if (!this.#issued.isOwnerGone(token, now)) return;
+    if (this.#drainer.drain !== null) this.#drainer.wake();
+    else if (held !== null) void this.#startDrain("silence", 0, held.tenure.token, now);
   }
 
   /** Whether every deadline that the application was told has passed. */
   isIdle(now: Now): boolean {
-    const { until } = this.#told;
+    const { until } = this.#issued;
     return until === null || now.monotonicMs >= until;
   }
 
   /** The next instant at which time alone changes the standing; null: none. */
-  agesAt(now: Now): MonotonicMs | null {
-    const aged = agesAt(this.#core.lockView(now), this.#circumstances, now);
+  nextChangeAt(now: Now): MonotonicMs | null {
+    const aged = nextChangeAt(this.#core.lockView(now), this.#circumstances, now);
     // A drain looks by itself.
-    const gone = this.#givingUp.drain === null ? this.#told.goneAt(this.#core.lockView(now).held?.tenure.token) : null;
+    const gone = this.#drainer.drain === null ? this.#issued.goneAt(this.#core.lockView(now).held?.tenure.token) : null;
     return gone === null || (aged !== null && aged < gone) ? aged : gone;
   }
 
@@ -134,12 +134,12 @@ export class Lock {
     const now = this.#clock.now();
     const present = this.#mustHoldOrDrain(now);
     if (token !== null && token !== present) throw notHolderOf(token);
-    if (to !== null) this.#mustBeAble(to, now);
-    const drain = this.#givingUp.drainOf("resign", present, 0, now);
+    if (to !== null) this.#requireTarget(to, now);
+    const drain = this.#drainer.drainOf("resign", present, 0, now);
     // An order without a token is a person's, who wants the lock elsewhere.
     if (token === null) drain.leavesPod = true;
     drain.confirm(to);
-    await this.#givingUp.begin(drain);
+    await this.#drainer.begin(drain);
   }
 
   /**
@@ -153,11 +153,11 @@ export class Lock {
   ): Promise<void> {
     const now = this.#clock.now();
     const token = this.#mustHoldOrDrain(now);
-    this.#mustBeAble(to, now);
-    const drain = this.#givingUp.drainOf(cause, token, timeoutMs, now);
-    drain.aim(to);
+    this.#requireTarget(to, now);
+    const drain = this.#drainer.drainOf(cause, token, timeoutMs, now);
+    drain.setTarget(to);
     // Answers say "not the leader" before anybody hears of the change, because they may ask at once.
-    const released = this.#givingUp.begin(drain);
+    const released = this.#drainer.begin(drain);
     void this.#options.perform({ kind: "setEligible", eligible: false });
     await released;
   }
@@ -170,38 +170,38 @@ export class Lock {
 
   /** The pod stops. Resolves once released, or at once where nothing is held. */
   async leave(drainTimeoutMs: number): Promise<void> {
-    this.#givingUp.drain?.hasten(this.#clock.now(), drainTimeoutMs);
-    this.#givingUp.look();
+    this.#drainer.drain?.shortenTimeout(this.#clock.now(), drainTimeoutMs);
+    this.#drainer.wake();
     await this.#withdraw("signal", drainTimeoutMs);
-    await this.#givingUp.over();
+    await this.#drainer.over();
   }
 
   /** Ends the wait of a drain: nobody carries its order out any more. */
   stop(): void {
-    this.#givingUp.stop();
+    this.#drainer.stop();
   }
 
-  get #circumstances(): Circumstances {
+  get #circumstances(): StatusContext {
     return {
       draining: this.draining,
       eligible: this.#pod.eligible,
       member: this.#core.isMember,
       bootedAt: this.#bootedAt,
-      owner: this.#told.owner,
+      owner: this.#issued.owner,
     };
   }
 
   /** The token that is held or given up. */
   #mustHoldOrDrain(now: Now): FencingToken {
-    const { drain } = this.#givingUp;
+    const { drain } = this.#drainer;
     if (drain !== null) return drain.token;
-    const { token, name } = this.standing(now);
+    const { token, name } = this.status(now);
     if (token === null) throw notHolder(name);
     return token;
   }
 
   /** @param to null: anybody */
-  #mustBeAble(to: string | null, now: Now): void {
+  #requireTarget(to: string | null, now: Now): void {
     if (this.#core.transferTarget(to, now) !== null) return;
     const missing = to === null ? "there is no voter" : `"${to}" is not a voter`;
     throw new TenureError("unknown_target", `${missing} that is connected, eligible and not this pod`);
@@ -218,12 +218,12 @@ export class Lock {
   #giveUpIfHeld(cause: DrainCause, timeoutMs: number): void {
     const now = this.#clock.now();
     const { held } = this.#core.lockView(now);
-    if (held === null || this.#givingUp.drain !== null) return;
-    void this.#giveUp(cause, timeoutMs, held.tenure.token, now);
+    if (held === null || this.#drainer.drain !== null) return;
+    void this.#startDrain(cause, timeoutMs, held.tenure.token, now);
   }
 
-  #giveUp(cause: DrainCause, timeoutMs: number, token: FencingToken, now: Now): Promise<void> {
-    return this.#givingUp.begin(this.#givingUp.drainOf(cause, token, timeoutMs, now));
+  #startDrain(cause: DrainCause, timeoutMs: number, token: FencingToken, now: Now): Promise<void> {
+    return this.#drainer.begin(this.#drainer.drainOf(cause, token, timeoutMs, now));
   }
 
   /** Who was chosen as the drain began may be gone by now; anybody is better than an election. */
@@ -240,9 +240,9 @@ export class Lock {
 
   /** The lock goes to a pod where a process asks. If there is none, another process of this pod may be next. */
   #isForAnotherProcess({ cause, to, token, leavesPod }: Drain, now: Now): boolean {
-    if (this.#told.owner?.token !== token || leavesPod || to !== null || !this.#pod.eligible) return false;
+    if (this.#issued.owner?.token !== token || leavesPod || to !== null || !this.#pod.eligible) return false;
     // Elsewhere, a health check may be all that asks without a name.
-    const by = this.#pod.activity.processes.ask(now.monotonicMs) ? "named" : "anybody";
+    const by = this.#pod.activity.processes.hasActiveClient(now.monotonicMs) ? "named" : "anybody";
     return (cause === "resign" || cause === "silence") && this.askingSuccessor(now, by) === null;
   }
 }

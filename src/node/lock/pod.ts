@@ -5,21 +5,21 @@
  * `mayHold` is false.
  */
 import type { Clock } from "../../ports/clock.ts";
-import { LockAsks } from "../locks/asks.ts";
+import { PendingRequests } from "../locks/asks.ts";
 import { ApplicationActivity } from "./application-activity.ts";
-import { Processes } from "./processes.ts";
+import { ClientSessions } from "./processes.ts";
 
-export class Pod {
+export class PodState {
   readonly activity: ApplicationActivity;
   /** Of named locks. Their processes do not ask for the group's lock by it. */
-  readonly asks: LockAsks;
+  readonly lockRequests: PendingRequests;
   #eligible = true;
   #stopping = false;
 
   constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number) {
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
-    const processes = new Processes(clock, applicationTimeoutMs, leaseDurationMs);
-    this.asks = new LockAsks(clock, processes, applicationTimeoutMs);
+    const processes = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
+    this.lockRequests = new PendingRequests(clock, processes, applicationTimeoutMs);
   }
 
   /** Whether the application or an operator allows this pod to hold locks. */
@@ -41,12 +41,12 @@ export class Pod {
     this.#eligible = eligible;
     // A shutdown overrides eligibility: its drain is neither cancelled nor shortened.
     if (this.#stopping) return;
-    if (eligible) this.asks.endDrain();
-    else this.asks.drain(drainTimeoutMs);
+    if (eligible) this.lockRequests.endDrain();
+    else this.lockRequests.drain(drainTimeoutMs);
   }
 
   stop(drainTimeoutMs: number): void {
     this.#stopping = true;
-    this.asks.drain(drainTimeoutMs);
+    this.lockRequests.drain(drainTimeoutMs);
   }
 }

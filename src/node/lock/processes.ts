@@ -13,7 +13,7 @@ interface Process {
   askedAt: MonotonicMs;
 }
 
-export class Processes {
+export class ClientSessions {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #timeoutMs: number;
   readonly #leaseDurationMs: number;
@@ -30,12 +30,12 @@ export class Processes {
   }
 
   /** Whether any process has named itself since the start. Then questions without a name say nothing about the pod. */
-  get wereHere(): boolean {
+  get hasSeenClient(): boolean {
     return this.#wereHere;
   }
 
   /** A connection on which it asks is open until the returned function is called, once. */
-  connects(name: string): () => void {
+  trackConnection(name: string): () => void {
     const process = this.#find(name);
     process.connections += 1;
     return () => {
@@ -43,12 +43,12 @@ export class Processes {
     };
   }
 
-  asked(name: string): void {
+  touch(name: string): void {
     this.#find(name).askedAt = this.#clock.monotonic();
   }
 
   /** A question waits for its answer until the returned function is called, once. */
-  waits(name: string): () => void {
+  trackWait(name: string): () => void {
     const process = this.#find(name);
     process.waiting += 1;
     return () => {
@@ -62,7 +62,7 @@ export class Processes {
   }
 
   /** Whether it is connected, and does not hang. */
-  isHere(name: string): boolean {
+  isAlive(name: string): boolean {
     const process = this.#known.get(name);
     return process !== undefined && process.connections > 0 && this.#asks(process, this.#clock.monotonic());
   }
@@ -72,7 +72,7 @@ export class Processes {
    *
    * @param toldUntil the last deadline that this pod's application was told
    */
-  goneAt(name: string, toldUntil: MonotonicMs): MonotonicMs | null {
+  expiresAt(name: string, toldUntil: MonotonicMs): MonotonicMs | null {
     const process = this.#known.get(name);
     if (process === undefined || process.connections === 0) return toldUntil;
     if (process.waiting > 0 || this.#timeoutMs === Infinity) return null;
@@ -80,7 +80,7 @@ export class Processes {
   }
 
   /** Whether any of them wants the lock. One without a connection may ask again within a lease. */
-  ask(now: MonotonicMs): boolean {
+  hasActiveClient(now: MonotonicMs): boolean {
     return [...this.#known.values()].some((process) => this.#asks(process, now));
   }
 

@@ -5,15 +5,15 @@
  * A deadline compares with CLOCK_MONOTONIC, and counts until it has passed.
  */
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
-import { endingAt, type Owner, type Standing } from "./answer.ts";
-import type { Processes } from "./processes.ts";
+import { endingAt, type Owner, type LeaderStatus } from "./answer.ts";
+import type { ClientSessions } from "./processes.ts";
 
-export class Told {
-  readonly #processes: Processes;
+export class IssuedDeadline {
+  readonly #processes: ClientSessions;
   #until: MonotonicMs | null = null;
   #owner: Owner | null = null;
 
-  constructor(processes: Processes) {
+  constructor(processes: ClientSessions) {
     this.#processes = processes;
   }
 
@@ -28,18 +28,18 @@ export class Told {
   }
 
   /** The application has stopped. */
-  forget(): void {
+  clear(): void {
     this.#until = null;
   }
 
   /** Notes what an application hears. Of the processes with a name, one is told a deadline. */
-  tell(standing: Standing, client: string | null, now: Now): Standing {
+  issue(standing: LeaderStatus, client: string | null, now: Now): LeaderStatus {
     const { deadline, token } = standing;
     if (deadline === null || token === null) return standing;
     const name = standing.client ?? client;
     if (name !== null && standing.client === null) this.#owner = { token, name };
     if (client !== null && client !== name) return standing;
-    if (client === null && name !== null && this.#until !== null && !this.#processes.isHere(name)) {
+    if (client === null && name !== null && this.#until !== null && !this.#processes.isAlive(name)) {
       // Else those who ask without a name would keep the lock from the next process.
       return endingAt(this.#until, standing, now);
     }
@@ -56,6 +56,6 @@ export class Told {
   /** When the process that has this token is gone, if nothing is heard of it until then. Null: nobody is waited for. */
   goneAt(token: FencingToken | undefined): MonotonicMs | null {
     if (this.#owner === null || this.#owner.token !== token || this.#until === null) return null;
-    return this.#processes.goneAt(this.#owner.name, this.#until);
+    return this.#processes.expiresAt(this.#owner.name, this.#until);
   }
 }

@@ -11,20 +11,20 @@
  * Each ask has its own deadline, so the cost of a request or a disconnect does not depend on the pod's other locks.
  */
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
-import { LOCK_PATIENCE_MS } from "../../base/limits.ts";
+import { WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold } from "../../locks/effect.ts";
 import { readShareName } from "../../locks/name.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Processes } from "../lock/processes.ts";
-import type { LockRoom } from "./room.ts";
+import type { ClientSessions } from "../lock/processes.ts";
+import type { NamedLockDriver } from "./room.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
 const REST_MS = 20;
 
 const NEW = { isSuspended: false, hasDisconnected: false };
 
-export interface Ask {
+export interface PendingRequest {
   readonly name: string;
   /** As src/locks has it: "" for all processes without a name. */
   readonly client: string;
@@ -36,19 +36,19 @@ export interface Ask {
   hasDisconnected: boolean;
 }
 
-export class LockAsks {
-  readonly processes: Processes;
+export class PendingRequests {
+  readonly processes: ClientSessions;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** By `keyOf`. An ask stays for as long as its client holds a lock through it. */
-  readonly #asks = new Map<string, Ask>();
+  readonly #requests = new Map<string, PendingRequest>();
   /** The number of pending requests, by `keyOf`. A request may outlast its ask and create another. */
   readonly #pending = new Map<string, number>();
   /** When each ask is reviewed next. */
-  readonly #reviews = new DeadlineQueue<Ask>();
+  readonly #reviews = new DeadlineQueue<PendingRequest>();
   /** By client: the asks that were last reviewed or requested while the client was connected. */
-  readonly #connected = new Map<string, Set<Ask>>();
-  #room: LockRoom | null = null;
+  readonly #connected = new Map<string, Set<PendingRequest>>();
+  #driver: NamedLockDriver | null = null;
   #listener: (names: readonly string[], news: "change" | "answer") => void = () => undefined;
   #timer: { readonly at: MonotonicMs; readonly cancel: () => void } | null = null;
   #isDraining = false;
@@ -56,51 +56,51 @@ export class LockAsks {
   #drainUntil = Infinity;
 
   /** @param timeoutMs one that has not asked for a lock for so long does not use it; 0: it does */
-  constructor(clock: Clock, processes: Processes, timeoutMs: number) {
+  constructor(clock: Clock, processes: ClientSessions, timeoutMs: number) {
     this.#clock = clock;
     this.processes = processes;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
   }
 
-  get room(): LockRoom | null {
-    return this.#room;
+  get driver(): NamedLockDriver | null {
+    return this.#driver;
   }
 
   /** Processes of this pod would hear something else of these locks than before, or have their first answer. */
-  onNews(listener: (names: readonly string[], news: "change" | "answer") => void): void {
+  subscribe(listener: (names: readonly string[], news: "change" | "answer") => void): void {
     this.#listener = listener;
   }
 
-  tell(names: readonly string[], news: "change" | "answer"): void {
+  notify(names: readonly string[], news: "change" | "answer"): void {
     this.#listener(names, news);
   }
 
   has(name: string, client: string): boolean {
-    return this.#asks.has(keyOf(name, client));
+    return this.#requests.has(keyOf(name, client));
   }
 
-  get all(): Iterable<Ask> {
-    return this.#asks.values();
+  get all(): Iterable<PendingRequest> {
+    return this.#requests.values();
   }
 
   get size(): number {
-    return this.#asks.size;
+    return this.#requests.size;
   }
 
   /** This pod is in a group, or in none any more. */
-  enter(room: LockRoom | null): void {
-    const names = new Set([...this.#asks.values()].map(({ name }) => name));
-    this.#room = room;
+  attach(room: NamedLockDriver | null): void {
+    const names = new Set([...this.#requests.values()].map(({ name }) => name));
+    this.#driver = room;
     if (this.#isDraining) room?.step({ kind: "setEligible", eligible: false });
-    for (const { name, client, wants, isSuspended } of this.#asks.values()) {
+    for (const { name, client, wants, isSuspended } of this.#requests.values()) {
       if (!isSuspended) room?.step({ kind: "ask", name, client, wants });
     }
-    this.tell([...names], "change");
+    this.notify([...names], "change");
   }
 
   /** A connection of the client is open until the returned function is called, once. */
   connects(client: string): () => void {
-    const close = this.processes.connects(client);
+    const close = this.processes.trackConnection(client);
     return () => {
       close();
       if (this.processes.isConnected(client)) return;
@@ -114,17 +114,17 @@ export class LockAsks {
     };
   }
 
-  ask(name: string, client: string, wants: Ask["wants"], now: Now): void {
+  add(name: string, client: string, wants: PendingRequest["wants"], now: Now): void {
     const key = keyOf(name, client);
     const askedAt = now.monotonicMs;
-    const ask = this.#asks.get(key) ?? { name, client, wants, since: askedAt, askedAt, ...NEW };
+    const ask = this.#requests.get(key) ?? { name, client, wants, since: askedAt, askedAt, ...NEW };
     ask.wants = wants;
     ask.askedAt = askedAt;
     ask.isSuspended = false;
-    this.#asks.set(key, ask);
-    this.#schedule(ask, askedAt + LOCK_PATIENCE_MS, askedAt);
+    this.#requests.set(key, ask);
+    this.#schedule(ask, askedAt + WAITER_TIMEOUT_MS, askedAt);
     // Who has it asks often.
-    if (this.#room?.holdOf(name)?.client !== client) this.#room?.step({ kind: "ask", name, client, wants }, now);
+    if (this.#driver?.holdOf(name)?.client !== client) this.#driver?.step({ kind: "ask", name, client, wants }, now);
   }
 
   /** A question waits for its answer until the returned function is called, once. */
@@ -135,7 +135,7 @@ export class LockAsks {
       const left = (this.#pending.get(key) ?? 0) - 1;
       if (left > 0) this.#pending.set(key, left);
       else this.#pending.delete(key);
-      const ask = this.#asks.get(key);
+      const ask = this.#requests.get(key);
       if (ask === undefined) return;
       ask.askedAt = this.#clock.monotonic();
       if (!this.processes.isConnected(client)) this.#review(ask, ask.askedAt);
@@ -148,28 +148,28 @@ export class LockAsks {
 
   /** Has no effect while another request of the client for the same lock is pending. */
   suspend(name: string, client: string): void {
-    const ask = this.#asks.get(keyOf(name, client));
+    const ask = this.#requests.get(keyOf(name, client));
     if (ask === undefined || ask.isSuspended || this.isPending(name, client)) return;
     ask.isSuspended = true;
-    this.#room?.step({ kind: "suspend", name, client });
+    this.#driver?.step({ kind: "suspend", name, client });
     // No deadline was issued for these, so nothing can be running under them.
-    for (const hold of this.#holdsOf(ask)) if (hold.toldUntil === null) this.giveBack(hold, 0);
+    for (const hold of this.#holdsOf(ask)) if (hold.issuedDeadline === null) this.release(hold, 0);
   }
 
   /** The client leaves the queue. It keeps the locks that it holds, and its share gets no more. */
-  leave(name: string, client: string): void {
-    const ask = this.#asks.get(keyOf(name, client));
+  cancel(name: string, client: string): void {
+    const ask = this.#requests.get(keyOf(name, client));
     if (ask === undefined) return;
     if (this.#holdsOf(ask).length === 0) this.#delete(ask);
     else if (readShareName(name) !== null) ask.wants = "look";
-    this.#room?.step({ kind: "leave", name, client });
+    this.#driver?.step({ kind: "leave", name, client });
   }
 
   /** The process that had it has stopped. One that asks for a share goes on to do so. */
-  giveBack({ name, askedAs, client, token }: LocalHold, keepMs: number): void {
-    const ask = askedAs === name ? this.#asks.get(keyOf(name, client)) : undefined;
+  release({ name, askedAs, client, token }: LocalHold, keepMs: number): void {
+    const ask = askedAs === name ? this.#requests.get(keyOf(name, client)) : undefined;
     if (ask !== undefined) this.#delete(ask);
-    this.#room?.step({ kind: "giveBack", name, token, keepMs });
+    this.#driver?.step({ kind: "giveBack", name, token, keepMs });
   }
 
   /**
@@ -180,60 +180,60 @@ export class LockAsks {
     const until = this.#clock.monotonic() + timeoutMs;
     this.#drainUntil = this.#isDraining ? Math.min(until, this.#drainUntil) : until;
     this.#isDraining = true;
-    this.#room?.step({ kind: "setEligible", eligible: false });
-    for (const ask of this.#asks.values()) this.#review(ask, this.#clock.monotonic());
+    this.#driver?.step({ kind: "setEligible", eligible: false });
+    for (const ask of this.#requests.values()) this.#review(ask, this.#clock.monotonic());
   }
 
   /** The pod may acquire locks again. Those that it held during the drain are still released. */
   endDrain(): void {
     this.#isDraining = false;
-    this.#room?.step({ kind: "setEligible", eligible: true });
+    this.#driver?.step({ kind: "setEligible", eligible: true });
   }
 
   /** Releases the holds of the ask that have ended, and removes the ask if its client has stopped polling. */
-  #review(ask: Ask, now: MonotonicMs): void {
+  #review(ask: PendingRequest, now: MonotonicMs): void {
     const { name, client, wants, askedAt } = ask;
     const key = keyOf(name, client);
     // A grant or a lapse does not trigger a review, so no ask goes unreviewed for longer than this.
-    let next = now + LOCK_PATIENCE_MS;
+    let next = now + WAITER_TIMEOUT_MS;
     let isHolding = false;
     for (const hold of this.#holdsOf(ask)) {
       const end = this.#endOf(hold, ask);
-      if (end <= now) this.giveBack(hold, 0);
+      if (end <= now) this.release(hold, 0);
       else [next, isHolding] = [Math.min(next, end), true];
     }
-    const expiresAt = this.#pending.has(key) ? Infinity : askedAt + LOCK_PATIENCE_MS;
+    const expiresAt = this.#pending.has(key) ? Infinity : askedAt + WAITER_TIMEOUT_MS;
     if (expiresAt > now) next = Math.min(next, expiresAt);
-    else if (!isHolding || (wants === "lock" && readShareName(name) !== null)) this.leave(name, client);
-    if (this.#asks.has(key)) this.#schedule(ask, next, now);
+    else if (!isHolding || (wants === "lock" && readShareName(name) !== null)) this.cancel(name, client);
+    if (this.#requests.has(key)) this.#schedule(ask, next, now);
   }
 
-  #holdsOf({ name, client }: Ask): readonly LocalHold[] {
-    return this.#room?.holdsOf(name, client) ?? [];
+  #holdsOf({ name, client }: PendingRequest): readonly LocalHold[] {
+    return this.#driver?.holdsOf(name, client) ?? [];
   }
 
   /** When this hold is given back, if nothing is heard of its process until then. */
-  #endOf({ toldUntil, isDraining }: LocalHold, { name, client, askedAt }: Ask): number {
+  #endOf({ issuedDeadline: toldUntil, isDraining }: LocalHold, { name, client, askedAt }: PendingRequest): number {
     if (toldUntil === null && isDraining) return -Infinity;
     const drained = isDraining ? Math.max(this.#drainUntil, toldUntil ?? 0) : Infinity;
     if (this.#pending.has(keyOf(name, client))) return drained;
     // Nobody works under a lock that nobody was told of.
-    if (toldUntil === null) return Math.min(drained, askedAt + LOCK_PATIENCE_MS);
+    if (toldUntil === null) return Math.min(drained, askedAt + WAITER_TIMEOUT_MS);
     const unusedAt = Math.max(toldUntil, askedAt + this.#timeoutMs);
-    return Math.min(drained, unusedAt, this.processes.goneAt(client, toldUntil) ?? Infinity);
+    return Math.min(drained, unusedAt, this.processes.expiresAt(client, toldUntil) ?? Infinity);
   }
 
-  #delete(ask: Ask): void {
-    this.#asks.delete(keyOf(ask.name, ask.client));
+  #delete(ask: PendingRequest): void {
+    this.#requests.delete(keyOf(ask.name, ask.client));
     this.#reviews.delete(ask);
     this.#connected.get(ask.client)?.delete(ask);
   }
 
   /** The ask is reviewed by `at`, or earlier if its client disconnects. */
-  #schedule(ask: Ask, at: number, now: MonotonicMs): void {
+  #schedule(ask: PendingRequest, at: number, now: MonotonicMs): void {
     const { client } = ask;
     if (this.processes.isConnected(client)) {
-      this.#connected.set(client, (this.#connected.get(client) ?? new Set<Ask>()).add(ask));
+      this.#connected.set(client, (this.#connected.get(client) ?? new Set<PendingRequest>()).add(ask));
     }
     this.#reviews.add(ask, monotonicMs(at));
     this.#setTimer(now);

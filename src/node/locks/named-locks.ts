@@ -7,34 +7,34 @@
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Member, type MonotonicMs, type Now, term, type Term } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
-import type { LockStanding, ShareStanding } from "../../locks/effect.ts";
+import type { LockStatus, ShareStatus } from "../../locks/effect.ts";
 import { readShareName } from "../../locks/name.ts";
 import type { Application, Reason } from "../../ports/application.ts";
 import type {
-  LockAnswer,
-  LockNews,
-  LockQuestion,
+  LockResponse,
+  LockNotification,
+  LockRequest,
   LockReason,
-  LocksAnswer,
+  LockListResponse,
   NamedLocks,
-  ShareAnswer,
+  ShareResponse,
   ShareReason,
 } from "../../ports/named-locks.ts";
-import { KNOWS_LOCKS, KNOWS_SHARES } from "../../ports/transport.ts";
+import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
-import type { LockAsks } from "./asks.ts";
+import type { PendingRequests } from "./asks.ts";
 
 const MS_PER_SECOND = 1_000;
 
 /** These last for longer than anybody waits for an answer. */
 const SETTLED: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
 
-type Listener = (news: LockNews) => void;
+type Listener = (news: LockNotification) => void;
 
 export class NodeLocks implements NamedLocks {
   readonly #node: TenureNode;
-  readonly #asks: LockAsks;
+  readonly #asks: PendingRequests;
   readonly #limits: CapacityLimits;
   readonly #application: Pick<Application, "standing">;
   /** Of each lock, with the process that waits. */
@@ -45,44 +45,44 @@ export class NodeLocks implements NamedLocks {
   #oldIndex: number;
   #count: number;
   /** Locks whose listeners are to be told. */
-  #news = new Map<string, "change" | "answer">();
+  #pendingNotifications = new Map<string, "change" | "answer">();
   /** What is said of a lock of which nothing is known. */
   #reason: LockReason = "starting";
 
   constructor(node: TenureNode, application: Pick<Application, "standing">) {
     this.#node = node;
-    this.#asks = node.pod.asks;
+    this.#asks = node.pod.lockRequests;
     this.#limits = capacityLimits(node.options);
     this.#application = application;
     this.#count = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
     this.#oldIndex = this.#count;
-    this.#asks.onNews((names, news) => {
+    this.#asks.subscribe((names, news) => {
       if (news === "change") this.#change(names);
-      else for (const name of names) this.#tellSoon(name, news);
+      else for (const name of names) this.#scheduleNotify(name, news);
     });
     node.onChange((now) => this.#lookAtGroup(now));
   }
 
-  ask(question: LockQuestion): { readonly answer: LockAnswer; readonly isAnswered: boolean } {
+  ask(question: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean } {
     const { name, client } = question;
     // One reading for all of it, because each costs a system call.
     const now = this.#node.options.clock.now();
     this.#noteAsk(question, now);
-    const { room } = this.#asks;
+    const { driver: room } = this.#asks;
     const [process, asker] = [client ?? "", askerOf(question)];
-    const standing = room?.tell(name, process, now) ?? null;
-    const { isAnswered = false, reason } = (asker === process ? standing : room?.tell(name, asker, now)) ?? {};
+    const standing = room?.issueStatus(name, process, now) ?? null;
+    const { isAnswered = false, reason } = (asker === process ? standing : room?.issueStatus(name, asker, now)) ?? {};
     if (reason === "too-many-locks") this.#refuse(question);
     const answer = this.#answer(name, standing, now);
     return { answer, isAnswered: isAnswered || SETTLED.has(answer.reason) };
   }
 
-  share(question: LockQuestion): { readonly answer: ShareAnswer; readonly isAnswered: boolean } {
+  share(question: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean } {
     const { name, client } = question;
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
     this.#noteAsk(question, now);
-    const standing = this.#asks.room?.tellShare(name, client ?? "", now) ?? null;
+    const standing = this.#asks.driver?.issueShareStatus(name, client ?? "", now) ?? null;
     if (standing?.reason === "too-many-locks") this.#refuse(question);
     const { locks = [], remainingMs = 0, deadline = null, isAnswered = false } = standing ?? {};
     const reason = this.#shareReasonOf(standing, now);
@@ -95,10 +95,10 @@ export class NodeLocks implements NamedLocks {
     return this.#asks.connects(client);
   }
 
-  waits(question: LockQuestion, tell: Listener): () => void {
+  waits(question: LockRequest, tell: Listener): () => void {
     const { name, client } = question;
     const isOver = this.#asks.waits(name, askerOf(question));
-    const isOverForProcess = client === null ? null : this.#asks.processes.waits(client);
+    const isOverForProcess = client === null ? null : this.#asks.processes.trackWait(client);
     const listeners = this.#listeners.get(name) ?? new Map<Listener, string>();
     this.#listeners.set(name, listeners.set(tell, askerOf(question)));
     return () => {
@@ -109,35 +109,35 @@ export class NodeLocks implements NamedLocks {
     };
   }
 
-  suspend(question: LockQuestion): void {
+  suspend(question: LockRequest): void {
     this.#asks.suspend(question.name, askerOf(question));
   }
 
-  leave(question: LockQuestion): void {
+  leave(question: LockRequest): void {
     const [{ name }, asker] = [question, askerOf(question)];
     if (this.#asks.isPending(name, asker)) return;
     this.#asks.suspend(name, asker);
-    this.#asks.leave(name, asker);
+    this.#asks.cancel(name, asker);
   }
 
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
-    const hold = this.#asks.room?.holdOf(name) ?? null;
+    const hold = this.#asks.driver?.holdOf(name) ?? null;
     if (hold?.client !== (client ?? "")) {
       throw new TenureError("not_holder", `this process does not have the lock "${name}"`);
     }
     if (token !== null && token !== hold.token) {
       throw new TenureError("not_holder", `token ${token} is not the one under which this process has "${name}"`);
     }
-    this.#asks.giveBack(hold, keepMs);
+    this.#asks.release(hold, keepMs);
   }
 
-  list(): LocksAnswer {
+  list(): LockListResponse {
     const { group, name: self, clock } = this.#node.options;
     const now = clock.now();
-    const { room } = this.#asks;
+    const { driver: room } = this.#asks;
     const holds = room?.holds ?? [];
     const table = room?.table(now) ?? null;
-    const core = this.#node.life?.core;
+    const core = this.#node.replica?.core;
     const leader = core?.members.find(({ id }) => id === core.lockView(now).leader)?.name ?? null;
     const held = new Set(holds.map(({ askedAs, client }) => `${client} ${askedAs}`));
     return {
@@ -162,7 +162,7 @@ export class NodeLocks implements NamedLocks {
     };
   }
 
-  #answer(name: string, standing: LockStanding | null, now: Now): LockAnswer {
+  #answer(name: string, standing: LockStatus | null, now: Now): LockResponse {
     const { name: self, group } = this.#node.options;
     const { isLeader = false, holder = null, token = null, remainingMs = 0, deadline = null } = standing ?? {};
     return {
@@ -181,21 +181,21 @@ export class NodeLocks implements NamedLocks {
   }
 
   #termAt(now: Now): Term {
-    return this.#node.life?.core.lockView(now).term ?? term(0);
+    return this.#node.replica?.core.lockView(now).term ?? term(0);
   }
 
-  #noteAsk(question: LockQuestion, now: Now): void {
+  #noteAsk(question: LockRequest, now: Now): void {
     const { name, client, wants } = question;
     const [asks, asker] = [this.#asks, askerOf(question)];
     const { maxLockRequests } = this.#limits;
     if (asks.size >= maxLockRequests && !asks.has(name, asker)) throw podIsFull(maxLockRequests);
-    if (client !== null) asks.processes.asked(client);
-    asks.ask(name, asker, wants, now);
+    if (client !== null) asks.processes.touch(client);
+    asks.add(name, asker, wants, now);
   }
 
   /** A refusal ends the request, so that the client's next one is sent to the leader again. */
-  #refuse(question: LockQuestion): never {
-    this.#asks.leave(question.name, askerOf(question));
+  #refuse(question: LockRequest): never {
+    this.#asks.cancel(question.name, askerOf(question));
     throw groupIsFull(this.#limits.maxLocks);
   }
 
@@ -207,12 +207,12 @@ export class NodeLocks implements NamedLocks {
     return this.#indexes.get(name) ?? this.#oldIndex;
   }
 
-  #shareReasonOf(standing: ShareStanding | null, now: Now): ShareReason {
+  #shareReasonOf(standing: ShareStatus | null, now: Now): ShareReason {
     switch (standing?.reason) {
       case undefined:
       case "unknown":
       case "too-many-locks":
-        return this.#whyUnknown(now, KNOWS_SHARES);
+        return this.#whyUnknown(now, MIN_REVISION_SHARES);
       case "ineligible":
         return this.#node.pod.stopping ? "draining" : "ineligible";
       default:
@@ -220,7 +220,7 @@ export class NodeLocks implements NamedLocks {
     }
   }
 
-  #reasonOf(standing: LockStanding | null, now: Now): LockReason {
+  #reasonOf(standing: LockStatus | null, now: Now): LockReason {
     switch (standing?.reason) {
       case undefined:
       case "unknown":
@@ -234,7 +234,7 @@ export class NodeLocks implements NamedLocks {
   }
 
   /** Nobody could say who has a lock. @param revision what the leader must know, see the transport */
-  #whyUnknown(now: Now, revision = KNOWS_LOCKS): Reason | "old-version" {
+  #whyUnknown(now: Now, revision = MIN_REVISION_LOCKS): Reason | "old-version" {
     const { reason } = this.#application.standing(now);
     const isGroupWell = reason === "holder" || reason === "other-process" || reason === "follower";
     if (!isGroupWell) return reason;
@@ -243,13 +243,13 @@ export class NodeLocks implements NamedLocks {
 
   /** Most voters run a version without named locks, or the leader does not know what it must. */
   #isOld(revision: number, now: Now): boolean {
-    const { life, self, peers } = this.#node;
+    const { replica: life, self, peers } = this.#node;
     if (life === null) return false;
     const { voters } = life.core.configuration;
     const { leader } = life.core.lockView(now);
     const areOld = (known: number): readonly Member[] =>
       voters.filter((voter) => voter.id !== self?.id && !peers.knows(known, voter));
-    const withLocks = voters.length - areOld(KNOWS_LOCKS).length;
+    const withLocks = voters.length - areOld(MIN_REVISION_LOCKS).length;
     return withLocks < majoritySize(voters.length) || areOld(revision).some(({ id }) => id === leader);
   }
 
@@ -266,7 +266,7 @@ export class NodeLocks implements NamedLocks {
       this.#count += 1;
       this.#indexes.delete(name);
       this.#indexes.set(name, this.#count);
-      this.#tellSoon(name, "change");
+      this.#scheduleNotify(name, "change");
     }
     const { maxLockRequests } = this.#limits;
     // Evicted in bulk, because each new iterator has to skip the deleted entries at the front of a Map.
@@ -279,19 +279,19 @@ export class NodeLocks implements NamedLocks {
   }
 
   /** Not within the call, so that an answer and its index belong together. */
-  #tellSoon(name: string, news: "change" | "answer"): void {
+  #scheduleNotify(name: string, news: "change" | "answer"): void {
     if (!this.#listeners.has(name)) return;
-    this.#news.set(name, news === "change" ? news : (this.#news.get(name) ?? news));
-    if (this.#news.size > 1) return;
+    this.#pendingNotifications.set(name, news === "change" ? news : (this.#pendingNotifications.get(name) ?? news));
+    if (this.#pendingNotifications.size > 1) return;
     queueMicrotask(() => {
-      const all = this.#news;
-      this.#news = new Map();
-      for (const [each, what] of all) this.#tell(each, what);
+      const all = this.#pendingNotifications;
+      this.#pendingNotifications = new Map();
+      for (const [each, what] of all) this.#notify(each, what);
     });
   }
 
-  #tell(name: string, news: "change" | "answer"): void {
-    const { room } = this.#asks;
+  #notify(name: string, news: "change" | "answer"): void {
+    const { driver: room } = this.#asks;
     const holder = room?.holdOf(name)?.client ?? null;
     const toOthers = room?.isRefused(name) === true ? "refusal" : news;
     for (const [listener, asker] of this.#listeners.get(name) ?? []) listener(asker === holder ? "turn" : toOthers);
@@ -299,7 +299,7 @@ export class NodeLocks implements NamedLocks {
 }
 
 /** Who only looks is another one than who waits: to look costs nobody its place. */
-function askerOf({ name, client, wants }: LockQuestion): string {
+function askerOf({ name, client, wants }: LockRequest): string {
   return wants === "look" && readShareName(name) === null ? `?${client ?? ""}` : (client ?? "");
 }
 

@@ -4,19 +4,19 @@
  */
 import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
-import type { LocalHold, LockInput, LockStanding, ShareStanding, TableLine } from "../../locks/effect.ts";
-import { Locks } from "../../locks/locks.ts";
+import type { LocalHold, LockInput, LockStatus, ShareStatus, TableLine } from "../../locks/effect.ts";
+import { LockStateMachine } from "../../locks/locks.ts";
 import type { LockMessage } from "../../locks/message.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
-import { Ageing } from "../lock/ageing.ts";
+import { DeadlineTimer } from "../lock/ageing.ts";
 
 /** Of a thousand locks that are lost at once, the log names these. */
 const SOME = 8;
 
-export interface LockRoomOptions {
+export interface NamedLockDriverOptions {
   readonly core: Core;
   readonly self: Member;
   readonly timing: LeaseTiming;
@@ -32,16 +32,16 @@ export interface LockRoomOptions {
   readonly answered: (names: readonly string[]) => void;
 }
 
-export class LockRoom {
-  readonly #options: LockRoomOptions;
-  readonly #locks: Locks;
-  readonly #ageing: Ageing;
+export class NamedLockDriver {
+  readonly #options: NamedLockDriverOptions;
+  readonly #locks: LockStateMachine;
+  readonly #timer: DeadlineTimer;
 
-  constructor(options: LockRoomOptions) {
+  constructor(options: NamedLockDriverOptions) {
     const { core, self, timing, maxLocks, clock } = options;
     this.#options = options;
-    this.#locks = new Locks({ core, self, timing, maxLocks, startedAt: clock.now() });
-    this.#ageing = new Ageing(
+    this.#locks = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() });
+    this.#timer = new DeadlineTimer(
       clock,
       (now) => this.#locks.wakeAt(now),
       () => this.step({ kind: "look" }),
@@ -59,17 +59,17 @@ export class LockRoom {
       else observe(event);
     }
     if (lapsed.length > 0) observe({ kind: "locksLapsed", count: lapsed.length, names: lapsed.slice(0, SOME) });
-    this.#ageing.look(now);
+    this.#timer.rearm(now);
     if (effects.changed.length > 0) changed(effects.changed);
     if (effects.answered.length > 0) answered(effects.answered);
   }
 
-  tell(name: string, client: string, now: Now): LockStanding {
-    return this.#locks.tell(name, client, now);
+  issueStatus(name: string, client: string, now: Now): LockStatus {
+    return this.#locks.issueStatus(name, client, now);
   }
 
-  tellShare(name: string, client: string, now: Now): ShareStanding | null {
-    return this.#locks.tellShare(name, client, now);
+  issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
+    return this.#locks.issueShareStatus(name, client, now);
   }
 
   get holds(): readonly LocalHold[] {
@@ -97,6 +97,6 @@ export class LockRoom {
   }
 
   stop(): void {
-    this.#ageing.stop();
+    this.#timer.stop();
   }
 }

@@ -46,9 +46,9 @@ export class JoinRequests {
 
   asked(from: Member, now: Now): void {
     const { core } = this.#options;
-    if (core.isRemoved(from.id)) return this.turnAway(from);
+    if (core.isRemoved(from.id)) return this.rejectRemoved(from);
     const { role, leader } = core.lockView(now);
-    if (role !== "leader") return this.#sendElsewhere(from, leader);
+    if (role !== "leader") return this.#redirect(from, leader);
     if (this.#isCommitted(from.id)) return this.#welcome(from);
     this.#lookAtMs = now.monotonicMs;
     this.#asked.delete(from.name);
@@ -56,7 +56,7 @@ export class JoinRequests {
   }
 
   /** Tells an incarnation that a committed configuration has left it out. */
-  turnAway(from: Member): void {
+  rejectRemoved(from: Member): void {
     const { groupId, sendTo } = this.#options;
     sendTo(from.name, { kind: "removed", groupId, member: from.id });
   }
@@ -97,7 +97,7 @@ export class JoinRequests {
    * The group's object must name this leader alone before the voters change, or soon: after some more silence, the
    * other one of two is passed over while the lease runs.
    */
-  get wantsToBeAlone(): boolean {
+  get wantsTiebreaker(): boolean {
     return this.#wantsToBeAlone;
   }
 
@@ -130,7 +130,7 @@ export class JoinRequests {
     this.#addedAt.set(id, at);
   }
 
-  #sendElsewhere(from: Member, leader: MemberId | null): void {
+  #redirect(from: Member, leader: MemberId | null): void {
     const { core, sendTo } = this.#options;
     const known = core.members.find(({ id }) => id === leader);
     if (known !== undefined) sendTo(from.name, { kind: "joinElsewhere", leader: known });

@@ -2,7 +2,7 @@
  * Whom a leader adds, promotes, demotes and removes: one step at a time, from what it knows at this moment.
  * A wrong decision here costs availability, never exclusion: src/raft/change.ts refuses what is not safe.
  */
-import { MAX_MEMBERS, MAX_VOTERS, MEMBER_PATIENCE_MS } from "../../base/limits.ts";
+import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
 import { type LeaseTiming, usableLeaseMs } from "../../lease/timing.ts";
@@ -10,7 +10,7 @@ import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
-export interface Knowledge {
+export interface MembershipInput {
   /** Of a leader that may change the members now. */
   readonly view: CoreView;
   readonly self: Member;
@@ -25,7 +25,7 @@ export interface Knowledge {
 }
 
 /** Another member, as this leader knows it. */
-interface Other extends PeerView {
+interface PeerState extends PeerView {
   readonly votes: boolean;
   readonly silentMs: number;
   readonly isHeard: boolean;
@@ -33,22 +33,22 @@ interface Other extends PeerView {
   readonly hasAll: boolean;
 }
 
-interface Group extends Knowledge {
+interface Group extends MembershipInput {
   /** In the order in which they came, voters first. */
-  readonly others: readonly Other[];
+  readonly others: readonly PeerState[];
   /** All voters but this leader. */
-  readonly voters: readonly Other[];
+  readonly voters: readonly PeerState[];
   /** Learners that could vote at once, the preferred one first. */
-  readonly standbys: readonly Other[];
+  readonly standbys: readonly PeerState[];
 }
 
 /** The next step; null when there is nothing to do. */
-export function nextChange(known: Knowledge): MemberChange | null {
+export function nextChange(known: MembershipInput): MemberChange | null {
   const group = groupOf(known);
   // Any other change would wait for a majority, and this one would have to wait behind it.
   if (!isMajorityHeard(group.voters)) return passOverSilent(group);
   return (
-    promoteHeir(group) ??
+    promoteSuccessor(group) ??
     removeLost(group) ??
     promotePair(group) ??
     removeLeaver(group) ??
@@ -71,7 +71,7 @@ function passOverSilent({ voters, timing }: Group): MemberChange | null {
  * A leader that stops, has resigned, or whose application does not want the lock, needs a voter to hand over to. One
  * that has just died would leave nobody a majority, so it has to answer first.
  */
-function promoteHeir({ view, voters, standbys }: Group): MemberChange | null {
+function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | null {
   const [heir] = standbys;
   if (mayHold(view) || heir?.eligible !== true || !heir.isUpToNow) return null;
   if (voters.some(({ isHeard, eligible }) => isHeard && eligible)) return null;
@@ -87,7 +87,7 @@ function removeLost({ view, others, voters, timing }: Group): MemberChange | nul
   const lost = others.find((other) => {
     const isReplaced = newestLearner(others, other)?.hasAll === true;
     const isGivenUp = other.silentMs > timing.leaseDurationMs && (isReplaced || view.leaving);
-    return (isGivenUp || other.silentMs > patienceMs(timing)) && mayGo(voters, other);
+    return (isGivenUp || other.silentMs > evictionTimeoutMs(timing)) && mayGo(voters, other);
   });
   return lost === undefined ? null : { kind: "remove", id: lost.member.id };
 }
@@ -115,7 +115,7 @@ function removeLeaver(group: Group): MemberChange | null {
 function addJoiner({ others, joiners, self, timing }: Group): MemberChange | null {
   if (others.length + 1 >= MAX_MEMBERS) return null;
   // Two living pods of one name must not take turns.
-  const isAlive = ({ member, silentMs }: Other, name: string): boolean =>
+  const isAlive = ({ member, silentMs }: PeerState, name: string): boolean =>
     member.name === name && silentMs <= 2 * timing.heartbeatIntervalMs;
   const joiner = joiners.find(({ name }) => name !== self.name && !others.some((other) => isAlive(other, name)));
   return joiner === undefined ? null : { kind: "addLearner", member: joiner };
@@ -126,11 +126,11 @@ function demoteSurplus({ view, voters, votersSince, now, timing }: Group): Membe
   const [other] = voters;
   const isPair = voters.length === 1 && other?.isEarlier === false;
   const isOdd = (voters.length + 1) % 2 === 1;
-  if (isOdd || isPair || !mayHold(view) || now.monotonicMs - votersSince <= patienceMs(timing)) return null;
+  if (isOdd || isPair || !mayHold(view) || now.monotonicMs - votersSince <= evictionTimeoutMs(timing)) return null;
   return demoteLast(voters);
 }
 
-function demoteLast(voters: readonly Other[]): MemberChange | null {
+function demoteLast(voters: readonly PeerState[]): MemberChange | null {
   const last = voters.toSorted(byPreference).at(-1);
   return last === undefined ? null : { kind: "demote", id: last.member.id };
 }
@@ -140,21 +140,21 @@ function mayHold({ eligible, revoked }: CoreView): boolean {
 }
 
 /** A learner may always go; a voter, if those who stay can commit that it went. */
-function mayGo(voters: readonly Other[], leaver: Other): boolean {
+function mayGo(voters: readonly PeerState[], leaver: PeerState): boolean {
   return !leaver.votes || isMajorityHeard(voters.filter((voter) => voter !== leaver));
 }
 
 /** @param voters all but this leader, which hears itself */
-function isMajorityHeard(voters: readonly Other[]): boolean {
+function isMajorityHeard(voters: readonly PeerState[]): boolean {
   return 1 + voters.filter(({ isHeard }) => isHeard).length >= majoritySize(voters.length + 1);
 }
 
 /** Equals stay in the order in which they came. */
-function byPreference(a: Other, b: Other): number {
+function byPreference(a: PeerState, b: PeerState): number {
   return Number(b.isHeard) - Number(a.isHeard) || Number(b.eligible) - Number(a.eligible) || b.priority - a.priority;
 }
 
-function newestLearner(others: readonly Other[], { member }: Other): Other | undefined {
+function newestLearner(others: readonly PeerState[], { member }: PeerState): PeerState | undefined {
   return others.findLast((other) => !other.votes && other.member.name === member.name);
 }
 
@@ -164,11 +164,11 @@ function heardWithinMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: Lea
 }
 
 /** Longer leases have longer heartbeat intervals. */
-function patienceMs({ leaseDurationMs }: LeaseTiming): number {
-  return Math.max(MEMBER_PATIENCE_MS, 4 * leaseDurationMs);
+function evictionTimeoutMs({ leaseDurationMs }: LeaseTiming): number {
+  return Math.max(MEMBER_EVICTION_TIMEOUT_MS, 4 * leaseDurationMs);
 }
 
-function groupOf(known: Knowledge): Group {
+function groupOf(known: MembershipInput): Group {
   const { view, self } = known;
   const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
   const others = allMembers(view.configuration).flatMap(({ id }) => {
@@ -184,7 +184,7 @@ function groupOf(known: Knowledge): Group {
   return { ...known, others, voters, standbys };
 }
 
-function otherOf({ view, timing, now, addedAt }: Knowledge, peer: PeerView): Other {
+function otherOf({ view, timing, now, addedAt }: MembershipInput, peer: PeerView): PeerState {
   const { member, heardAt, answeredAt, matchIndex } = peer;
   // Never heard by this leader: silent since the election, or since it was added after that.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);

@@ -33,7 +33,7 @@ function read<T>(decode: (body: Buffer) => T, frame: Buffer): T {
 }
 
 function greeted(local: handshake.Introduced, hello: Hello): string {
-  const objection = handshake.objectionTo(local, hello, null);
+  const objection = handshake.validateHandshake(local, hello, null);
   if (objection !== null) {
     const answer = read(decodeAnswer, encode(handshake.refusalOf(objection)));
     require(answer.kind === "refusal" && answer.code === objection.code, "a refusal says why");
@@ -47,7 +47,7 @@ function greeted(local: handshake.Introduced, hello: Hello): string {
   };
   const welcome = read(decodeAnswer, encode(handshake.introduce("welcome", local, hello.from.name)));
   require(welcome.kind === "welcome", "a hello without fault gets a welcome");
-  require(handshake.objectionTo(sender, welcome, hello.to) === null, "both ends accept or none");
+  require(handshake.validateHandshake(sender, welcome, hello.to) === null, "both ends accept or none");
   require(handshake.agreedGroupId(local, hello) ===
     handshake.agreedGroupId(sender, welcome), "both ends compute the same group id");
   const { version } = hello;
@@ -60,7 +60,7 @@ function greeted(local: handshake.Introduced, hello: Hello): string {
 
 function answered(local: handshake.Introduced, answer: Welcome | Refusal): string {
   if (answer.kind === "refusal") return `refused ${answer.code}`;
-  const objection = handshake.objectionTo(local, answer, "app-1");
+  const objection = handshake.validateHandshake(local, answer, "app-1");
   if (objection === null) return "welcomed";
   read(decodeAnswer, encode(handshake.refusalOf(objection)));
   return `declined ${objection.code}`;

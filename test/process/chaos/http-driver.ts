@@ -7,7 +7,7 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../../demo/machine-clock.ts";
-import type { LockAnswer, ShareAnswer } from "../../../src/ports/named-locks.ts";
+import type { LockResponse, ShareResponse } from "../../../src/ports/named-locks.ts";
 import type { GiveUp, GrantStatus, LockDriver, TryResult, Work } from "./lock-driver.ts";
 
 const POLL_MS = 100;
@@ -18,7 +18,7 @@ const RESPONSE_TIMEOUT_MS = 3_000;
 const IDLE_CONNECTION_MS = 1_000;
 
 /** Converts the time in a response to a deadline on the true clock. */
-export type DeadlineOf = (answer: Pick<LockAnswer, "deadlineMonotonicNs" | "remainingMs">, sentMs: number) => number;
+export type DeadlineOf = (answer: Pick<LockResponse, "deadlineMonotonicNs" | "remainingMs">, sentMs: number) => number;
 
 interface Reply<Body> {
   readonly body: Body;
@@ -73,7 +73,7 @@ export class HttpDriver implements LockDriver {
     const grants = new Map<string, { token: number; untilMs: number; wanted: boolean; isFinished: boolean }>();
     const path = `/shares/${encodeURIComponent(set)}?client=${this.#client}`;
     for (; ; await delay(POLL_MS)) {
-      const reply = await this.#request<ShareAnswer>("PUT", path, RESPONSE_TIMEOUT_MS, { of: partitions });
+      const reply = await this.#request<ShareResponse>("PUT", path, RESPONSE_TIMEOUT_MS, { of: partitions });
       if (reply === null) continue;
       if (reply.body.reason === "draining") for (const grant of grants.values()) grant.wanted = true;
       for (const { name: lock, token, wanted } of reply.body.locks) {
@@ -95,7 +95,7 @@ export class HttpDriver implements LockDriver {
   }
 
   /** Renews the lock whenever `work` checks its status, and releases it afterwards. */
-  async #hold(lock: string, first: Reply<LockAnswer>, work: Work, keepUntilMs: number): Promise<void> {
+  async #hold(lock: string, first: Reply<LockResponse>, work: Work, keepUntilMs: number): Promise<void> {
     const { token } = first.body;
     if (token === null) throw new Error(`the sidecar granted "${lock}" without a token`);
     let untilMs = this.#deadlineOf(first.body, first.sentMs);
@@ -116,7 +116,7 @@ export class HttpDriver implements LockDriver {
     await this.#request("POST", path, RESPONSE_TIMEOUT_MS, body);
   }
 
-  #requestLock(lock: string, query: string, timeoutMs: number): Promise<Reply<LockAnswer> | null> {
+  #requestLock(lock: string, query: string, timeoutMs: number): Promise<Reply<LockResponse> | null> {
     return this.#request("PUT", `/locks/${encodeURIComponent(lock)}/leader?client=${this.#client}${query}`, timeoutMs);
   }
 

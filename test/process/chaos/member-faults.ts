@@ -2,7 +2,7 @@
  * Faults of membership: a pod comes back as a new member, because its data directory is gone or because it left in
  * order. The next follows only when the new member votes: two of three lost at once are a lost majority.
  */
-import type { ClusterAnswer } from "../../../src/ports/application.ts";
+import type { ClusterResponse } from "../../../src/ports/application.ts";
 import type { Pod } from "./pod.ts";
 import type { Executors, Injection, Scene } from "./scene.ts";
 import { within } from "./wait.ts";
@@ -13,11 +13,11 @@ const POLL_MS = 100;
 /** The drain timeout, the grace of the HTTP ports, and time for a busy machine. */
 const MAX_DRAIN_MS = 15_000;
 
-async function clusterOf(pod: Pod): Promise<ClusterAnswer | null> {
+async function clusterOf(pod: Pod): Promise<ClusterResponse | null> {
   try {
     const { text } = await pod.agent.get(pod.running.ports.api, "/cluster");
     // The lock API's contract.
-    return JSON.parse(text) as ClusterAnswer;
+    return JSON.parse(text) as ClusterResponse;
   } catch {
     return null;
   }

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Settings, VARIABLES } from "../../../src/config/variables.ts";
-import { runEarlierCommand } from "../../../src/earlier/commands.ts";
-import { type Meaning, understand } from "../../../src/earlier/understand.ts";
+import { runLegacyCommand } from "../../../src/earlier/commands.ts";
+import { type Invocation, parseInvocation } from "../../../src/earlier/understand.ts";
 import { printedBy } from "../../support/console.ts";
 import { startBench } from "../../support/lock-api.ts";
 import { portOfNobody } from "../../support/nobody.ts";
@@ -40,12 +40,12 @@ export async function isTaken(subject: string, value: string): Promise<boolean |
 }
 
 function settingsWith(env: Readonly<Record<string, string>>): Settings | null {
-  const meaning = understand([], { ...BASE, ...env }, "app-0");
+  const meaning = parseInvocation([], { ...BASE, ...env }, "app-0");
   return meaning.kind === "sidecar" ? meaning.settings : null;
 }
 
-function withSetting(name: string, text: string): Meaning {
-  return understand([], { ...BASE, [name]: text }, "app-0");
+function withSetting(name: string, text: string): Invocation {
+  return parseInvocation([], { ...BASE, [name]: text }, "app-0");
 }
 
 function isSettingTaken(name: string, text: string): boolean {
@@ -57,7 +57,7 @@ function isSettingTaken(name: string, text: string): boolean {
 
 /** It does what its variable does, whether the value is a good one or not. */
 function isFlagTaken(flag: string, variable: string): boolean {
-  const meaning = understand(["run", `${flag}=1`], BASE, "app-0");
+  const meaning = parseInvocation(["run", `${flag}=1`], BASE, "app-0");
   return isDeepStrictEqual(meaning, withSetting(variable, "1")) && isSettingTaken(variable, "");
 }
 
@@ -90,6 +90,6 @@ async function run(
   ...argv: readonly string[]
 ): Promise<{ readonly status: number; readonly err: string }> {
   const env = { TENURE_HTTP_PORT: String(port) };
-  const { result: status, err } = await printedBy(() => runEarlierCommand(argv, env, "0.0.0"));
+  const { result: status, err } = await printedBy(() => runLegacyCommand(argv, env, "0.0.0"));
   return { status, err };
 }

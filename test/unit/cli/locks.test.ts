@@ -2,11 +2,11 @@
 import { expect, it } from "vitest";
 import { fencingToken } from "../../../src/base/types.ts";
 import { lockRows } from "../../../src/cli/locks.ts";
-import type { GroupLock, LocksAnswer } from "../../../src/ports/named-locks.ts";
+import type { GroupLock, LockListResponse } from "../../../src/ports/named-locks.ts";
 
 const TOKEN = fencingToken(251_301_442_093_057);
 
-const rowsOf = (answer: Partial<LocksAnswer>) =>
+const rowsOf = (answer: Partial<LockListResponse>) =>
   lockRows({ group: "app", self: "app-1", leader: "app-1", held: [], waiting: [], locks: null, ...answer });
 
 const lock = (name: string, holder: string | null, ...waiting: GroupLock["waiting"]): GroupLock => {

@@ -4,10 +4,10 @@
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, it } from "vitest";
 import { fencingToken, memberId, term } from "../../../src/base/types.ts";
-import { span } from "../../../src/cli/span.ts";
+import { formatElapsed } from "../../../src/cli/span.ts";
 import { renderStatus } from "../../../src/cli/status.ts";
-import type { LocksAnswer } from "../../../src/ports/named-locks.ts";
-import { type ClusterAnswer, type ClusterMember, type PastTenure, REASONS } from "../../../src/ports/application.ts";
+import type { LockListResponse } from "../../../src/ports/named-locks.ts";
+import { type ClusterResponse, type ClusterMember, type PastTenure, REASONS } from "../../../src/ports/application.ts";
 
 const TOKEN = fencingToken(251_301_442_093_057);
 
@@ -41,11 +41,11 @@ function tenure(name: string, token: number, end: PastTenure["end"], ...seen: re
 }
 
 interface Changes {
-  readonly leader?: Partial<ClusterAnswer["standing"]>;
-  readonly cluster?: Partial<ClusterAnswer>;
+  readonly leader?: Partial<ClusterResponse["standing"]>;
+  readonly cluster?: Partial<ClusterResponse>;
   readonly holder?: string | null;
   readonly tenures?: readonly PastTenure[];
-  readonly locks?: Partial<LocksAnswer>;
+  readonly locks?: Partial<LockListResponse>;
 }
 
 /** With a line break at both ends. */
@@ -64,7 +64,7 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     client: null,
     ...leader,
   };
-  const answer: ClusterAnswer = {
+  const answer: ClusterResponse = {
     group: "app",
     groupId: "0123456789abcdef0123456789abcdef",
     self: "app-1",
@@ -292,6 +292,6 @@ describe("a span", () => {
     [3_723_000, "1 h 2 min"],
     [439_200_000, "5 d 2 h"],
   ])("of %d ms is %s", (durationMs, words) => {
-    expect(span(durationMs)).toBe(words);
+    expect(formatElapsed(durationMs)).toBe(words);
   });
 });

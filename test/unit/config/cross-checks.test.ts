@@ -2,12 +2,12 @@
  * Rules between settings, at both sides of each bound.
  */
 import { describe, expect, it } from "vitest";
-import { type Fault, readSettings } from "../../../src/config/read-settings.ts";
+import { type ConfigError, readSettings } from "../../../src/config/read-settings.ts";
 
 const BASE = { TENURE_SERVICE: "app.test", TENURE_GROUP_LEASE: "file:/run/group", TENURE_DATA_DIR: "/data" };
 
 /** `NAME=value`, without the prefix, in words. */
-function faultsOf(settings: string): readonly Fault[] {
+function faultsOf(settings: string): readonly ConfigError[] {
   const given = settings.split(" ").map((each) => each.split("=", 2));
   const env = { ...BASE, ...Object.fromEntries(given.map(([name, value = ""]) => [`TENURE_${name}`, value])) };
   const reading = readSettings(env, "app-0");

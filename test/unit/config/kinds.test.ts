@@ -3,7 +3,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { duration, formatDuration } from "../../../src/config/duration.ts";
-import { choice, fractionBetween, integer, path, truth, type Kind } from "../../../src/config/kind.ts";
+import { choice, fractionBetween, integer, path, booleanType, type SettingType } from "../../../src/config/kind.ts";
 import {
   dnsName,
   dnsServer,
@@ -18,7 +18,7 @@ import {
 const LABEL_63 = "a".repeat(63);
 
 /** `null` stands for a problem. */
-function check<T>(title: string, kind: Kind<T>, table: Readonly<Record<string, T | null>>): void {
+function check<T>(title: string, kind: SettingType<T>, table: Readonly<Record<string, T | null>>): void {
   describe(title, () => {
     it.each(Object.entries(table))("%j is %j", (text, value) => {
       if (value === null) expect(() => kind.parse(text)).toThrow(/\w/u);
@@ -132,7 +132,7 @@ check("a choice", choice(["drain", "handover"]), {
   "drain ": null,
   x: null,
 });
-check("a truth", truth, { true: true, false: false, yes: null, "1": null, TRUE: null });
+check("a truth", booleanType, { true: true, false: false, yes: null, "1": null, TRUE: null });
 check("a port", port, { "0": 0, "7400": 7400, "65535": 65_535, "65536": null, "-1": null, http: null });
 
 check("a path of at most 5 bytes", path("a path", 5), {

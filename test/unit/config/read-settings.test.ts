@@ -1,6 +1,6 @@
 /** Settings from the environment: defaults, and all faults at once. */
 import { describe, expect, it } from "vitest";
-import { type Fault, readSettings } from "../../../src/config/read-settings.ts";
+import { type ConfigError, readSettings } from "../../../src/config/read-settings.ts";
 import type { Settings } from "../../../src/config/variables.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
@@ -17,7 +17,7 @@ function settingsOf(env: Record<string, string>, hostname = "app-0"): Settings {
   if (reading.kind !== "settings") throw new Error(`not settings: ${JSON.stringify(reading)}`);
   return reading.settings;
 }
-function faultsOf(env: Record<string, string>): readonly Fault[] {
+function faultsOf(env: Record<string, string>): readonly ConfigError[] {
   const reading = readSettings(env, "app-0");
   return reading.kind === "faults" ? reading.faults : [];
 }

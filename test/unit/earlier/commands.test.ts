@@ -1,14 +1,14 @@
 /** The commands of earlier versions against a fake lock API: what goes to stdout and stderr, and the exit status. */
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { runEarlierCommand } from "../../../src/earlier/commands.ts";
+import { runLegacyCommand } from "../../../src/earlier/commands.ts";
 import { printedBy } from "../../support/console.ts";
 import { startBench } from "../../support/lock-api.ts";
 import { holding, type Outcome, TOKEN } from "../../support/run-command.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 async function run(line: string, env: Readonly<Record<string, string>> = {}): Promise<Outcome> {
-  const { result: status, out, err } = await printedBy(() => runEarlierCommand(line.split(" "), env, "0.1.0"));
+  const { result: status, out, err } = await printedBy(() => runLegacyCommand(line.split(" "), env, "0.1.0"));
   return { status, out, err };
 }
 

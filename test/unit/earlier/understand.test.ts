@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
 import type { Settings } from "../../../src/config/variables.ts";
 import { FLAGS } from "../../../src/earlier/tables.ts";
-import { type Inheritance, understand } from "../../../src/earlier/understand.ts";
+import { type LegacyOptions, parseInvocation } from "../../../src/earlier/understand.ts";
 import { MemoryGroupLease } from "../../simulation/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -27,8 +27,8 @@ const BASE: Texts = {
   KUBERNETES_SERVICE_HOST: "10.96.0.1",
 };
 
-function sidecar(argv: readonly string[], env: Texts = BASE): { settings: Settings; inheritance: Inheritance } {
-  const meaning = understand(argv, env, "app-0");
+function sidecar(argv: readonly string[], env: Texts = BASE): { settings: Settings; inheritance: LegacyOptions } {
+  const meaning = parseInvocation(argv, env, "app-0");
   if (meaning.kind !== "sidecar") throw new Error(JSON.stringify(meaning));
   return meaning;
 }
@@ -44,7 +44,7 @@ describe("a setting without an effect", () => {
   });
 
   it("hides no fault", () => {
-    const meaning = understand([], { ...BASE, TENURE_REPLICA: "3", TENURE_LEASE_DURATION: "2" }, "app-0");
+    const meaning = parseInvocation([], { ...BASE, TENURE_REPLICA: "3", TENURE_LEASE_DURATION: "2" }, "app-0");
     const names = ["TENURE_REPLICA", "TENURE_LEASE_DURATION"];
     expect(meaning).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
   });
@@ -66,15 +66,15 @@ describe("flags", () => {
   });
 
   it("that are mistaken are told together with the settings", () => {
-    const meaning = understand(["run", "--nmae", "--http-port=x", "stray", "--name"], BASE, "app-0");
+    const meaning = parseInvocation(["run", "--nmae", "--http-port=x", "stray", "--name"], BASE, "app-0");
     const names = ["--nmae", "stray", "--name", "TENURE_HTTP_PORT"];
     expect(meaning).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
   });
 
   it("ask for help wherever they stand", () => {
-    expect(understand(["--name", "app-0", "--help"], BASE, "app-0")).toEqual({ kind: "command" });
+    expect(parseInvocation(["--name", "app-0", "--help"], BASE, "app-0")).toEqual({ kind: "command" });
     for (const line of ["status --json", "--json status", "members", "help"]) {
-      expect(understand(line.split(" "), BASE, "app-0"), line).toEqual({ kind: "command" });
+      expect(parseInvocation(line.split(" "), BASE, "app-0"), line).toEqual({ kind: "command" });
     }
   });
 
@@ -138,7 +138,7 @@ describe("a group outside of Kubernetes without a group lease", () => {
   });
 
   it("is still asked for one where nothing says how many pods there are", () => {
-    const meaning = understand([], { ...BASE, KUBERNETES_SERVICE_HOST: "", TENURE_REPLICAS: "" }, "app-0");
+    const meaning = parseInvocation([], { ...BASE, KUBERNETES_SERVICE_HOST: "", TENURE_REPLICAS: "" }, "app-0");
     expect(meaning).toMatchObject({ kind: "faults", faults: [{ name: "TENURE_GROUP_LEASE" }] });
   });
 });

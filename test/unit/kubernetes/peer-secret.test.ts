@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { connectToKubernetes } from "../../../src/kubernetes/api.ts";
 import { ensurePeerSecret, type PeerSecretOptions, rotatePeerSecret } from "../../../src/kubernetes/peer-secret.ts";
 import { makePeerCertificate } from "../../../src/kubernetes/x509.ts";
-import { objectionToCertificate } from "../../../src/transport/certificate.ts";
+import { validateCertificate } from "../../../src/transport/certificate.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -28,9 +28,9 @@ describe("a certificate for a group", () => {
     const made = await makePeerCertificate(SERVICE);
     const [ca, certificate] = [new X509Certificate(made.ca), new X509Certificate(made.certificate)];
     for (const pod of ["app-0", "app-7d9c8b6f5-x2k4q"]) {
-      expect(objectionToCertificate(certificate, pod, SERVICE)).toBeNull();
+      expect(validateCertificate(certificate, pod, SERVICE)).toBeNull();
     }
-    expect(objectionToCertificate(certificate, "app-0", `other.${SERVICE}`)).not.toBeNull();
+    expect(validateCertificate(certificate, "app-0", `other.${SERVICE}`)).not.toBeNull();
     expect(certificate.keyUsage).toEqual(["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]);
     expect([certificate.ca, ca.ca]).toEqual([false, true]);
     expect(certificate.verify(ca.publicKey)).toBe(true);
@@ -82,7 +82,7 @@ describe("the Secret of the peers", () => {
     const old = mounted();
     const service = "app-peers.test.svc.example.org";
     await ensurePeerSecret({ ...options, service }, atOnce);
-    expect(objectionToCertificate(mounted().certificate, "app-0", service)).toBeNull();
+    expect(validateCertificate(mounted().certificate, "app-0", service)).toBeNull();
     expect(trusts(mounted(), old)).toBe(true);
   });
 

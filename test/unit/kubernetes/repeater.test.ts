@@ -1,13 +1,13 @@
 /** Work that is asked for while it is being done. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { repeat } from "../../../src/kubernetes/repeater.ts";
+import { startReconcileLoop } from "../../../src/kubernetes/repeater.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it("is done again right after it has ended, and never twice at once", async () => {
   const ends: (() => void)[] = [];
-  const work = repeat(
+  const work = startReconcileLoop(
     () => new Promise((resolve) => ends.push(resolve)),
     () => undefined,
   );

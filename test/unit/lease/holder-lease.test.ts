@@ -3,14 +3,14 @@ import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { MAX_OPEN_ROUNDS } from "../../../src/base/limits.ts";
 import { holderMs, type MemberId } from "../../../src/base/types.ts";
-import { HolderLease, type Inheritance } from "../../../src/lease/holder-lease.ts";
+import { HolderLease, type TransferredLease } from "../../../src/lease/holder-lease.ts";
 import { memberAt } from "../../support/cluster.ts";
 
 const USABLE_MS = 900;
 const ids = (...positions: readonly number[]): readonly MemberId[] => positions.map((at) => memberAt(at).id);
 const id = (position: number): MemberId => memberAt(position).id;
 
-const ELECTED: Inheritance = { round: 0, end: null };
+const ELECTED: TransferredLease = { round: 0, end: null };
 
 /** Of m0, with a round opened at each of the instants. */
 function leaseWith(...instants: readonly number[]): HolderLease {

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { lockSpanMs, usableLeaseMs } from "../../../src/lease/timing.ts";
+import { namedLockTtlMs, usableLeaseMs } from "../../../src/lease/timing.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "..", "docs", "operations", "tuning.md");
 const CLOCK_DRIFT = 0.1;
@@ -27,6 +27,6 @@ describe("the table of lease durations", () => {
     expect(Number(heartbeat)).toBe(heartbeatMs);
     expect(Number(stall)).toBe(Math.floor(usableMs - heartbeatMs));
     expect(next).toBe(`${leaseMs - heartbeatMs} to ${leaseMs}`);
-    expect(Number(named) * 1_000).toBe(lockSpanMs(leaseMs));
+    expect(Number(named) * 1_000).toBe(namedLockTtlMs(leaseMs));
   });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { logIndex } from "../../../src/base/types.ts";
-import { Tenancy } from "../../../src/lease/tenancy.ts";
+import { ClaimState } from "../../../src/lease/tenancy.ts";
 
-function held(claim: number): Tenancy {
-  const tenancy = new Tenancy();
+function held(claim: number): ClaimState {
+  const tenancy = new ClaimState();
   tenancy.appended(logIndex(claim));
   tenancy.secured(logIndex(claim));
   tenancy.hold();
@@ -13,7 +13,7 @@ function held(claim: number): Tenancy {
 
 describe("the leader's own claim", () => {
   it("is none, then appended, then committed, then held", () => {
-    const tenancy = new Tenancy();
+    const tenancy = new ClaimState();
     expect([tenancy.claim, tenancy.held, tenancy.revoked]).toEqual([null, false, false]);
     tenancy.appended(logIndex(3));
     expect([tenancy.claim, tenancy.held]).toEqual([3, false]);
@@ -34,7 +34,7 @@ describe("the leader's own claim", () => {
   });
 
   it("L6: a claim that lapsed before its commit cannot be committed any more", () => {
-    const tenancy = new Tenancy();
+    const tenancy = new ClaimState();
     tenancy.appended(logIndex(3));
     tenancy.lapse();
     expect(() => tenancy.secured(logIndex(3))).toThrow(AssertionError);
@@ -50,10 +50,10 @@ describe("the leader's own claim", () => {
   });
 
   it("takes one claim at a time, and commits that one only", () => {
-    const tenancy = new Tenancy();
+    const tenancy = new ClaimState();
     tenancy.appended(logIndex(3));
     expect(() => tenancy.appended(logIndex(4))).toThrow(AssertionError);
     expect(() => tenancy.secured(logIndex(4))).toThrow(AssertionError);
-    expect(() => new Tenancy().secured(logIndex(1))).toThrow(AssertionError);
+    expect(() => new ClaimState().secured(logIndex(1))).toThrow(AssertionError);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MAX_LOCK_ROWS, MAX_LOCKS } from "../../../src/base/limits.ts";
 import { fencingToken, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockAskRow, LockTell } from "../../../src/locks/message.ts";
+import type { LockReportRow, LockUpdate } from "../../../src/locks/message.ts";
 import { shareName } from "../../../src/locks/name.ts";
 import { decodeDiallerFrame } from "../../../src/transport/codec.ts";
 import { memberAt } from "../../support/cluster.ts";
@@ -22,9 +22,14 @@ const namesOf = (prefix: string, count: number): string[] =>
 function fullLeader(waitUntilMs = 0) {
   const bench = new LockBench({ leads: { waitUntil: monotonicMs(waitUntilMs) } }, 0);
   let now = 0;
-  const tellsOf = (sent: readonly LockOutgoing[]): LockTell[] =>
+  const tellsOf = (sent: readonly LockOutgoing[]): LockUpdate[] =>
     sent.flatMap(({ to, message }) => (to.id === LATECOMER.id && message.kind === "lockTell" ? [message] : []));
-  const send = (from: typeof HOLDER, names: readonly string[], state: Partial<LockAskRow>, heard = 0): LockTell[] => {
+  const send = (
+    from: typeof HOLDER,
+    names: readonly string[],
+    state: Partial<LockReportRow>,
+    heard = 0,
+  ): LockUpdate[] => {
     const rows = names.flatMap((name) => askOf(0, { name, ...state }).rows);
     return tellsOf(bench.hear((now += 0.01), from, askOf(now, null, { rows, heard })));
   };
@@ -33,7 +38,7 @@ function fullLeader(waitUntilMs = 0) {
   return { send, runUntil: (atMs: number) => tellsOf(bench.step((now = atMs)).send) };
 }
 
-const rowsOf = (tells: readonly LockTell[]) => tells.flatMap(({ rows }) => rows);
+const rowsOf = (tells: readonly LockUpdate[]) => tells.flatMap(({ rows }) => rows);
 
 it("a member keeps the refusal of a share when the request is repeated", () => {
   const bench = new LockBench();
@@ -41,7 +46,7 @@ it("a member keeps the refusal of a share when the request is repeated", () => {
   bench.step(0, request);
   bench.hear(1, HOLDER, tellOf(0, null, { number: 1, shares: [{ set: "orders/", of: null, refused: true }] }));
   expect(bench.step(2, request).send).toEqual([]);
-  expect(bench.locks.tellShare(request.name, "a", bench.now(2))?.reason).toBe("too-many-locks");
+  expect(bench.locks.issueShareStatus(request.name, "a", bench.now(2))?.reason).toBe("too-many-locks");
 });
 
 describe("a leader with a full table", () => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockAsk, LockAskRow, LockTell } from "../../../src/locks/message.ts";
+import type { LockReport, LockReportRow, LockUpdate } from "../../../src/locks/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, L, LockBench, S } from "./support/bench.ts";
@@ -10,7 +10,7 @@ import { D, H } from "../../support/timing.ts";
 
 const [ONE, TWO] = [memberAt(1), memberAt(2)];
 const VOTERS = [0, 1, 2].map((position) => memberAt(position).id);
-const WAITS: Partial<LockAskRow> = { waitedMs: 0, looks: true };
+const WAITS: Partial<LockReportRow> = { waitedMs: 0, looks: true };
 const LONG_AGO = monotonicMs(-3_600_000);
 
 /** It leads alone unless said otherwise, and nothing is left of earlier leaders. */
@@ -21,7 +21,7 @@ function leading(leads: Partial<LeadingView> = {}): LockBench {
 }
 
 /** What is said to that member. */
-function told(sent: readonly LockOutgoing[], to: Member): readonly LockTell[] {
+function told(sent: readonly LockOutgoing[], to: Member): readonly LockUpdate[] {
   return sent.flatMap(({ to: { id }, message }) => (id === to.id && message.kind === "lockTell" ? [message] : []));
 }
 
@@ -30,8 +30,8 @@ function says(
   bench: LockBench,
   atMs: number,
   from: Member,
-  row: Partial<LockAskRow> | null,
-  changes: Partial<LockAsk> = {},
+  row: Partial<LockReportRow> | null,
+  changes: Partial<LockReport> = {},
 ): { readonly token: number | null; readonly holder: string | null; readonly goodForMs: number } | null {
   const [tell] = told(bench.hear(atMs, from, askOf(atMs, row, changes)), from);
   const answered = tell?.rows.find(({ name }) => name === "x");
@@ -64,7 +64,9 @@ describe("a leader", () => {
     const back = { token: fencingToken(1_011) };
     const sent = bench.hear(30 + D, TWO, askOf(30 + D, back));
     expect(told(sent, ONE)).toEqual([]);
-    bench.become({ leads: { wordOf: () => ({ word: { life: 1, at: holderMs(40 + D) }, at: holderMs(40 + D) }) } });
+    bench.become({
+      leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(40 + D) }, at: holderMs(40 + D) }) },
+    });
     expect(told(bench.step(40 + D).send, ONE)[0]?.rows).toMatchObject([{ token: 1_012 }]);
   });
 
@@ -95,7 +97,7 @@ describe("a leader", () => {
     const bench = leading();
     says(bench, 10, ONE, WAITS);
     const heard = { word: { life: 1, at: holderMs(500) }, at: holderMs(500) };
-    bench.become({ leads: { wordOf: (member) => (member === ONE.id ? heard : null) } });
+    bench.become({ leads: { lastContactOf: (member) => (member === ONE.id ? heard : null) } });
     expect(told(bench.step(500).send, ONE)).toMatchObject([{ word: heard.word }]);
     expect(bench.locks.wakeAt(bench.now(500))).toBe(500 + S);
     says(bench, 500 + S - 1, TWO, WAITS);
@@ -131,7 +133,7 @@ describe("a leader", () => {
   it("N8: gives nothing back to a sidecar that has restarted", () => {
     const bench = leading();
     says(bench, 10, ONE, WAITS);
-    const restarted = (atMs: number): Partial<LockAsk> => ({ word: { life: 2, at: holderMs(atMs) } });
+    const restarted = (atMs: number): Partial<LockReport> => ({ word: { life: 2, at: holderMs(atMs) } });
     expect(says(bench, 20, ONE, WAITS, restarted(20))).toMatchObject({ token: null, holder: "m1" });
     expect(says(bench, 9 + S, ONE, WAITS, restarted(9 + S))).toMatchObject({ token: null });
     expect(told(bench.step(10 + S).send, ONE)[0]?.rows).toMatchObject([{ token: 1_012 }]);
@@ -169,14 +171,14 @@ describe("a leader", () => {
     const bench = leading();
     says(bench, 10, ONE, WAITS);
     const at = 10 + 2 * H;
-    bench.become({ leads: { wordOf: () => ({ word: { life: 1, at: holderMs(at) }, at: holderMs(at) }) } });
+    bench.become({ leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(at) }, at: holderMs(at) }) } });
     expect(told(bench.step(at).send, ONE)).toMatchObject([{ number: 2, since: 0, rows: [{ token: 1_011 }] }]);
   });
 
   it("says nothing in a heartbeat to a pod that has no lock", () => {
     const bench = leading();
     says(bench, 10, ONE, null);
-    bench.become({ leads: { wordOf: () => ({ word: { life: 1, at: holderMs(H) }, at: holderMs(H) }) } });
+    bench.become({ leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(H) }, at: holderMs(H) }) } });
     expect(bench.step(H).send).toEqual([]);
   });
 
@@ -192,7 +194,7 @@ describe("a leader", () => {
   it("refuses the 4,097th lock by its name", () => {
     const bench = leading();
     const rows = Array.from({ length: 4_096 }, (_, at) => ({ ...askOf(0, WAITS).rows[0], name: `lock-${at}` }));
-    const ask = { ...askOf(10, null), rows: rows as LockAsk["rows"] };
+    const ask = { ...askOf(10, null), rows: rows as LockReport["rows"] };
     bench.hear(10, ONE, ask);
     expect(told(bench.hear(20, TWO, askOf(20, WAITS)), TWO)[0]?.rows).toMatchObject([{ name: "x", refused: true }]);
   });

@@ -1,8 +1,8 @@
 /** A share as the pod of its process knows it. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs } from "../../../src/base/types.ts";
-import type { LockOutgoing, ShareStanding } from "../../../src/locks/effect.ts";
-import type { LockTell, LockTellRow, ShareAskRow } from "../../../src/locks/message.ts";
+import type { LockOutgoing, ShareStatus } from "../../../src/locks/effect.ts";
+import type { LockUpdate, LockUpdateRow, ShareReportRow } from "../../../src/locks/message.ts";
 import { shareName } from "../../../src/locks/name.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { D } from "../../support/timing.ts";
@@ -22,19 +22,23 @@ class Pod {
   }
 
   /** The leader answers what was said a moment before. */
-  hear(atMs: number, rows: readonly Partial<LockTellRow>[], changes: Partial<LockTell> = {}): readonly LockOutgoing[] {
+  hear(
+    atMs: number,
+    rows: readonly Partial<LockUpdateRow>[],
+    changes: Partial<LockUpdate> = {},
+  ): readonly LockOutgoing[] {
     this.#number += 1;
     const all = rows.flatMap((row) => tellOf(0, { holder: "m0", seat: SEAT, ...row }).rows);
     const news = { rows: all, number: this.#number, since: this.#number - 1, ...changes };
     return this.bench.hear(atMs, LEADER, tellOf(atMs - 1, null, news));
   }
 
-  tell(atMs: number, client = "a"): ShareStanding | null {
-    return this.bench.locks.tellShare(NAME, client, this.bench.now(atMs));
+  tell(atMs: number, client = "a"): ShareStatus | null {
+    return this.bench.locks.issueShareStatus(NAME, client, this.bench.now(atMs));
   }
 }
 
-const saidBy = (sent: readonly LockOutgoing[]): readonly ShareAskRow[] =>
+const saidBy = (sent: readonly LockOutgoing[]): readonly ShareReportRow[] =>
   sent.flatMap(({ message }) => (message.kind === "lockAsk" ? (message.shares ?? []) : []));
 
 describe("a share", () => {

@@ -1,7 +1,7 @@
 /** The member's side of the rules of named locks. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, term } from "../../../src/base/types.ts";
-import type { LockAsk, LockMessage } from "../../../src/locks/message.ts";
+import type { LockReport, LockMessage } from "../../../src/locks/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { L, LIFE, LockBench, S, tellOf } from "./support/bench.ts";
 import { D, H } from "../../support/timing.ts";
@@ -18,7 +18,7 @@ function holding(): LockBench {
   return bench;
 }
 
-function asked(sent: readonly { readonly message: LockMessage }[]): readonly LockAsk[] {
+function asked(sent: readonly { readonly message: LockMessage }[]): readonly LockReport[] {
   return sent.flatMap(({ message }) => (message.kind === "lockAsk" ? [message] : []));
 }
 
@@ -147,7 +147,7 @@ describe("a hold", () => {
   it("is of one process", () => {
     const bench = holding();
     bench.step(5, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    expect(bench.locks.tell("x", "b", bench.now(6))).toMatchObject({
+    expect(bench.locks.issueStatus("x", "b", bench.now(6))).toMatchObject({
       isLeader: false,
       reason: "other-process",
       client: "a",
@@ -163,7 +163,7 @@ describe("a lock that is kept", () => {
   it("is nobody's, and is given back when the time is over", () => {
     const bench = holding();
     bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 500 });
-    expect(bench.locks.tell("x", "a", bench.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
+    expect(bench.locks.issueStatus("x", "a", bench.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
     expect(bench.locks.wakeAt(bench.now(11))).toBe(510);
     expect(asked(bench.step(510).send)[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 0 }]);
   });
@@ -183,15 +183,15 @@ describe("who asks", () => {
   it("hears who has the lock once the leader has said so since", () => {
     const bench = new LockBench();
     bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    expect(bench.locks.tell("x", "a", bench.now(1))).toMatchObject({ reason: "unknown", isAnswered: false });
+    expect(bench.locks.issueStatus("x", "a", bench.now(1))).toMatchObject({ reason: "unknown", isAnswered: false });
     bench.hear(2, LEADER, tellOf(0, { holder: "m2" }));
-    expect(bench.locks.tell("x", "a", bench.now(3))).toMatchObject({
+    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({
       reason: "follower",
       holder: "m2",
       isAnswered: true,
     });
     bench.step(4, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    expect(bench.locks.tell("x", "b", bench.now(5))).toMatchObject({ reason: "follower", isAnswered: false });
+    expect(bench.locks.issueStatus("x", "b", bench.now(5))).toMatchObject({ reason: "follower", isAnswered: false });
   });
 
   it("gets the lock in the order in which the processes came", () => {
@@ -213,9 +213,9 @@ describe("who asks", () => {
 
   it("says one thing at a time, and again what was lost", () => {
     const bench = new LockBench();
-    const ask = (atMs: number, client: string): readonly LockAsk[] =>
+    const ask = (atMs: number, client: string): readonly LockReport[] =>
       asked(bench.step(atMs, { kind: "ask", name: client, client, wants: "lock" }).send);
-    const names = (said: readonly LockAsk[]): readonly string[] =>
+    const names = (said: readonly LockReport[]): readonly string[] =>
       said.flatMap(({ rows }) => rows.map(({ name }) => name));
     expect(names(ask(0, "a"))).toEqual(["a"]);
     expect(ask(1, "b")).toEqual([]);
@@ -228,7 +228,7 @@ describe("who asks", () => {
     bench.step(1, { kind: "ask", name: "x", client: "b", wants: "lock" });
     bench.step(2, { kind: "setEligible", eligible: false });
     bench.hear(3, LEADER, tellOf(2, null, { number: 1, since: 1 }));
-    expect(bench.locks.tell("x", "a", bench.now(3))).toMatchObject({ isLeader: false, reason: "draining" });
+    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({ isLeader: false, reason: "draining" });
     const [said] = asked(bench.step(4, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 0 }).send);
     expect(said?.rows).toMatchObject([{ held: false, waitedMs: null, looks: true }]);
   });
@@ -237,11 +237,13 @@ describe("who asks", () => {
     const bench = new LockBench();
     bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
     bench.hear(1, LEADER, tellOf(0, { refused: true }));
-    expect(bench.locks.tell("x", "a", bench.now(2)).reason).toBe("too-many-locks");
+    expect(bench.locks.issueStatus("x", "a", bench.now(2)).reason).toBe("too-many-locks");
     expect(asked(bench.step(3, { kind: "ask", name: "x", client: "a", wants: "lock" }).send)).toEqual([]);
-    expect(bench.locks.tell("x", "a", bench.now(3)).reason, "a repetition keeps the refusal").toBe("too-many-locks");
+    expect(bench.locks.issueStatus("x", "a", bench.now(3)).reason, "a repetition keeps the refusal").toBe(
+      "too-many-locks",
+    );
     expect(asked(bench.step(4, { kind: "ask", name: "x", client: "b", wants: "lock" }).send)).toHaveLength(1);
-    expect(bench.locks.tell("x", "b", bench.now(4)).reason, "a new request is not refused yet").toBe("unknown");
+    expect(bench.locks.issueStatus("x", "b", bench.now(4)).reason, "a new request is not refused yet").toBe("unknown");
   });
 
   it("does not know who has the lock when there is no leader", () => {
@@ -250,7 +252,7 @@ describe("who asks", () => {
     bench.hear(1, LEADER, tellOf(0, { holder: "m2" }));
     bench.become({ leader: null });
     expect(bench.step(2).changed).toEqual(["x"]);
-    expect(bench.locks.tell("x", "a", bench.now(3))).toMatchObject({ reason: "unknown", holder: null });
+    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({ reason: "unknown", holder: null });
   });
 });
 

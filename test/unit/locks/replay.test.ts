@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_ROWS } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
-import type { LockTellRow } from "../../../src/locks/message.ts";
+import type { LockUpdateRow } from "../../../src/locks/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { LockBench, tellOf } from "./support/bench.ts";
 
@@ -11,7 +11,7 @@ const TOKEN = fencingToken(1_011);
 function follower() {
   const bench = new LockBench();
   let [now, number] = [0, 0];
-  const reply = (row: Partial<LockTellRow>): void =>
+  const reply = (row: Partial<LockUpdateRow>): void =>
     void bench.hear(now, memberAt(1), tellOf(now, row, { since: number, number: (number += 1) }));
   const request = (name: string): void =>
     void bench.step((now += 0.01), { kind: "ask", name, client: "a", wants: "lock" });

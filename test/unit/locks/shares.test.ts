@@ -1,9 +1,9 @@
 /** Shares of a set, at the leader: who is next for a lock (P1), and who is asked for one (P2). */
 import { describe, expect, it } from "vitest";
-import { SHARE_REST_MS, SHARE_WAIT_MS } from "../../../src/base/limits.ts";
+import { REBALANCE_DELAY_MS, MAX_REBALANCE_DELAY_MS } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, type MemberId, monotonicMs } from "../../../src/base/types.ts";
 import type { LockEffects, LockOutgoing, TableLine } from "../../../src/locks/effect.ts";
-import type { LockAskRow, LockTellRow, ShareAskRow, ShareTellRow } from "../../../src/locks/message.ts";
+import type { LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../../../src/locks/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, LockBench, S } from "./support/bench.ts";
@@ -18,23 +18,23 @@ class ShareBench {
   nowMs = 0;
   readonly silent = new Set<MemberId>();
   /** By pod, then by lock. */
-  readonly has = new Map<string, Map<string, LockTellRow>>();
-  readonly sets = new Map<string, ShareTellRow>();
+  readonly has = new Map<string, Map<string, LockUpdateRow>>();
+  readonly sets = new Map<string, ShareUpdateRow>();
 
   constructor(leads: Partial<LeadingView> = {}) {
     const many = { commitIndex: logIndex(4_000), lastIndex: logIndex(4_000) };
-    const wordOf: LeadingView["wordOf"] = (member) => {
+    const wordOf: LeadingView["lastContactOf"] = (member) => {
       if (this.silent.has(member)) return null;
       return { word: { life: 1, at: holderMs(this.nowMs) }, at: holderMs(this.nowMs) };
     };
-    this.#bench = new LockBench({ earlierPromiseEnd: LONG_AGO, leads: { ...many, wordOf, ...leads } });
+    this.#bench = new LockBench({ earlierPromiseEnd: LONG_AGO, leads: { ...many, lastContactOf: wordOf, ...leads } });
     this.#bench.step(0);
   }
 
   #take({ send }: Pick<LockEffects, "send">): readonly LockOutgoing[] {
     for (const { to, message } of send) {
       if (message.kind !== "lockTell") continue;
-      const has = this.has.get(to.name) ?? new Map<string, LockTellRow>();
+      const has = this.has.get(to.name) ?? new Map<string, LockUpdateRow>();
       this.has.set(to.name, has);
       for (const row of message.rows) {
         if (row.token === null) has.delete(row.name);
@@ -52,7 +52,7 @@ class ShareBench {
     }
   }
 
-  says(from: Member, rows: readonly Partial<LockAskRow>[], shares: readonly Partial<ShareAskRow>[] = []): void {
+  says(from: Member, rows: readonly Partial<LockReportRow>[], shares: readonly Partial<ShareReportRow>[] = []): void {
     this.nowMs += 1;
     const ask = askOf(this.nowMs, null);
     const all = rows.flatMap((row) => askOf(0, row).rows);
@@ -61,7 +61,7 @@ class ShareBench {
     this.#take({ send });
   }
 
-  asks(from: Member, changes: Partial<ShareAskRow> = {}): void {
+  asks(from: Member, changes: Partial<ShareReportRow> = {}): void {
     this.says(from, [], [changes]);
   }
 
@@ -77,7 +77,7 @@ class ShareBench {
     return PODS.map((pod) => this.count(pod));
   }
 
-  wanted(pod: Member): readonly LockTellRow[] {
+  wanted(pod: Member): readonly LockUpdateRow[] {
     return [...(this.has.get(pod.name)?.values() ?? [])].filter(({ wanted }) => wanted);
   }
 
@@ -93,7 +93,7 @@ describe("P1", () => {
     const bench = new ShareBench();
     for (const pod of PODS) {
       bench.asks(pod);
-      bench.run(SHARE_REST_MS - 100);
+      bench.run(REBALANCE_DELAY_MS - 100);
     }
     expect(bench.counts).toEqual([0, 0, 0]);
     const free = Array.from(
@@ -109,7 +109,7 @@ describe("P1", () => {
 
   it("does not wait for ever where processes come all the time", () => {
     const bench = new ShareBench();
-    for (let each = 0; each * 1_000 <= SHARE_WAIT_MS; each += 1) {
+    for (let each = 0; each * 1_000 <= MAX_REBALANCE_DELAY_MS; each += 1) {
       bench.asks(ONE, { client: `${each}` });
       bench.run(999);
     }
@@ -119,7 +119,7 @@ describe("P1", () => {
   it("gives a lock to who has the fewest, and at once", () => {
     const bench = new ShareBench();
     for (const pod of PODS) bench.asks(pod);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     const [first] = bench.has.get(ONE.name)?.values() ?? [];
     bench.says(ONE, [{ name: first?.name ?? "", token: first?.token ?? null, renewed: true }], [{ waitedMs: null }]);
     expect(bench.counts).toEqual([2, 3, 3]);
@@ -140,7 +140,7 @@ describe("P1", () => {
     const bench = new ShareBench();
     bench.says(ONE, [], [{ client: "a" }, { client: "b" }]);
     bench.asks(TWO);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     const clients = [...(bench.has.get(ONE.name)?.values() ?? [])].map(({ seat }) => seat?.client);
     const countOf = (client: string): number => clients.filter((each) => each === client).length;
     expect([countOf("a"), countOf("b"), bench.count(TWO)]).toEqual([3, 3, 2]);
@@ -151,11 +151,11 @@ describe("P2", () => {
   it("asks for the fewest locks that make it even, once nobody has come for a while, and takes none by force", () => {
     const bench = new ShareBench();
     bench.asks(ONE);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     expect(bench.counts).toEqual([8, 0, 0]);
     bench.asks(TWO);
     bench.asks(THREE);
-    bench.run(SHARE_REST_MS - 100);
+    bench.run(REBALANCE_DELAY_MS - 100);
     expect(bench.wanted(ONE)).toEqual([]);
     bench.run(200);
     expect(bench.wanted(ONE)).toHaveLength(5);
@@ -170,9 +170,9 @@ describe("P2", () => {
   it("asks nobody for more than at first while the others are slow", () => {
     const bench = new ShareBench();
     for (const pod of [ONE, TWO]) bench.asks(pod, { of: 10 });
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     bench.asks(THREE, { of: 10 });
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     const [less, more] = [ONE, TWO].toSorted((one, other) => bench.wanted(one).length - bench.wanted(other).length);
     for (const [pod, count] of [
       [less, 1],
@@ -188,10 +188,10 @@ describe("P2", () => {
   it("counts a pod that was silent meanwhile as soon as it is heard again", () => {
     const bench = new ShareBench();
     bench.asks(ONE);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     bench.asks(TWO);
     bench.silent.add(TWO.id);
-    bench.run(2 * SHARE_REST_MS);
+    bench.run(2 * REBALANCE_DELAY_MS);
     expect(bench.wanted(ONE)).toEqual([]);
     bench.silent.clear();
     bench.run(100);
@@ -201,9 +201,9 @@ describe("P2", () => {
   it("wants nothing back any more when the others are gone", () => {
     const bench = new ShareBench();
     bench.asks(ONE);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     bench.asks(TWO);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     expect(bench.wanted(ONE)).toHaveLength(4);
     bench.asks(TWO, { waitedMs: null });
     bench.run(100);
@@ -215,12 +215,12 @@ describe("a set that is shared out into another number of locks", () => {
   it("gives those nothing until the last one of the old number is gone", () => {
     const bench = new ShareBench();
     bench.asks(ONE);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     bench.asks(TWO, { of: 4 });
-    bench.run(2 * SHARE_REST_MS);
+    bench.run(2 * REBALANCE_DELAY_MS);
     expect(bench.sets.get(`${TWO.name} orders/`)).toEqual({ set: "orders/", of: 8, refused: false });
     bench.asks(ONE, { waitedMs: null });
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     expect(bench.counts, "one may still act").toEqual([8, 0, 0]);
     const rows = [...(bench.has.get(ONE.name)?.values() ?? [])].map(({ name, token }) => ({
       name,
@@ -235,9 +235,9 @@ describe("a set that is shared out into another number of locks", () => {
   it("changes the count once the partitions of an unreachable pod have expired, and not before", () => {
     const bench = new ShareBench();
     bench.asks(ONE);
-    bench.run(SHARE_REST_MS);
+    bench.run(REBALANCE_DELAY_MS);
     bench.asks(TWO, { of: 4 });
-    bench.run(2 * SHARE_REST_MS);
+    bench.run(2 * REBALANCE_DELAY_MS);
     bench.silent.add(ONE.id);
     bench.run(S - 500);
     expect(bench.count(TWO), "the unreachable pod may still act").toBe(0);
@@ -252,7 +252,7 @@ describe("a set that is shared out into another number of locks", () => {
     bench.asks(TWO, { of: 4 });
     bench.says(ONE, [{ name: "orders/7", token: fencingToken(900), held: true, seat: { client: "a", of: 8 } }]);
     bench.says(THREE, []);
-    bench.run(3 * SHARE_REST_MS);
+    bench.run(3 * REBALANCE_DELAY_MS);
     expect(bench.sets.get(`${TWO.name} orders/`)).toMatchObject({ of: 8 });
     expect(bench.count(TWO)).toBe(0);
   });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs, term } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockMessage, LockTable, LockTell } from "../../../src/locks/message.ts";
+import type { LockMessage, LockTableChunk, LockUpdate } from "../../../src/locks/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, LockBench, S } from "./support/bench.ts";
 import { D } from "../../support/timing.ts";
@@ -11,7 +11,7 @@ const [ONE, TWO] = [memberAt(1), memberAt(2)];
 const LONG_AGO = monotonicMs(-3_600_000);
 
 /** What a leader leaves where member 1 has "x", member 2 waits for it, and "y" is kept for nobody. */
-function tableOf(): readonly LockTable[] {
+function tableOf(): readonly LockTableChunk[] {
   const bench = new LockBench({ earlierPromiseEnd: LONG_AGO, leads: {} });
   bench.step(0);
   bench.hear(10, ONE, askOf(10, { waitedMs: 0, looks: true }));
@@ -25,7 +25,7 @@ function tableOf(): readonly LockTable[] {
 }
 
 /** Leads from now on; the one before was heard in round 8. */
-function successor(parts: readonly LockTable[], voters = 1): LockBench {
+function successor(parts: readonly LockTableChunk[], voters = 1): LockBench {
   const bench = new LockBench({ earlierPromiseEnd: LONG_AGO });
   for (const part of parts) bench.hear(0, ONE, part);
   const voterIds = Array.from({ length: voters }, (_, position) => memberAt(position).id);
@@ -36,7 +36,7 @@ function successor(parts: readonly LockTable[], voters = 1): LockBench {
   return bench;
 }
 
-function rowsOf(messages: readonly { readonly message: LockMessage }[]): LockTell["rows"] {
+function rowsOf(messages: readonly { readonly message: LockMessage }[]): LockUpdate["rows"] {
   return messages.flatMap(({ message }) => (message.kind === "lockTell" ? message.rows : []));
 }
 
@@ -80,7 +80,7 @@ describe("a successor", () => {
   it("goes on with the table: it prolongs holds, and keeps the order", () => {
     const bench = successor(tableOf());
     const word = { life: 1, at: holderMs(5) };
-    bench.become({ leads: { wordOf: () => ({ word, at: holderMs(5) }) } });
+    bench.become({ leads: { lastContactOf: () => ({ word, at: holderMs(5) }) } });
     expect(rowsOf(bench.step(5).send)).toMatchObject([{ name: "x", token: 1_011 }]);
     const back = askOf(10, { token: fencingToken(1_011), waitedMs: 1, looks: true }, { round: 9 });
     expect(rowsOf(bench.hear(10, ONE, back))).toContainEqual({ name: "x", holder: "m2", token: 1_021, refused: false });

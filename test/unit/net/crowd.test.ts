@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { addressOf, oneTooMany } from "../../../src/net/crowd.ts";
+import { addressOf, pickEvictionVictim } from "../../../src/net/crowd.ts";
 
 describe("a crowd", () => {
   it("gives up the oldest of the address that has the most", () => {
     const [lonely, first, second, other, newest] = ["a", "b", "b", "c", "d"].map((address) => ({ address }));
-    expect(oneTooMany([lonely, first, second, other, newest].filter((each) => each !== undefined))).toBe(first);
+    expect(pickEvictionVictim([lonely, first, second, other, newest].filter((each) => each !== undefined))).toBe(first);
   });
 
   it("counts an IPv4 address once, whichever family the port takes", () => {

@@ -1,7 +1,7 @@
 /** The timer for answers that time alone changes, such as the end of a lease. */
 import { describe, expect, it } from "vitest";
 import { holderMs, type MonotonicMs, monotonicMs } from "../../../src/base/types.ts";
-import { Ageing } from "../../../src/node/lock/ageing.ts";
+import { DeadlineTimer } from "../../../src/node/lock/ageing.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 
 /** A clock whose timers fire when the test says so. */
@@ -40,20 +40,20 @@ class HandClock implements Clock {
   }
 }
 
-function ageing(ends: number[]): { clock: HandClock; timer: Ageing; aged: number[] } {
+function ageing(ends: number[]): { clock: HandClock; timer: DeadlineTimer; aged: number[] } {
   const clock = new HandClock();
   const aged: number[] = [];
   const next = (): MonotonicMs | null => {
     const ahead = ends.filter((end) => end > clock.nowMs);
     return ahead.length === 0 ? null : monotonicMs(Math.min(...ahead));
   };
-  return { clock, timer: new Ageing(clock, next, () => aged.push(clock.nowMs)), aged };
+  return { clock, timer: new DeadlineTimer(clock, next, () => aged.push(clock.nowMs)), aged };
 }
 
 describe("ageing", () => {
   it("tells of each instant, one after the other, and then of none", () => {
     const { clock, timer, aged } = ageing([100, 250]);
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     for (let ms = 0; ms <= 400; ms += 10) clock.to(ms);
     expect(aged).toEqual([100, 250]);
     expect(clock.armed.size).toBe(0);
@@ -62,15 +62,15 @@ describe("ageing", () => {
   it("is in time when the instant moves nearer, and leaves its timer alone when it moves away", () => {
     const ends = [100];
     const { clock, timer, aged } = ageing(ends);
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     for (let ms = 10; ms <= 90; ms += 10) {
       clock.to(ms);
       ends[0] = 100 + ms;
-      timer.look(clock.now());
+      timer.rearm(clock.now());
     }
     expect(clock.arms).toBe(1);
     ends[0] = 95;
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     clock.to(95);
     expect(aged).toEqual([95]);
   });
@@ -78,7 +78,7 @@ describe("ageing", () => {
   it("looks again at a timer that came early", () => {
     const ends = [100];
     const { clock, timer, aged } = ageing(ends);
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     ends[0] = 300;
     clock.to(100);
     clock.to(299);
@@ -89,9 +89,9 @@ describe("ageing", () => {
 
   it("stops, and does not begin again", () => {
     const { clock, timer, aged } = ageing([100]);
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     timer.stop();
-    timer.look(clock.now());
+    timer.rearm(clock.now());
     clock.to(200);
     expect(aged).toEqual([]);
     expect(clock.armed.size).toBe(0);

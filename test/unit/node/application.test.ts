@@ -1,10 +1,10 @@
 /** Whole nodes: an application that waits for a change hears of each one. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { troublesOf } from "../../../src/cli/trouble.ts";
+import { diagnose } from "../../../src/cli/trouble.ts";
 import { NodeApplication } from "../../../src/node/application.ts";
 import { NodeOverview } from "../../../src/node/overview.ts";
-import type { LeaderAnswer } from "../../../src/ports/application.ts";
+import type { LeaderResponse } from "../../../src/ports/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D, U } from "../../support/timing.ts";
 
@@ -17,7 +17,7 @@ async function worldOf(size: number): Promise<NodeWorld> {
 
 interface Told {
   readonly atMs: number;
-  readonly answer: LeaderAnswer;
+  readonly answer: LeaderResponse;
 }
 
 function listen(world: NodeWorld, application: NodeApplication): readonly Told[] {
@@ -183,7 +183,7 @@ describe("what people are told of a group in which no application wants the lock
       const cluster = overview.cluster();
       expect(cluster).toMatchObject({ holder: null, leader: expect.any(String) as string });
       expect(cluster.members.map(({ eligible }) => eligible)).toEqual([false, false, false]);
-      const [trouble] = troublesOf(cluster);
+      const [trouble] = diagnose(cluster);
       expect(trouble?.text).toBe("nobody holds the lock: no application wants it (app-0, app-1, app-2)");
     }
   });

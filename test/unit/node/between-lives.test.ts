@@ -19,7 +19,7 @@ async function forming(): Promise<NodeWorld> {
   const world = new NodeWorld();
   await world.add(0);
   await world.until("a write of the founding is under way", slowDisk(world, 0));
-  expect(world.node(0).life).toBeNull();
+  expect(world.node(0).replica).toBeNull();
   return world;
 }
 
@@ -27,12 +27,12 @@ async function forming(): Promise<NodeWorld> {
 async function wiping(): Promise<NodeWorld> {
   const world = await NodeWorld.formed(5);
   await world.add(5);
-  await world.until("it listens", () => world.configuration().learners.length === 1 && world.node(5).life !== null);
+  await world.until("it listens", () => world.configuration().learners.length === 1 && world.node(5).replica !== null);
   world.cutOff(5);
   await world.until("it is forgotten", () => world.configuration().learners.length === 0, 200_000);
   const writes = slowDisk(world, 5);
   world.heal();
-  await world.until("it has heard of it", () => world.node(5).life === null && writes());
+  await world.until("it has heard of it", () => world.node(5).replica === null && writes());
   return world;
 }
 
@@ -88,7 +88,7 @@ describe("what an application says between two lives", () => {
     const world = await wiping();
     const node = world.node(5);
     await new NodeApplication(node).setEligible(false);
-    await world.until("it is a member again", () => node.life !== null);
+    await world.until("it is a member again", () => node.replica !== null);
     expect(node.pod.eligible).toBe(false);
   });
 });

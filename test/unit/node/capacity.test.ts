@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
 import { shareName } from "../../../src/locks/name.ts";
-import type { LockNews, LockQuestion } from "../../../src/ports/named-locks.ts";
+import type { LockNotification, LockRequest } from "../../../src/ports/named-locks.ts";
 import { D } from "../../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
 
@@ -21,7 +21,7 @@ const REQUESTS = [
 ];
 
 /** Sends the request once. Returns the error code, or the reason of the response. */
-function send(pods: LockPods, pod: number, request: LockQuestion): string {
+function send(pods: LockPods, pod: number, request: LockRequest): string {
   const locks = pods.locks(pod);
   try {
     return (request.name.includes("\n") ? locks.share(request) : locks.ask(request)).answer.reason;
@@ -32,13 +32,7 @@ function send(pods: LockPods, pod: number, request: LockQuestion): string {
 }
 
 /** Polls until the outcome is the expected one. The request is never granted before. */
-async function expectOutcome(
-  pods: LockPods,
-  pod: number,
-  request: LockQuestion,
-  outcome: string,
-  withinMs = PROMPT_MS,
-) {
+async function expectOutcome(pods: LockPods, pod: number, request: LockRequest, outcome: string, withinMs = PROMPT_MS) {
   const isThere = (): boolean => {
     const actual = send(pods, pod, request);
     if (actual !== outcome) expect(actual).not.toBe("holder");
@@ -87,7 +81,7 @@ describe.each(REQUESTS)("in a group with a full table, a request for $kind", ({ 
 describe("in a group with a full table", () => {
   it("a pending request on a follower is notified of the refusal", async () => {
     const { pods, world, follower } = await fullGroup();
-    const news: LockNews[] = [];
+    const news: LockNotification[] = [];
     send(pods, follower, LOCK);
     pods.locks(follower).waits(LOCK, (each) => news.push(each));
     await world.run(PROMPT_MS);

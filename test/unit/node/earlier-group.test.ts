@@ -1,10 +1,10 @@
 /** A pod on the directory of an earlier version, whose group nobody can go on with. */
 import { expect, it } from "vitest";
-import type { EarlierGroup } from "../../../src/ports/storage.ts";
+import type { LegacyGroup } from "../../../src/ports/storage.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 
 /** Far above what the wall clock gives: it may have been set back. */
-const EARLIER: EarlierGroup = { tokenBase: 2 ** 50, promiseMs: 7_000 };
+const EARLIER: LegacyGroup = { tokenBase: 2 ** 50, promiseMs: 7_000 };
 
 it("founds a group with larger tokens, once the lock of the old one has run out", async () => {
   const world = new NodeWorld();

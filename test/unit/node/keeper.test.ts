@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { holderMs, monotonicMs } from "../../../src/base/types.ts";
-import { Keeper } from "../../../src/node/founding/keeper.ts";
+import { GroupLeaseManager } from "../../../src/node/founding/keeper.ts";
 import type { OwnGroup } from "../../../src/node/founding/next-step.ts";
 import { MemoryGroupLease } from "../../simulation/memory-group-lease.ts";
 
@@ -20,11 +20,11 @@ const OWN: OwnGroup = {
 };
 
 /** Of a leader, whose group the object names. Time stands still. */
-function keeperOf(object: MemoryGroupLease): Keeper {
+function keeperOf(object: MemoryGroupLease): GroupLeaseManager {
   const now = { monotonicMs: monotonicMs(1_000), holderMs: holderMs(1_000) };
   const clock = { now: () => now, monotonic: () => now.monotonicMs, wakeAt: () => () => undefined };
   object.put({ ...OWN, pair: null, isReleased: false, durationMs: 60_000 });
-  return new Keeper({
+  return new GroupLeaseManager({
     store: object.connect(),
     clock: { ...clock, toMonotonicNs: () => 0n, wallSeconds: () => 0 },
     clockDrift: 0.1,

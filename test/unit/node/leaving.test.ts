@@ -48,7 +48,7 @@ describe("the last member", () => {
     const world = await NodeWorld.formed(1);
     const { remainingMs } = new NodeApplication(world.node(0)).leader();
     expect(remainingMs).toBeGreaterThan(D / 2);
-    world.node(0).life?.offer({ kind: "resign", to: null, stopped: false });
+    world.node(0).replica?.offer({ kind: "resign", to: null, stopped: false });
     const there = terminate(world, [0]);
     await world.run(remainingMs - 1);
     expect(there.size).toBe(1);

@@ -55,7 +55,7 @@ describe("a life that leads", () => {
     const { life, said, clock } = await leading();
     life.joinRequests.asked(lifeOf(3), clock.now());
     expect(life.core.configuration, "to ask is not yet to be looked at").toEqual(configurationOf([0]));
-    life.lookAtMembers(clock.now());
+    life.reconcileMembership(clock.now());
     await vi.waitFor(() => expect(life.core.committedConfiguration).toEqual(configurationOf([0], [3])));
     life.joinRequests.asked(lifeOf(3), clock.now());
     const welcome = said.find(({ message }) => message.kind === "joinAccepted");
@@ -66,7 +66,7 @@ describe("a life that leads", () => {
   it("proposes nothing where there is nothing to change", async () => {
     const { life, clock } = await leading();
     const offer = vi.spyOn(life, "offer");
-    life.lookAtMembers(clock.now());
+    life.reconcileMembership(clock.now());
     expect(offer).not.toHaveBeenCalled();
   });
 
@@ -75,7 +75,7 @@ describe("a life that leads", () => {
     life.joinRequests.asked(lifeOf(3), clock.now());
     const message = { kind: "removed", groupId: GROUP_ID, member: lifeOf(3).id };
     expect(said.filter(({ to }) => to === "m3")).toEqual([{ to: "m3", message }]);
-    life.lookAtMembers(clock.now());
+    life.reconcileMembership(clock.now());
     expect(life.core.configuration).toEqual(configurationOf([0]));
   });
 });

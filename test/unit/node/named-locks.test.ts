@@ -1,11 +1,11 @@
 /** Whole nodes: processes of several pods ask for named locks. */
 import { describe, expect, it, onTestFinished } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { LOCK_PATIENCE_MS } from "../../../src/base/limits.ts";
+import { WAITER_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { NodeApplication } from "../../../src/node/application.ts";
 import { NodeLocks } from "../../../src/node/locks/named-locks.ts";
-import type { LockAnswer } from "../../../src/ports/named-locks.ts";
-import { KNOWS_LOCKS } from "../../../src/ports/transport.ts";
+import type { LockResponse } from "../../../src/ports/named-locks.ts";
+import { MIN_REVISION_LOCKS } from "../../../src/ports/transport.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
@@ -18,9 +18,9 @@ async function start(size: number, applicationTimeoutMs = 0) {
   const world = await NodeWorld.formed(size, { applicationTimeoutMs });
   const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
   const pod = (at: number): NodeLocks => present(pods[at], "it runs");
-  const ask = (at: number, client: string, name = NAME): LockAnswer =>
+  const ask = (at: number, client: string, name = NAME): LockResponse =>
     pod(at).ask({ name, client, wants: "lock" }).answer;
-  const look = (at: number, name = NAME): LockAnswer => pod(at).ask({ name, client: null, wants: "look" }).answer;
+  const look = (at: number, name = NAME): LockResponse => pod(at).ask({ name, client: null, wants: "look" }).answer;
   /** Asks again and again until it has the lock. Returns after how long. */
   const hold = async (at: number, client: string, name = NAME): Promise<number> => {
     const from = world.clock.nowMs;
@@ -81,11 +81,11 @@ describe("a named lock", () => {
   it("tells who waits of each change, once", async () => {
     const { world, pod, hold, work } = await start(3);
     await hold(0, "a");
-    const seen: LockAnswer[] = [];
+    const seen: LockResponse[] = [];
     const question = { name: NAME, client: "b", wants: "lock" } as const;
     pod(1).ask(question);
     onTestFinished(pod(1).waits(question, () => seen.push(pod(1).ask(question).answer)));
-    await work(0, "a", 4 * LOCK_PATIENCE_MS);
+    await work(0, "a", 4 * WAITER_TIMEOUT_MS);
     pod(0).resign(NAME, "a", null, 0);
     await world.until("it has the lock", () => seen.at(-1)?.isLeader === true, D);
     const indexes = seen.map(({ index }) => index);
@@ -124,7 +124,7 @@ describe("a process that asks no more", () => {
     const { pod, ask, hold, work } = await start(3);
     await hold(0, "a");
     ask(1, "b");
-    await work(0, "a", LOCK_PATIENCE_MS + D);
+    await work(0, "a", WAITER_TIMEOUT_MS + D);
     pod(0).resign(NAME, "a", null, 0);
     expect(await hold(2, "c")).toBeLessThan(D / 2);
     expect(pod(1).list().waiting).toEqual([]);
@@ -241,7 +241,7 @@ describe("beside pods of an earlier version", () => {
     const leader = world.leader();
     const [a = 0, b = 0] = world.ordinals().filter((at) => at !== leader);
     const connect = (at: number, other: number, knowsLocks: boolean): void => {
-      const program = { version: null, revision: knowsLocks ? KNOWS_LOCKS : 1 };
+      const program = { version: null, revision: knowsLocks ? MIN_REVISION_LOCKS : 1 };
       world.node(at).peers.connected(world.self(other), program, world.clock.now().monotonicMs);
     };
     const askOnce = (at: number) => pod(at).ask({ name: NAME, client: "a", wants: "lock" });

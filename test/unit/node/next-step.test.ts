@@ -2,7 +2,12 @@
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../src/base/types.ts";
 import { usableLeaseMs } from "../../../src/lease/timing.ts";
-import { decide, type OwnGroup, type Situation, type Step } from "../../../src/node/founding/next-step.ts";
+import {
+  decide,
+  type OwnGroup,
+  type PolicyInput,
+  type GroupLeaseAction,
+} from "../../../src/node/founding/next-step.ts";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 
 const T = 15_000;
@@ -52,8 +57,8 @@ function step(
   own: OwnGroup | null,
   record: GroupRecord | "empty" | null,
   ageMs: number,
-  more: Partial<Situation> = {},
-): Step {
+  more: Partial<PolicyInput> = {},
+): GroupLeaseAction {
   const now: Now = { monotonicMs: monotonicMs(ageMs), holderMs: holderMs(ageMs) };
   const known = record === "empty" ? null : record;
   const object = record === null ? null : { version: "1", record: known };
@@ -62,7 +67,7 @@ function step(
   return decide({ ...AROUND, sight, own, ...more }, now).step;
 }
 
-function kindOf(...args: Parameters<typeof step>): Step["kind"] {
+function kindOf(...args: Parameters<typeof step>): GroupLeaseAction["kind"] {
   return step(...args).kind;
 }
 
@@ -78,7 +83,7 @@ describe("G1 look", () => {
   const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });
 
   it("is due every T/10, earlier by chance, and every second where the pod has no group", () => {
-    const lookAt = (more: Partial<Situation>): number =>
+    const lookAt = (more: Partial<PolicyInput>): number =>
       decide({ ...AROUND, sight, own: LEADER, ...more }, at(0)).againAt;
     expect(lookAt({ random: 0 })).toBe((0.75 * T) / 10);
     expect(lookAt({ random: 1 })).toBe(T / 10);

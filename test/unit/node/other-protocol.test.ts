@@ -1,25 +1,25 @@
 /** Beside pods of another protocol no group is founded (docs/internals/group-lease.md#g6). */
 import { beforeEach, describe, expect, it } from "vitest";
 import { memberId, monotonicMs } from "../../../src/base/types.ts";
-import { OtherProtocol } from "../../../src/node/founding/other-protocol.ts";
-import type { Listening } from "../../../src/ports/transport.ts";
+import { IncompatiblePeers } from "../../../src/node/founding/other-protocol.ts";
+import type { ProbeResult } from "../../../src/ports/transport.ts";
 
 const LEASE_MS = 2_000;
 /** With some rounds of questions. */
 const QUIET_MS = 5_000;
 const ROUNDS_MS = 3_000;
-const OLD: Listening = { kind: "otherProtocol", name: "app-0" };
-const UNCLEAR: Listening = { kind: "unclear" };
-const NEW: Listening = { kind: "peer", member: { id: memberId("1".repeat(32)), name: "app-0" }, groupId: null };
+const OLD: ProbeResult = { kind: "otherProtocol", name: "app-0" };
+const UNCLEAR: ProbeResult = { kind: "unclear" };
+const NEW: ProbeResult = { kind: "peer", member: { id: memberId("1".repeat(32)), name: "app-0" }, groupId: null };
 
-let others: OtherProtocol;
+let others: IncompatiblePeers;
 beforeEach(() => {
-  others = new OtherProtocol(LEASE_MS);
+  others = new IncompatiblePeers(LEASE_MS);
   others.begin(monotonicMs(0));
 });
 
 /** What was heard at the two addresses of the service, `null` where nothing listens. */
-function hear(atMs: number, ...answers: readonly (Listening | null)[]): void {
+function hear(atMs: number, ...answers: readonly (ProbeResult | null)[]): void {
   others.answered(new Map(answers.map((answer, index) => [`10.0.0.${index}:7400`, answer])), monotonicMs(atMs));
 }
 const mayHold = (atMs: number): boolean => others.mayHold(monotonicMs(atMs));
@@ -75,7 +75,7 @@ describe("a pod of another protocol", () => {
   });
 
   it("that ran in this very pod may have left an application that acts", () => {
-    others = new OtherProtocol(LEASE_MS);
+    others = new IncompatiblePeers(LEASE_MS);
     others.ranHere(30_000, monotonicMs(1_000));
     others.begin(monotonicMs(1_000));
     hear(1_100, null);

@@ -1,7 +1,7 @@
 /** What one of two voters does about the group's object (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it } from "vitest";
 import { holderMs, memberId, monotonicMs } from "../../../src/base/types.ts";
-import { decide, type OwnGroup, type Step } from "../../../src/node/founding/next-step.ts";
+import { decide, type OwnGroup, type GroupLeaseAction } from "../../../src/node/founding/next-step.ts";
 import type { OwnPair } from "../../../src/node/founding/two-voters.ts";
 import type { GroupRecord, Pair } from "../../../src/ports/group-lease.ts";
 
@@ -31,7 +31,7 @@ const PAIR: OwnPair = {
 const either: Pair = { voters: [B, A], only: null };
 const only = (id: string): Pair => ({ voters: [A, B], only: id });
 
-function step(standing: OwnGroup["standing"], pair: Partial<OwnPair>, named: Pair | null): Step {
+function step(standing: OwnGroup["standing"], pair: Partial<OwnPair>, named: Pair | null): GroupLeaseAction {
   const { groupId, tokenBase, leader, holder } = RECORD;
   const about = { groupId, tokenBase, leader, holder, isVacant: false, end: holderMs(90_000) };
   const own: OwnGroup = {

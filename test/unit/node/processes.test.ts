@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { NodeApplication } from "../../../src/node/application.ts";
 import { NodeOverview } from "../../../src/node/overview.ts";
-import type { LeaderAnswer } from "../../../src/ports/application.ts";
+import type { LeaderResponse } from "../../../src/ports/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
@@ -15,7 +15,7 @@ class Process {
   readonly #application: NodeApplication;
   readonly #disconnects: () => void;
   isAsking = true;
-  answer: LeaderAnswer;
+  answer: LeaderResponse;
 
   constructor(name: string, application: NodeApplication) {
     this.name = name;

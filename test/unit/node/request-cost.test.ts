@@ -10,7 +10,7 @@ const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
 /** Returns a function that counts the holds that the pod has looked up since this call. */
 function countVisits(pods: LockPods): () => number {
-  const room = present(pods.world.node(0).pod.asks.room, "the pod is in a group");
+  const room = present(pods.world.node(0).pod.lockRequests.driver, "the pod is in a group");
   const [all, some] = [vi.spyOn(room, "holds", "get"), vi.spyOn(room, "holdsOf")];
   return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;
 }
@@ -57,7 +57,7 @@ it("a request does not rebalance a set that has a client on a silent pod", async
   await pods.world.until("the set is shared out", () => poll(leader) + poll(follower) === 4);
   await pods.world.kill(follower);
   await pods.world.until("the leader holds the whole set", () => poll(leader) === 4);
-  const spread = vi.spyOn(LockSet.prototype, "spread");
+  const spread = vi.spyOn(LockSet.prototype, "rebalance");
   onTestFinished(() => spread.mockRestore());
   for (const name of NAMES) expect(pods.request(leader, name, "a").isLeader).toBe(true);
   expect(spread).not.toHaveBeenCalled();

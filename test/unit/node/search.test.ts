@@ -2,16 +2,16 @@
 import { expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
 import { holderMs, type Member, memberId, monotonicMs } from "../../../src/base/types.ts";
-import { Search } from "../../../src/node/founding/search.ts";
+import { PeerSearch } from "../../../src/node/founding/search.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
-import type { Listening, Transport } from "../../../src/ports/transport.ts";
+import type { ProbeResult, Transport } from "../../../src/ports/transport.ts";
 
 const PEER: Member = { id: memberId("1".repeat(32)), name: "app-1" };
 const LISTED: readonly PeerAddress[] = [{ host: "10.0.0.2", port: 7400 }];
 
 /** Whether the pod believes that it is alone, so long after the one address of the service gave this answer. */
 async function isAlone(
-  answer: Listening | null,
+  answer: ProbeResult | null,
   addresses = () => Promise.resolve(LISTED),
   afterMs = 0,
 ): Promise<boolean> {
@@ -20,7 +20,7 @@ async function isAlone(
     ask: () => Promise.resolve(answer),
   };
   const roundIsOver = Promise.withResolvers<void>();
-  const search: Search = new Search({
+  const search: PeerSearch = new PeerSearch({
     clock: {
       now: () => expect.fail("it measures spans only"),
       monotonic: () => monotonicMs(0),
@@ -78,7 +78,7 @@ it("asks a slow leader alone for a while, because many that start at once would 
         return Promise.resolve({ kind: "unclear" });
       },
     };
-    const search: Search = new Search({
+    const search: PeerSearch = new PeerSearch({
       clock: {
         now: () => expect.fail("it measures spans only"),
         monotonic: () => monotonicMs(nowMs),

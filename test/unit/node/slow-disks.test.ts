@@ -11,7 +11,7 @@ it.each([3, 5])("a holder of %i voters whose disk hangs hands over at once, and 
   let isAnswered = false;
   void world
     .node(holder)
-    .life?.lock.resign(null, null)
+    .replica?.lock.resign(null, null)
     .then(() => (isAnswered = true));
   await world.run(100);
   expect({ isAnswered, holders: world.holders().length }).toEqual({ isAnswered: true, holders: 1 });
@@ -23,7 +23,7 @@ it("five voters on slow disks hand over within three syncs", async () => {
   const holder = world.leader();
   world.syncMs = () => 300;
   const from = world.clock.nowMs;
-  void world.node(holder).life?.lock.resign(null, null);
+  void world.node(holder).replica?.lock.resign(null, null);
   await world.until("another holds", () => world.holders().some((other) => other !== holder));
   expect(world.clock.nowMs - from).toBeLessThan(1_000);
 });

@@ -34,7 +34,7 @@ describe("an incarnation that is out", () => {
     const away = world.follower();
     const old = world.self(away).id;
     world.syncMs = () => 100;
-    void world.node(away).life?.leave(0);
+    void world.node(away).replica?.leave(0);
     await world.until("the others are about to take it out", () => world.members().length === 2, 400_000);
     world.cutOff(away);
     await world.run(15_000);

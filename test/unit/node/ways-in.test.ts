@@ -1,6 +1,6 @@
 /** Whole nodes: how a pod gets into a group. */
 import { describe, expect, it } from "vitest";
-import { MEMBER_PATIENCE_MS } from "../../../src/base/limits.ts";
+import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { nameOf, NodeWorld } from "../../simulation/node-world.ts";
 
 describe("a pod that asks to be taken in", () => {
@@ -62,7 +62,7 @@ describe("a pod that asks to be taken in", () => {
 
   it("is taken in however long the leader has led: a new member does not count as silent", async () => {
     const world = await NodeWorld.formed(3);
-    await world.run(MEMBER_PATIENCE_MS + 1_000);
+    await world.run(MEMBER_EVICTION_TIMEOUT_MS + 1_000);
     const reborn = world.follower();
     await world.kill(reborn, "lost");
     await world.start(reborn);
@@ -82,7 +82,11 @@ describe("a pod that asks to be taken in", () => {
     });
     world.cutOff(5);
     const first = world.self(5).id;
-    await world.until("it was forgotten", () => world.configuration().learners.length === 0, 3 * MEMBER_PATIENCE_MS);
+    await world.until(
+      "it was forgotten",
+      () => world.configuration().learners.length === 0,
+      3 * MEMBER_EVICTION_TIMEOUT_MS,
+    );
     world.heal();
     await world.until("it listens", () => world.isMember(5));
     expect(world.self(5).id).not.toBe(first);

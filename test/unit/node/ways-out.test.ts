@@ -1,7 +1,7 @@
 /** Whole nodes: how a member leaves its group, and how it learns that it was removed. */
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { MEMBER_PATIENCE_MS } from "../../../src/base/limits.ts";
+import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { nameOf, NodeWorld } from "../../simulation/node-world.ts";
 
 async function withStandby(): Promise<NodeWorld> {
@@ -65,7 +65,7 @@ describe("a member that is stopped", () => {
     const world = await withStandby();
     for (const from of [0, 1, 2, 3, 4]) world.mute(from, 5);
     await world.stop(5);
-    await world.until("it is out", () => world.configuration().learners.length === 0, 3 * MEMBER_PATIENCE_MS);
+    await world.until("it is out", () => world.configuration().learners.length === 0, 3 * MEMBER_EVICTION_TIMEOUT_MS);
     world.heal();
     await world.start(5);
     await world.until("it listens again", () => world.isMember(5));
@@ -79,9 +79,9 @@ describe("a member that is silent", () => {
     await world.until("it listens", () => world.isMember(3));
     const silent = world.follower();
     world.cutOff(silent);
-    await world.run(MEMBER_PATIENCE_MS / 2);
+    await world.run(MEMBER_EVICTION_TIMEOUT_MS / 2);
     expect(world.roles()).toBe("app-0 app-1 app-2 + app-3");
-    await world.until("it has a vote", () => !world.roles().includes("+"), MEMBER_PATIENCE_MS);
+    await world.until("it has a vote", () => !world.roles().includes("+"), MEMBER_EVICTION_TIMEOUT_MS);
     expect(world.roles()).not.toContain(nameOf(silent));
   });
 
@@ -89,7 +89,11 @@ describe("a member that is silent", () => {
     const world = await withStandby();
     world.cutOff(5);
     const old = world.self(5).id;
-    await world.until("it is forgotten", () => world.configuration().learners.length === 0, 3 * MEMBER_PATIENCE_MS);
+    await world.until(
+      "it is forgotten",
+      () => world.configuration().learners.length === 0,
+      3 * MEMBER_EVICTION_TIMEOUT_MS,
+    );
     world.heal();
     await world.until("it listens again", () => world.isMember(5));
     expect(world.self(5).id).not.toBe(old);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { HolderLease } from "../../../src/lease/holder-lease.ts";
 import { VoterPromise } from "../../../src/lease/promise.ts";
-import { Tenancy } from "../../../src/lease/tenancy.ts";
+import { ClaimState } from "../../../src/lease/tenancy.ts";
 import { logIndex, monotonicMs, term } from "../../../src/base/types.ts";
 import { checkState, checkTransition, remember } from "../../../src/raft/invariants.ts";
 import { Outbox } from "../../../src/raft/outbox.ts";
@@ -38,16 +38,16 @@ function leader(): CoreState {
   const state = follower();
   state.role = "leader";
   state.leader = SELF.id;
-  state.leadership = leadershipOf(new Tenancy());
+  state.leadership = leadershipOf(new ClaimState());
   return state;
 }
 
-function leadershipOf(tenancy: Tenancy): Leadership {
+function leadershipOf(tenancy: ClaimState): Leadership {
   return {
     number: 1,
-    isNamedAlone: false,
+    holdsTiebreaker: false,
     electedAt: NOW,
-    toldUntil: null,
+    issuedDeadline: null,
     waitUntil: NOW.monotonicMs,
     firstRound: 1,
     firstIndex: logIndex(4),
@@ -165,7 +165,7 @@ describe("checks of a state against the one before", () => {
     const state = leader();
     state.leadership?.tenancy.revoke();
     const before = remember(state, NOW);
-    state.leadership = leadershipOf(new Tenancy());
+    state.leadership = leadershipOf(new ClaimState());
     expect(() => checkTransition(before, state, NOW)).toThrow("a revocation is final for as long as one leads");
     state.term = term(6);
     expect(() => checkTransition(before, state, NOW)).not.toThrow();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { Dice } from "../../../src/raft/random.ts";
+import { Prng } from "../../../src/raft/random.ts";
 
 function draw(seed: number, count: number): readonly number[] {
-  const dice = new Dice(seed);
+  const dice = new Prng(seed);
   return Array.from({ length: count }, () => dice.next());
 }
 

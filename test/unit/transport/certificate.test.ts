@@ -1,7 +1,7 @@
 /** Which names make a certificate a peer's. test/unit/transport/tls.test.ts has the same with real connections. */
 import { X509Certificate } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
-import { objectionToCertificate } from "../../../src/transport/certificate.ts";
+import { validateCertificate } from "../../../src/transport/certificate.ts";
 import { issue, makeCa } from "../../support/ca.ts";
 import type { TestCa } from "../../support/ca.ts";
 
@@ -14,12 +14,12 @@ beforeAll(async () => {
 
 async function isPeers(dnsNames: readonly string[], name: string, service = SERVICE): Promise<boolean> {
   const { certPem } = await issue(ca, { dnsNames });
-  return objectionToCertificate(new X509Certificate(certPem), name, service) === null;
+  return validateCertificate(new X509Certificate(certPem), name, service) === null;
 }
 
 describe("a certificate", () => {
   it("that is missing is refused", () => {
-    expect(objectionToCertificate(undefined, "app-0", SERVICE)).toMatchObject({ code: "peer_certificate" });
+    expect(validateCertificate(undefined, "app-0", SERVICE)).toMatchObject({ code: "peer_certificate" });
   });
 
   it.each([

@@ -4,7 +4,7 @@ import { connect, createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { HandshakeGate } from "../../../src/transport/handshake-gate.ts";
-import { HandshakeRation } from "../../../src/transport/handshake-ration.ts";
+import { HandshakeRateLimiter } from "../../../src/transport/handshake-ration.ts";
 
 it("closes without a fault when the other end was first", async () => {
   const server = createServer((socket) => socket.end()).listen(0, "127.0.0.1");
@@ -13,7 +13,7 @@ it("closes without a fault when the other end was first", async () => {
   // An address of a server that listens on a port.
   const { port } = server.address() as AddressInfo;
   const socket = connect({ host: "127.0.0.1", port });
-  const gate = new HandshakeGate(socket, "127.0.0.1", new HandshakeRation());
+  const gate = new HandshakeGate(socket, "127.0.0.1", new HandshakeRateLimiter());
   const faults: Error[] = [];
   gate.on("error", (error) => faults.push(error));
   await once(socket, "finish");

@@ -3,7 +3,7 @@ import { pbkdf2Sync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { PEER_HANDSHAKE_BURST_MS, PEER_HANDSHAKE_SHARE } from "../../../src/base/limits.ts";
-import { HandshakeRation } from "../../../src/transport/handshake-ration.ts";
+import { HandshakeRateLimiter } from "../../../src/transport/handshake-ration.ts";
 
 const STRANGER = "10.0.0.66";
 const PEER = "10.0.0.1";
@@ -22,7 +22,7 @@ function cpuMs(): number {
 
 describe("handshakes", () => {
   it("of strangers take no more than their share, after a burst", async () => {
-    const ration = new HandshakeRation();
+    const ration = new HandshakeRateLimiter();
     let steps = 0;
     const startMs = performance.now();
     const startCpuMs = cpuMs();
@@ -39,7 +39,7 @@ describe("handshakes", () => {
   });
 
   it("leave time for everything else between two steps", async () => {
-    const ration = new HandshakeRation();
+    const ration = new HandshakeRateLimiter();
     const order: string[] = [];
     const turns = ["first", "second", "third"].map(
       (name) =>
@@ -53,7 +53,7 @@ describe("handshakes", () => {
   });
 
   it("of an address that has wasted nothing go first, as do those of one where a peer was found", async () => {
-    const ration = new HandshakeRation();
+    const ration = new HandshakeRateLimiter();
     for (const address of [STRANGER, PEER]) ration.run({ address, work });
     await delay(50);
     ration.foundPeer(PEER);
@@ -64,7 +64,7 @@ describe("handshakes", () => {
   });
 
   it("that are cancelled take no time", async () => {
-    const ration = new HandshakeRation();
+    const ration = new HandshakeRateLimiter();
     const done: string[] = [];
     const cancelled = { address: PEER, work: () => done.push("cancelled") };
     ration.run({ address: PEER, work: () => undefined });

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { MAX_FRAMES_AT_ONCE, MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
-import { Incoming } from "../../../src/transport/incoming.ts";
+import { InboundConnection } from "../../../src/transport/incoming.ts";
 import { rawFrame } from "../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt } from "../../support/transport-recorder.ts";
 
@@ -22,8 +22,8 @@ class StuckSocket extends Duplex {
   }
 }
 
-function incomingOn(socket: StuckSocket, deliver: (kind: string) => void): Incoming {
-  return new Incoming({
+function incomingOn(socket: StuckSocket, deliver: (kind: string) => void): InboundConnection {
+  return new InboundConnection({
     socket: socket as unknown as Socket,
     tls: null,
     local: () => ({ ...localPeer("app-0", 1), self: peerAt("app-0", 1) }),

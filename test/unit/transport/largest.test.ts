@@ -13,7 +13,7 @@ import {
   MAX_FRAME_BYTES,
   MAX_HISTORY,
   MAX_LEASE_DURATION_MS,
-  MAX_LOCK_HEADS,
+  MAX_TRANSFERRED_WAITERS,
   MAX_LOCK_NAME_BYTES,
   MAX_LOCK_PEERS,
   MAX_LOCK_ROWS,
@@ -164,7 +164,7 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     peers: membersOf(MAX_LOCK_PEERS).map((member) => ({ member, life: MOST })),
     rows: lockNames().map((name) => {
       const peer = MAX_LOCK_PEERS - 1;
-      const waiting = Array.from({ length: MAX_LOCK_HEADS }, () => ({ peer, waitedMs: LONGEST_SPAN_MS }));
+      const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => ({ peer, waitedMs: LONGEST_SPAN_MS }));
       return { name, holder: { peer, token: fencingToken(MOST) }, kept: null, waiting };
     }),
   },

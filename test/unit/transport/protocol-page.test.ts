@@ -40,7 +40,7 @@ describe("the page of the peer protocol", () => {
     ["MAX_PEER_QUEUE_BYTES", `more than ${limits.MAX_PEER_QUEUE_BYTES / 2 ** 20} MiB`],
     ["TLS_RELOAD_INTERVAL_MS", `every ${limits.TLS_RELOAD_INTERVAL_MS / 1_000} s,`],
     ["MAX_APPEND_ENTRIES", `\`entries\` (up to ${limits.MAX_APPEND_ENTRIES})`],
-    ["PEER_QUESTION_TIMEOUT_MS", `within ${limits.PEER_QUESTION_TIMEOUT_MS / 1_000} s`],
+    ["PEER_QUESTION_TIMEOUT_MS", `within ${limits.PROBE_TIMEOUT_MS / 1_000} s`],
     ["MAX_MEMBERS", `${limits.MAX_MEMBERS} distinct members in total`],
     ["MAX_LOCK_ROWS", `up to ${limits.MAX_LOCK_ROWS} rows`],
     ["MAX_LOCK_NAME_BYTES", `1 to ${limits.MAX_LOCK_NAME_BYTES} bytes`],

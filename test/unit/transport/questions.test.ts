@@ -1,6 +1,6 @@
 /** Asking an address which peer listens there: what counts as an answer, and what each may cost. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { MAX_DNS_RECORDS, MAX_PEER_QUESTIONS, PEER_QUESTION_TIMEOUT_MS } from "../../../src/base/limits.ts";
+import { MAX_DNS_RECORDS, MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import type { PeerTransport } from "../../../src/transport/peer-transport.ts";
 import { issue, makeCa } from "../../support/ca.ts";
 import { APP_0, APP_1, at, DiallingBench, WELCOME } from "./support/dialling-bench.ts";
@@ -59,8 +59,8 @@ describe("a question", () => {
     const startMs = performance.now();
     expect(await transport.ask(at(silent.port))).toEqual({ kind: "unclear" });
     const tookMs = performance.now() - startMs;
-    expect(tookMs).toBeGreaterThan(PEER_QUESTION_TIMEOUT_MS - 50);
-    expect(tookMs).toBeLessThan(PEER_QUESTION_TIMEOUT_MS + 500);
+    expect(tookMs).toBeGreaterThan(PROBE_TIMEOUT_MS - 50);
+    expect(tookMs).toBeLessThan(PROBE_TIMEOUT_MS + 500);
     const pending = transport.ask(at(silent.port));
     await transport.close();
     expect(await pending).toEqual({ kind: "unclear" });
@@ -69,7 +69,7 @@ describe("a question", () => {
 
   it("waits while as many are open as may be, and has its answer after them", async () => {
     const [silent, other] = [await bench.listener(), await bench.listener()];
-    const many = Array.from({ length: MAX_PEER_QUESTIONS }, () => transport.ask(at(silent.port)));
+    const many = Array.from({ length: MAX_CONCURRENT_PROBES }, () => transport.ask(at(silent.port)));
     const last = transport.ask(at(other.port));
     const first = await silent.next();
     while (silent.accepted() < many.length) await silent.next();

@@ -9,8 +9,14 @@ import {
   term,
 } from "../../../../src/base/types.ts";
 import type { LockEffects, LockInput, LockOutgoing } from "../../../../src/locks/effect.ts";
-import { Locks } from "../../../../src/locks/locks.ts";
-import type { LockAsk, LockAskRow, LockMessage, LockTell, LockTellRow } from "../../../../src/locks/message.ts";
+import { LockStateMachine } from "../../../../src/locks/locks.ts";
+import type {
+  LockReport,
+  LockReportRow,
+  LockMessage,
+  LockUpdate,
+  LockUpdateRow,
+} from "../../../../src/locks/message.ts";
 import type { LeadershipView, LeadingView } from "../../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../../support/cluster.ts";
 import { nowOf } from "../../../support/entries.ts";
@@ -41,16 +47,16 @@ const LEADS: LeadingView = {
   voters: [SELF.id],
   isResigning: false,
   hasMember: () => true,
-  wordOf: () => null,
+  lastContactOf: () => null,
 };
 
 export class LockBench {
-  readonly locks: Locks;
+  readonly locks: LockStateMachine;
   #view: LeadershipView = {
     term: term(3),
     round: 5,
     leader: memberAt(1),
-    life: LIFE,
+    bootId: LIFE,
     earlierPromiseEnd: monotonicMs(0),
     largestPromiseMs: D,
     longGrantsEnd: monotonicMs(0),
@@ -62,7 +68,7 @@ export class LockBench {
   constructor(changes: Changes = {}, startedAtMs = -3_600_000) {
     this.become(changes);
     const core = { leadershipView: () => this.#view, tokenOf: (index: number) => fencingToken(1_000 + index) };
-    this.locks = new Locks({ core, self: SELF, timing: TIMING, startedAt: nowOf(startedAtMs) });
+    this.locks = new LockStateMachine({ core, self: SELF, timing: TIMING, startedAt: nowOf(startedAtMs) });
   }
 
   /** The core says this from now on. */
@@ -85,12 +91,16 @@ export class LockBench {
 
   /** Whether that process of this pod may act. */
   holds(atMs: number, client = "a"): boolean {
-    return this.locks.tell("x", client, nowOf(atMs)).isLeader;
+    return this.locks.issueStatus("x", client, nowOf(atMs)).isLeader;
   }
 }
 
 /** Of one lock, "x". */
-export function askOf(saidAtMs: number, row: Partial<LockAskRow> | null, changes: Partial<LockAsk> = {}): LockAsk {
+export function askOf(
+  saidAtMs: number,
+  row: Partial<LockReportRow> | null,
+  changes: Partial<LockReport> = {},
+): LockReport {
   const rest = { name: "x", token: null, held: false, renewed: false, keepMs: 0, waitedMs: null, looks: false };
   return {
     kind: "lockAsk",
@@ -105,7 +115,11 @@ export function askOf(saidAtMs: number, row: Partial<LockAskRow> | null, changes
 }
 
 /** An answer to what the process under test has said then. */
-export function tellOf(saidAtMs: number, row: Partial<LockTellRow> | null, changes: Partial<LockTell> = {}): LockTell {
+export function tellOf(
+  saidAtMs: number,
+  row: Partial<LockUpdateRow> | null,
+  changes: Partial<LockUpdate> = {},
+): LockUpdate {
   return {
     kind: "lockTell",
     term: term(3),

@@ -5,7 +5,7 @@
 import { assert } from "../../../../src/base/assert.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
 import type { LockEffects, LockInput } from "../../../../src/locks/effect.ts";
-import { Locks } from "../../../../src/locks/locks.ts";
+import { LockStateMachine } from "../../../../src/locks/locks.ts";
 import type { LockMessage } from "../../../../src/locks/message.ts";
 import { Core } from "../../../../src/raft/core.ts";
 import type { Input } from "../../../../src/raft/effect.ts";
@@ -20,7 +20,7 @@ import { Worker } from "./worker.ts";
 
 interface Life {
   readonly core: Core;
-  readonly locks: Locks;
+  readonly locks: LockStateMachine;
 }
 
 export class LockPod {
@@ -54,7 +54,7 @@ export class LockPod {
     return { monotonicMs: monotonicMs(this.clock.monotonic(nowMs)), holderMs: this.clock.holder(nowMs) };
   }
 
-  get locks(): Locks {
+  get locks(): LockStateMachine {
     assert(this.#life !== null, "a pod that runs has locks");
     return this.#life.locks;
   }
@@ -82,7 +82,7 @@ export class LockPod {
       bootedAt: startedAt,
       groupLeaseEnd: FOREVER,
     });
-    this.#life = { core, locks: new Locks({ core, self: this.self, timing: TIMING, startedAt }) };
+    this.#life = { core, locks: new LockStateMachine({ core, self: this.self, timing: TIMING, startedAt }) };
     this.#sleep();
   }
 

@@ -49,7 +49,7 @@ export class Sharer {
     this.pod.ask({ kind: "leave", name: SHARE, client });
     const isCrash = chance.happens(options.crashes);
     for (const [lock, token] of this.#holds) {
-      const until = this.pod.locks.holdOf(lock)?.toldUntil ?? null;
+      const until = this.pod.locks.holdOf(lock)?.issuedDeadline ?? null;
       // Of one that has crashed, its pod gives back each lock when the deadline has passed.
       if (!isCrash || until === null) this.#giveBack(lock, token);
       else this.pod.whenMonotonic(until, () => this.#giveBack(lock, token));
@@ -59,7 +59,7 @@ export class Sharer {
 
   #look(client: string): void {
     const { world, clock, locks, now } = this.pod;
-    const { locks: held = [], deadline = null } = locks.tellShare(SHARE, client, now) ?? {};
+    const { locks: held = [], deadline = null } = locks.issueShareStatus(SHARE, client, now) ?? {};
     const names = new Set(held.map(({ name }) => name));
     for (const lock of this.#holds.keys()) if (!names.has(lock)) this.#holds.delete(lock);
     if (deadline === null) return;

@@ -57,7 +57,7 @@ export class Worker {
     const { world, isRunning } = this.pod;
     const { agenda, chance, options } = world;
     if (this.#lock === null || !isRunning) return;
-    const { isLeader, token, deadline } = this.pod.locks.tell(this.#lock, this.name, this.pod.now);
+    const { isLeader, token, deadline } = this.pod.locks.issueStatus(this.#lock, this.name, this.pod.now);
     if (!isLeader || token === null || deadline === null) return;
     if (this.#work !== null) {
       if (token === this.#work.token) this.#work.deadline = deadline;

@@ -1,6 +1,6 @@
 /** The answers to a pod that asks to join, and the change that the leader proposes. */
 import { describe, expect, it } from "vitest";
-import { MAX_MEMBERS, MEMBER_PATIENCE_MS } from "../../../../src/base/limits.ts";
+import { MAX_MEMBERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import type { Member } from "../../../../src/base/types.ts";
 import { JoinRequests } from "../../../../src/node/membership/join-requests.ts";
 import type { MembershipMessage } from "../../../../src/ports/transport.ts";
@@ -91,7 +91,7 @@ describe("an asker", () => {
 
   it("hears for which incarnation it is out, and of which group", () => {
     const front = leading();
-    front.requests.turnAway(memberAt(2));
+    front.requests.rejectRemoved(memberAt(2));
     expect(front.said).toEqual([{ to: "m2", message: { kind: "removed", groupId: GROUP_ID, member: memberAt(2).id } }]);
   });
 
@@ -208,20 +208,23 @@ describe("the next change", () => {
 
   it("does not remove a member for its silence that this leader has only just added", () => {
     const front = leading(ALONE);
-    pass(front, MEMBER_PATIENCE_MS + 1_000);
+    pass(front, MEMBER_EVICTION_TIMEOUT_MS + 1_000);
     front.ask(memberAt(3));
     expect(front.next()).toEqual(addM3);
     commit(front, addM3);
     expect(front.next()).toBeNull();
-    expect(front.next(front.node.nowMs + MEMBER_PATIENCE_MS)).toBeNull();
-    expect(front.next(front.node.nowMs + MEMBER_PATIENCE_MS + 1)).toEqual({ kind: "remove", id: memberAt(3).id });
+    expect(front.next(front.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS)).toBeNull();
+    expect(front.next(front.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS + 1)).toEqual({
+      kind: "remove",
+      id: memberAt(3).id,
+    });
   });
 
   it("comes from silence alone, too, where everybody votes", () => {
     const front = leading({ base: baseOf(configurationOf([0, 1])) });
     pass(front, 5 * H);
     expect(front.next(front.node.nowMs + 3 * H)).toBeNull();
-    expect(front.requests.wantsToBeAlone).toBe(true);
+    expect(front.requests.wantsTiebreaker).toBe(true);
     expect(front.next(front.node.nowMs + 4 * H), "the object has to name it alone first").toBeNull();
     front.node.step({ kind: "namedAlone", leadership: front.node.core.pair?.leadership ?? null });
     expect(front.next(front.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
@@ -229,9 +232,9 @@ describe("the next change", () => {
 
   it("leaves four voters alone for a minute, from the last change of their number on", () => {
     const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4])) });
-    pass(front, 2 * MEMBER_PATIENCE_MS);
+    pass(front, 2 * MEMBER_EVICTION_TIMEOUT_MS);
     commit(front, { kind: "remove", id: memberAt(4).id });
-    pass(front, MEMBER_PATIENCE_MS);
+    pass(front, MEMBER_EVICTION_TIMEOUT_MS);
     front.node.after(2 * H).tick();
     front.node.ackAll();
     expect(front.next()).toEqual({ kind: "demote", id: memberAt(3).id });
@@ -241,7 +244,7 @@ describe("the next change", () => {
     const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3])) });
     pass(front, H);
     front.node.receive(1, appendRequest(2));
-    front.node.after(2 * MEMBER_PATIENCE_MS).hold();
-    pass(front, MEMBER_PATIENCE_MS - H);
+    front.node.after(2 * MEMBER_EVICTION_TIMEOUT_MS).hold();
+    pass(front, MEMBER_EVICTION_TIMEOUT_MS - H);
   });
 });

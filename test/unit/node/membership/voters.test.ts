@@ -1,14 +1,14 @@
 /** Whole nodes whose pods come and go, in order or not: who votes, and for how long nobody holds. */
 import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../../../src/base/assert.ts";
-import { MEMBER_PATIENCE_MS } from "../../../../src/base/limits.ts";
+import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import { NodeApplication } from "../../../../src/node/application.ts";
 import { NodeWorld } from "../../../simulation/node-world.ts";
 import { D, H } from "../../../support/timing.ts";
 
 /** A heartbeat, after which a leader knows who is there, and a few steps. */
 const SOON_MS = 2 * H;
-const MINUTE = MEMBER_PATIENCE_MS;
+const MINUTE = MEMBER_EVICTION_TIMEOUT_MS;
 
 let world = new NodeWorld();
 
@@ -35,7 +35,7 @@ async function stopAll(ordinals: readonly number[]): Promise<void> {
 }
 
 const holds = (ordinal: number): boolean => world.holders().includes(ordinal);
-const lifeOf = (ordinal: number) => present(world.node(ordinal).life, "it is a member");
+const lifeOf = (ordinal: number) => present(world.node(ordinal).replica, "it is a member");
 
 describe("two pods", () => {
   it("both vote, and the loss of the one that does not hold changes nothing", async () => {

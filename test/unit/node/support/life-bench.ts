@@ -1,7 +1,7 @@
 /** One `Life` of m0 without a node around it: what it says and saves is kept in order, and time stands still. */
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { Pod } from "../../../../src/node/lock/pod.ts";
-import { Life } from "../../../../src/node/life.ts";
+import { PodState } from "../../../../src/node/lock/pod.ts";
+import { Replica } from "../../../../src/node/life.ts";
 import type { NodeOptions } from "../../../../src/node/options.ts";
 import type { Clock } from "../../../../src/ports/clock.ts";
 import type { Snapshot, Storage, StoredState } from "../../../../src/ports/storage.ts";
@@ -22,7 +22,7 @@ function raise(error: unknown): never {
 }
 
 export interface LifeBench {
-  readonly life: Life;
+  readonly life: Replica;
   readonly said: { readonly to: string; readonly message: PeerMessage }[];
   readonly saved: Snapshot[];
   readonly clock: Clock & { nowMs: number };
@@ -58,9 +58,9 @@ export function lifeBench({ snapshot = {}, state = {} }: LifeBenchOptions = {}):
     observer: { observe: () => undefined },
     fatal: raise,
   };
-  const life = new Life({
+  const life = new Replica({
     node,
-    pod: new Pod(clock, 0, 1_000),
+    pod: new PodState(clock, 0, 1_000),
     self: lifeOf(0),
     snapshot: { ...formed, tokenBase: BENCH_TOKEN_BASE, ...snapshot },
     state: { hardState: hardStateOf(0), entries: [], ...state },

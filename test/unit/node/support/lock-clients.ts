@@ -2,7 +2,7 @@
 import { shareName } from "../../../../src/locks/name.ts";
 import { NodeApplication } from "../../../../src/node/application.ts";
 import { NodeLocks } from "../../../../src/node/locks/named-locks.ts";
-import type { LockAnswer } from "../../../../src/ports/named-locks.ts";
+import type { LockResponse } from "../../../../src/ports/named-locks.ts";
 import type { NodeWorld, PodOptions } from "../../../simulation/node-world.ts";
 
 export function withLease(leaseDurationMs: number): PodOptions {
@@ -17,7 +17,7 @@ function locksOf(world: NodeWorld, pod: number): NodeLocks {
 }
 
 /** Returns a function that polls for one named lock. */
-export function lockClient(world: NodeWorld, pod: number, name = "report"): () => LockAnswer {
+export function lockClient(world: NodeWorld, pod: number, name = "report"): () => LockResponse {
   const locks = locksOf(world, pod);
   return () => locks.ask({ name, client: "worker", wants: "lock" }).answer;
 }

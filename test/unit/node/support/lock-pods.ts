@@ -3,13 +3,13 @@ import { NodeApplication } from "../../../../src/node/application.ts";
 import { NodeLocks } from "../../../../src/node/locks/named-locks.ts";
 import type { TenureNode } from "../../../../src/node/node.ts";
 import type { NodeOptions } from "../../../../src/node/options.ts";
-import type { LockAnswer, LockQuestion } from "../../../../src/ports/named-locks.ts";
+import type { LockResponse, LockRequest } from "../../../../src/ports/named-locks.ts";
 import { NodeWorld } from "../../../simulation/node-world.ts";
 import { D } from "../../../support/timing.ts";
 
 type Options = Partial<Pick<NodeOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;
 
-export const requestFor = (name: string, client: string | null): LockQuestion => ({ name, client, wants: "lock" });
+export const requestFor = (name: string, client: string | null): LockRequest => ({ name, client, wants: "lock" });
 
 export class LockPods {
   readonly world: NodeWorld;
@@ -41,7 +41,7 @@ export class LockPods {
     return locks;
   }
 
-  request(pod: number, name: string, client: string | null): LockAnswer {
+  request(pod: number, name: string, client: string | null): LockResponse {
     return this.locks(pod).ask(requestFor(name, client)).answer;
   }
 

@@ -1,5 +1,5 @@
 /** Situations of a leader in short form, and the changes of members that follow until nothing is left to do. */
-import { MEMBER_PATIENCE_MS } from "../../../../src/base/limits.ts";
+import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import {
   holderMs,
   logIndex,
@@ -9,7 +9,7 @@ import {
   monotonicMs,
   term,
 } from "../../../../src/base/types.ts";
-import { nextChange, type Knowledge } from "../../../../src/node/membership/policy.ts";
+import { nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
 import type { MemberChange } from "../../../../src/raft/effect.ts";
 import { allMembers, type Configuration } from "../../../../src/raft/entry.ts";
 import type { CoreView, PeerView } from "../../../../src/raft/view.ts";
@@ -18,7 +18,7 @@ import { D, H, TIMING } from "../../../support/timing.ts";
 
 const NOW = 1_000_000;
 const COMMIT = 40;
-export const MINUTE = MEMBER_PATIENCE_MS;
+export const MINUTE = MEMBER_EVICTION_TIMEOUT_MS;
 /** A voter that was silent for longer counts as lost. */
 export const HEARD = 3 * H;
 
@@ -63,7 +63,7 @@ export interface Row {
 const podsOf = (ids: string): readonly Member[] => ids.split(" ").flatMap((id) => (id === "" ? [] : [pod(id)]));
 export const ago = (ms: number): MonotonicMs => monotonicMs(NOW - ms);
 
-export function situationOf(row: Row): Knowledge {
+export function situationOf(row: Row): MembershipInput {
   const { voters, learners = "", joiners = "", peers = {}, votersMs = 0, leadsMs = 1e6 } = row;
   const { eligible = true, revoked = false, leaving = false } = row;
   const configuration = { voters: podsOf(voters), learners: podsOf(learners) };
