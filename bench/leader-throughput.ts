@@ -11,7 +11,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { createConnection, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
-import { startLockApi } from "../src/api/lock-api.ts";
+import { startLockApi } from "../src/api/server.ts";
 import { createFakeApplication, type FakeApplication } from "../test/support/fake-application.ts";
 import { createFakeLocks } from "../test/support/fake-locks.ts";
 import { median } from "./statistics.ts";

@@ -1,5 +1,5 @@
 /** The summary at the end: who held the lock and when, how long changes took, what was refused, and the verdict. */
-import { renderTable } from "../src/cli/table.ts";
+import { renderTable } from "../src/cli/format.ts";
 import type { Tenure } from "./evidence.ts";
 import type { Measurement } from "./script.ts";
 

@@ -6,25 +6,25 @@
  */
 import { openSync, readSync } from "node:fs";
 import { hostname } from "node:os";
-import { type LockApi, startLockApi } from "./api/lock-api.ts";
-import { warmUpResign, warmUpLongPoll } from "./api/rehearsal.ts";
+import { type LockApi, startLockApi } from "./api/server.ts";
+import { warmUpResign, warmUpLongPoll } from "./api/warm-up.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { readSettings } from "./config/read-settings.ts";
 import type { Settings } from "./config/variables.ts";
 import { createDnsDiscovery } from "./discovery/dns-discovery.ts";
-import { legacyMetrics } from "./earlier/metrics.ts";
-import type { LegacyOptions } from "./earlier/understand.ts";
-import { openGroupLease } from "./group-lease/open.ts";
+import { legacyMetrics } from "./compat/metrics.ts";
+import type { LegacyOptions } from "./compat/invocation.ts";
+import { openGroupLease } from "./group-lease-store/open.ts";
 import type { Announcer } from "./kubernetes/announcer.ts";
-import { isLockMessage } from "./locks/message.ts";
+import { isLockMessage } from "./lock-protocol/message.ts";
 import type { OnFault } from "./net/http-port.ts";
-import { NodeApplication } from "./node/application.ts";
-import { NodeLocks } from "./node/locks/named-locks.ts";
+import { NodeApplication } from "./node/services/application.ts";
+import { NodeLocks } from "./node/services/named-locks.ts";
 import { TenureNode } from "./node/node.ts";
 import type { Entropy } from "./node/options.ts";
-import { NodeOverview } from "./node/overview.ts";
+import { NodeOverview } from "./node/services/overview.ts";
 import { warmUp } from "./node/warm-up.ts";
 import { combineObservers } from "./ops/combine.ts";
 import { createLogObserver } from "./ops/log-observer.ts";
@@ -54,7 +54,7 @@ async function main(): Promise<void> {
   if (reading?.kind === "settings") return run(reading.settings);
   // A command, a fault, or how an earlier version was run. Loaded here, so that a sidecar has no memory for what it
   // never does.
-  const { parseInvocation: understand } = await import("./earlier/understand.ts");
+  const { parseInvocation: understand } = await import("./compat/invocation.ts");
   const meaning = understand(argv, process.env, hostname());
   if (meaning.kind === "sidecar") return run(meaning.settings, meaning.inheritance);
   if (meaning.kind === "command") return runCli(argv);
@@ -66,7 +66,7 @@ async function main(): Promise<void> {
 async function runCli(argv: readonly string[]): Promise<void> {
   // A reader that has seen enough, such as `head`, is no fault.
   process.stdout.on("error", (error) => process.exit(systemCodeOf(error) === "EPIPE" ? 0 : EXIT_FAULT));
-  const { runLegacyCommand: runEarlierCommand } = await import("./earlier/commands.ts");
+  const { runLegacyCommand: runEarlierCommand } = await import("./compat/commands.ts");
   process.exitCode = await runEarlierCommand(argv, process.env, VERSION);
 }
 

@@ -7,15 +7,11 @@ import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../base/errors.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import { readJson } from "./body.ts";
-import { createCallers } from "./callers.ts";
-import { fail } from "./failure.ts";
-import { hasDisconnected, queryOf } from "./request.ts";
+import { parseEligibility, parseResignation, parseTarget, readJson } from "./body.ts";
+import { createCallers, hasDisconnected, parseLongPoll, queryOf } from "./request.ts";
+import { fail, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
 import { refuseOtherOrigins } from "./host.ts";
 import { longPoll } from "./long-poll.ts";
-import { parseLongPoll } from "./query.ts";
-import { sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
-import { parseEligibility, parseResignation, parseTarget } from "./requests.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 

@@ -5,7 +5,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import { MAX_GIVEN_LENGTH } from "../base/limits.ts";
 import type { ConfigError } from "../config/read-settings.ts";
-import { printable } from "./wrap.ts";
+import { printable } from "./format.ts";
 
 const CODE: ErrorCode = "config_invalid";
 

@@ -1,7 +1,7 @@
 /** The help: commands, and all settings of the table. */
 import { KEYS, VARIABLES } from "../config/variables.ts";
-import { PROGRAM } from "./trouble.ts";
-import { wrapped } from "./wrap.ts";
+import { PROGRAM } from "./diagnose.ts";
+import { wrapped } from "./format.ts";
 
 const WIDTH = 100;
 

@@ -3,7 +3,7 @@
  * waited for and that nobody has comes first.
  */
 import type { GroupLock, LockListResponse } from "../ports/named-locks.ts";
-import { formatElapsed } from "./span.ts";
+import { formatElapsed } from "./format.ts";
 
 export const LOCK_TITLES = ["LOCK", "HELD BY", "WAITING"];
 

@@ -12,8 +12,8 @@ import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { renderStatus } from "./status.ts";
-import { PROGRAM } from "./trouble.ts";
-import { printable } from "./wrap.ts";
+import { PROGRAM } from "./diagnose.ts";
+import { printable } from "./format.ts";
 
 export const EXIT = { fine: 0, fault: 1, usage: 2, noHolder: 3 } as const;
 

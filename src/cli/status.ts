@@ -4,14 +4,12 @@
  * Says what this pod sees, and nothing as certain that it only heard of; fits 80 columns as long as names are short.
  */
 import { styleText } from "node:util";
-import type { ClusterResponse, ClusterMember, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
+import type { ClusterMember, ClusterResponse, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_TITLES, lockRows } from "./locks.ts";
-import { formatElapsed } from "./span.ts";
-import { renderTable } from "./table.ts";
-import { diagnose } from "./trouble.ts";
-import { printable, TERMINAL_WIDTH, wrapped } from "./wrap.ts";
+import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapped } from "./format.ts";
+import { diagnose } from "./diagnose.ts";
 
 const LABEL_WIDTH = 10;
 const INDENT = " ".repeat(LABEL_WIDTH);

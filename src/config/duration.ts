@@ -2,7 +2,7 @@
  * Durations as users write them: `250ms`, `2s`, `1.5s`, `1m`, `1h`. A bare number is refused, because it means seconds
  * to one reader and milliseconds to the next.
  */
-import { type SettingType, must } from "./kind.ts";
+import { type SettingType, must } from "./setting-types.ts";
 
 const UNITS = [
   ["h", 3_600_000],

@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import { crossChecks } from "./cross-checks.ts";
-import { FILE } from "./network-kinds.ts";
+import { FILE } from "./setting-types.ts";
 import { readEnvironment, type Environment } from "./environment.ts";
 import { firstLabel, KEYS, VARIABLES } from "./variables.ts";
 import type { Draft, Key, Settings, Variable } from "./variables.ts";

@@ -3,10 +3,24 @@
  * docs/reference/configuration.md come from this table.
  */
 import * as limits from "../base/limits.ts";
-import type { GroupLeasePlace } from "../group-lease/open.ts";
+import type { GroupLeasePlace } from "../group-lease-store/open.ts";
 import { duration } from "./duration.ts";
-import { choice, fractionBetween, integer, path, booleanType, type SettingType } from "./kind.ts";
-import { dnsServer, dnsName, groupLeasePlace, host, loopbackHost, port, serviceName, uid } from "./network-kinds.ts";
+import {
+  booleanType,
+  choice,
+  dnsName,
+  dnsServer,
+  fractionBetween,
+  groupLeasePlace,
+  host,
+  integer,
+  loopbackHost,
+  path,
+  port,
+  serviceName,
+  type SettingType,
+  uid,
+} from "./setting-types.ts";
 
 /** What defaults follow from, as far as it is sound. */
 interface Sources {

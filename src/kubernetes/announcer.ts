@@ -6,7 +6,7 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents } from "./election-events.ts";
 import { updateLeaderService } from "./leader-service.ts";
-import { startReconcileLoop } from "./repeater.ts";
+import { startReconcileLoop } from "./reconcile-loop.ts";
 
 export interface AnnouncerOptions {
   /** Null: there is none. */

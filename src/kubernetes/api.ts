@@ -12,7 +12,7 @@ import {
   MAX_LOG_TEXT_LENGTH,
 } from "../base/limits.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
-import { sendHedged, type Send } from "./patience.ts";
+import { sendHedged, type Send } from "./hedged-request.ts";
 
 /** Paths begin at the server's root, such as `/api/v1/namespaces/default/secrets/app`. */
 export interface KubernetesApi {

@@ -14,7 +14,7 @@ import {
   HTTP_TIMEOUT_CHECK_MS,
   MAX_HTTP_HEADER_BYTES,
 } from "../base/limits.ts";
-import { addressOf, pickEvictionVictim, type Evictable } from "./crowd.ts";
+import { addressOf, pickEvictionVictim, type Evictable } from "./eviction.ts";
 import { listen } from "./listen.ts";
 
 export type OnFault = (code: ErrorCode, where: string, message: string) => void;

@@ -5,17 +5,17 @@
 import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot } from "../ports/storage.ts";
-import { isLockMessage } from "../locks/message.ts";
+import { isLockMessage } from "../lock-protocol/message.ts";
 import { MIN_REVISION_TWO_VOTERS, type PeerMessage, type TransportHandlers } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
-import { PodState } from "./lock/pod.ts";
+import { PodState } from "./pod-state.ts";
 import { waitsFor } from "./cluster-view.ts";
-import { GroupLeaseManager, type Outcome } from "./founding/keeper.ts";
-import type { LocalState } from "./founding/next-step.ts";
-import { PeerSearch } from "./founding/search.ts";
-import type { Replica } from "./life.ts";
-import { ReplicaManager } from "./lives.ts";
+import { GroupLeaseManager, type Outcome } from "./group-lease/manager.ts";
+import type { LocalState } from "./group-lease/policy.ts";
+import { PeerSearch } from "./membership/peer-search.ts";
+import type { Replica } from "./replica.ts";
+import { ReplicaManager } from "./replica-manager.ts";
 import type { NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 

@@ -5,12 +5,12 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { holderMs, logIndex, type Member, memberId, monotonicMs, type Now, term } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
-import { isLockMessage, type LockMessage } from "../locks/message.ts";
+import { isLockMessage, type LockMessage } from "../lock-protocol/message.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Message } from "../raft/message.ts";
-import { Replica } from "./life.ts";
-import { PodState } from "./lock/pod.ts";
+import { Replica } from "./replica.ts";
+import { PodState } from "./pod-state.ts";
 
 /** From about then on, a takeover takes as long as any later one. */
 const TAKEOVERS = 12;

@@ -1,15 +1,47 @@
 /**
  * The log: JSON lines on standard output. An observer never blocks: lines wait in a buffer of at most
  * MAX_LOG_BUFFER_BYTES, are dropped beyond it, and are written in the background or when the process ends.
+ *
+ * Which faults are news. Those of the same code and place are not, until REPEATED_FAULT_QUIET_MS have passed since the
+ * last that was.
  */
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import pino from "pino";
-import { MAX_LOG_BUFFER_BYTES, MAX_LOG_TEXT_LENGTH } from "../base/limits.ts";
+import {
+  MAX_LOG_BUFFER_BYTES,
+  MAX_LOG_TEXT_LENGTH,
+  MAX_REPEATED_FAULTS,
+  REPEATED_FAULT_QUIET_MS,
+} from "../base/limits.ts";
 import { clockMs } from "../net/clock-ms.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
-import { createFaultRepeats } from "./fault-repeats.ts";
 import { type Level, lineOf } from "./log-lines.ts";
+
+export interface FaultRepeats {
+  /** The number of those kept quiet since the last news of this kind, or null: this one is to be kept quiet too. */
+  judge(code: string, where: string, nowMs: number): number | null;
+}
+
+export function createFaultRepeats(): FaultRepeats {
+  // In order of their last news: a Map keeps the order of insertion.
+  const told = new Map<string, { readonly sinceMs: number; quiet: number }>();
+  return {
+    judge(code, where, nowMs) {
+      const kind = `${code} ${where}`;
+      const last = told.get(kind);
+      if (last !== undefined && nowMs - last.sinceMs < REPEATED_FAULT_QUIET_MS) {
+        last.quiet += 1;
+        return null;
+      }
+      told.delete(kind);
+      told.set(kind, { sinceMs: nowMs, quiet: 0 });
+      const [oldest = kind] = told.keys();
+      if (told.size > MAX_REPEATED_FAULTS) told.delete(oldest);
+      return last?.quiet ?? 0;
+    },
+  };
+}
 
 export interface LogObserverOptions {
   /** The lowest level that is written. */

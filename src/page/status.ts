@@ -4,8 +4,8 @@
  */
 import { holderOf } from "../cli/holder.ts";
 import { lockRows } from "../cli/locks.ts";
-import { formatElapsed } from "../cli/span.ts";
-import { diagnose } from "../cli/trouble.ts";
+import { formatElapsed } from "../cli/format.ts";
+import { diagnose } from "../cli/diagnose.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";

@@ -1,5 +1,5 @@
 /** Past holders on one time line. The log has no times, so there is a bar only for what this pod saw itself. */
-import { formatElapsed } from "../cli/span.ts";
+import { formatElapsed } from "../cli/format.ts";
 import type { HistoryResponse } from "../ports/application.ts";
 import { element } from "./dom.ts";
 

@@ -2,7 +2,7 @@
  * The one object that says which group of sidecars may have a holder: a Lease at the API server, or a file.
  *
  * It decides nothing about the lock. It is read and written every few minutes or seconds, and the rules that rest on it
- * are in src/node/founding.
+ * are in src/node/group-lease.
  */
 
 /** Two voters, of whom either may found the next group when it has lost the other one; or `only` that one. */

@@ -7,7 +7,7 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { MemberId } from "../base/types.ts";
-import type { LockMessage } from "../locks/message.ts";
+import type { LockMessage } from "../lock-protocol/message.ts";
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
@@ -39,7 +39,7 @@ export interface LocalPeer {
   readonly version: string;
 }
 
-/** From this revision on, a release knows the rule of two voters (src/raft/pair.ts). */
+/** From this revision on, a release knows the rule of two voters (src/raft/two-voters.ts). */
 export const MIN_REVISION_TWO_VOTERS = 2;
 /** From these on, it gets messages about named locks, and about shares of their sets. */
 export const MIN_REVISION_LOCKS = 2;

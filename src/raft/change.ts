@@ -13,7 +13,7 @@ import { logIndex, type Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
-import { needsTiebreaker } from "./pair.ts";
+import { needsTiebreaker } from "./two-voters.ts";
 import { appendOwn, openRound } from "./replication.ts";
 import type { CoreState } from "./state.ts";
 import { transferTarget } from "./transfer.ts";

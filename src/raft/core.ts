@@ -30,7 +30,15 @@ import type { Configuration, CoreSnapshot } from "./entry.ts";
 import type { Message } from "./message.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import { Outbox } from "./outbox.ts";
-import { forgetPartner, learnPartner, mayLead, setTiebreaker, needsTiebreaker, pairOf, type PairView } from "./pair.ts";
+import {
+  forgetPartner,
+  learnPartner,
+  mayLead,
+  setTiebreaker,
+  needsTiebreaker,
+  pairOf,
+  type PairView,
+} from "./two-voters.ts";
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { type CoreOptions, CoreState } from "./state.ts";

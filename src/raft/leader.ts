@@ -16,7 +16,7 @@ import {
 } from "../base/types.ts";
 import { HolderLease, type TransferredLease } from "../lease/holder-lease.ts";
 import { newestOfMajority } from "../lease/majority.ts";
-import { ClaimState } from "../lease/tenancy.ts";
+import { ClaimState } from "../lease/claim-state.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { appendClaim, committedAsLeader } from "./claim.ts";
 import { commitTo } from "./commit.ts";

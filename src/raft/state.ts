@@ -18,7 +18,7 @@ import {
 import type { HolderLease } from "../lease/holder-lease.ts";
 import { VoterPromise } from "../lease/promise.ts";
 import { LockRegister, type LockState } from "../lease/register.ts";
-import type { ClaimState } from "../lease/tenancy.ts";
+import type { ClaimState } from "../lease/claim-state.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";

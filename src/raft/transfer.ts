@@ -3,7 +3,7 @@ import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { appendClaim, appendRelease, holdIfAllowed, noteDeadline } from "./claim.ts";
 import { handOver } from "./handover.ts";
 import type { Outbox } from "./outbox.ts";
-import { mayLead } from "./pair.ts";
+import { mayLead } from "./two-voters.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";

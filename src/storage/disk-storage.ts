@@ -15,12 +15,12 @@ import { messageOf } from "../base/errors.ts";
 import { WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../base/limits.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../ports/storage.ts";
 import { lockDirectory } from "./directory-lock.ts";
-import { migrateFromV1 } from "./disk-1.ts";
+import { migrateFromV1 } from "./migrate-v1.ts";
 import { corrupt, unreadable } from "./failures.ts";
 import { type Files, type OpenFile, replaceFile, TEMPORARY } from "./files.ts";
 import { StoredLog } from "./log.ts";
 import { createDirectory, createNodeFiles } from "./node-files.ts";
-import { FIRST_HARD_STATE, logStartShape, storable } from "./shapes.ts";
+import { FIRST_HARD_STATE, logStartShape, storable } from "./schemas.ts";
 import { encodeLog, encodeRecord } from "./wal-format.ts";
 import { scanWal } from "./wal-scan.ts";
 

@@ -13,7 +13,7 @@ import { MAX_WAL_RECORD_BYTES } from "../base/limits.ts";
 import { crc32 } from "./crc32.ts";
 import { corrupt } from "./failures.ts";
 import { StoredLog } from "./log.ts";
-import { appendShape, checked, logStartShape } from "./shapes.ts";
+import { appendShape, checked, logStartShape } from "./schemas.ts";
 import {
   decodeFileHeader,
   decodeRecordHeader,

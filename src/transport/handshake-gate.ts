@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { TenureError } from "../base/errors.ts";
 import { MAX_TLS_HANDSHAKE_BYTES } from "../base/limits.ts";
-import type { HandshakeRateLimiter, Step } from "./handshake-ration.ts";
+import type { HandshakeRateLimiter, Step } from "./handshake-rate-limiter.ts";
 
 type Done = (error?: Error | null) => void;
 

@@ -4,7 +4,7 @@
  */
 import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
-import { isLockMessage, withoutShares } from "../locks/message.ts";
+import { isLockMessage, withoutShares } from "../lock-protocol/message.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES, type LocalPeer, type PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";

@@ -22,10 +22,10 @@ import type {
   Assignee,
   ShareReportRow,
   ShareUpdateRow,
-} from "../locks/message.ts";
-import { isLockName } from "../locks/name.ts";
+} from "../lock-protocol/message.ts";
+import { isLockName } from "../lock-protocol/name.ts";
 import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../schemas/state.ts";
-import { instant, durationUpTo, word } from "./spans.ts";
+import { instant, durationUpTo, word } from "./time-schemas.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be the name of a lock");
 const flag = v.boolean();

@@ -20,7 +20,7 @@ import { isExpired, validateCertificate, validateChain } from "./certificate.ts"
 import { decodeAcceptorFrame, decodeAnswer, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
-import type { HandshakeRateLimiter } from "./handshake-ration.ts";
+import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
 import { agreedGroupId, introduce, isSelf, validateHandshake, programOf, refusalOf, revisionOf } from "./handshake.ts";
 import type { Found, Introduced } from "./handshake.ts";
 import { Pings } from "./pings.ts";

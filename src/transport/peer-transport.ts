@@ -7,7 +7,7 @@ import { TenureError } from "../base/errors.ts";
 import { hostPort, parseHostPort } from "../base/host-port.ts";
 import { MAX_QUEUE_BEFORE_LOCKS_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
-import { isLockMessage } from "../locks/message.ts";
+import { isLockMessage } from "../lock-protocol/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type {
   ProbeResult,
@@ -23,12 +23,12 @@ import { AddressBook } from "./address-book.ts";
 import { encode, outsiderOf } from "./codec.ts";
 import { Dialler } from "./dialler.ts";
 import { explain } from "./explain.ts";
-import { HandshakeRateLimiter } from "./handshake-ration.ts";
+import { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
 import { type Caller, type Found, type Introduced, messageFor } from "./handshake.ts";
 import { Listener } from "./listener.ts";
 import type { TlsSide } from "./outgoing.ts";
 import { reachableHost } from "./own-address.ts";
-import { Prober } from "./questions.ts";
+import { Prober } from "./prober.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
 export interface PeerTransportOptions {

@@ -10,7 +10,7 @@ import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/messag
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
 import { lockAsk, lockTable, lockTell } from "./lock-schemas.ts";
-import { durationUpTo, word } from "./spans.ts";
+import { durationUpTo, word } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
 const { liveTerm, memberId, memberSchema, snapshot, term } = state;

@@ -8,7 +8,7 @@ import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { missing } from "../../scripts/tools.ts";
-import { openKubernetesGroupLease } from "../../src/group-lease/kubernetes-group-lease.ts";
+import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ElectionEvents } from "../../src/kubernetes/election-events.ts";
 import { updateLeaderService } from "../../src/kubernetes/leader-service.ts";

@@ -7,7 +7,7 @@ import { link, lstat, rename, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startLockApi } from "../../src/api/lock-api.ts";
+import { startLockApi } from "../../src/api/server.ts";
 import { HTTP_CLOSE_GRACE_MS, MAX_BODY_BYTES } from "../../src/base/limits.ts";
 import { createFakeApplication } from "../support/fake-application.ts";
 import { createFakeLocks } from "../support/fake-locks.ts";

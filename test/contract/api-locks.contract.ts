@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
-import { shareName } from "../../src/locks/name.ts";
+import { shareName } from "../../src/lock-protocol/name.ts";
 import { json, wire } from "../support/http.ts";
 import { startBench } from "../support/lock-api.ts";
 

@@ -2,8 +2,8 @@
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { vi } from "vitest";
-import { FileGroupLease } from "../../src/group-lease/file-group-lease.ts";
-import { openKubernetesGroupLease } from "../../src/group-lease/kubernetes-group-lease.ts";
+import { FileGroupLease } from "../../src/group-lease-store/file.ts";
+import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
 import { AWAY, MemoryGroupLease, PROMPT } from "../simulation/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";

@@ -1,6 +1,6 @@
 /*
  * The duration that a write puts into the Lease (rules G3 and G6 of docs/internals/group-lease.md, `durationToWrite` in
- * src/node/founding/next-step.ts), for the model checker Spin.
+ * src/node/group-lease/policy.ts), for the model checker Spin.
  *
  * A pod bootstraps a group once the Lease has been unchanged for the duration that the Lease names. Two kinds of
  * bootstrap do not wait: a two-voter failover, and the bootstrap after a release. The previous group may still have

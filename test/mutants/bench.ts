@@ -138,9 +138,9 @@ async function huntIn(root: string, kills: number, seconds: number, only?: Rule)
 }
 
 function testsOf({ file }: Patch): readonly string[] {
-  if (file.startsWith("src/group-lease/")) return OF_GROUP_LEASE;
+  if (file.startsWith("src/group-lease-store/")) return OF_GROUP_LEASE;
   if (file.startsWith("src/storage/")) return OF_STORAGE;
-  if (file.startsWith("src/locks/")) return OF_LOCKS;
+  if (file.startsWith("src/lock-protocol/")) return OF_LOCKS;
   if (file.startsWith("src/api/")) return OF_LOCK_API;
   return file.startsWith("src/node/") ? OF_NODE : OF_CORE;
 }

@@ -5,8 +5,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { brokenFacts, type Surface, surfaceOf } from "../../scripts/surface.ts";
-import { legacyMetrics } from "../../src/earlier/metrics.ts";
-import { EVENTS } from "../../src/earlier/tables.ts";
+import { legacyMetrics } from "../../src/compat/metrics.ts";
+import { EVENTS } from "../../src/compat/deprecations.ts";
 import { createMetrics } from "../../src/ops/metrics.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";

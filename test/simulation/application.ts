@@ -3,7 +3,7 @@
  * crashed, is paused or has ended, and never asks again in between: exclusion must hold for the laziest user.
  */
 import type { FencingToken, HolderMs } from "../../src/base/types.ts";
-import type { NodeApplication } from "../../src/node/application.ts";
+import type { NodeApplication } from "../../src/node/services/application.ts";
 
 export class Application {
   /** That it gives itself; null: it gives none, and is the only one of its pod. */

@@ -5,8 +5,8 @@
 import { AssertionError } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { memberId } from "../../src/base/types.ts";
-import { NodeApplication } from "../../src/node/application.ts";
-import { NodeLocks } from "../../src/node/locks/named-locks.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { Core } from "../../src/raft/core.ts";

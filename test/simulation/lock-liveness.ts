@@ -4,7 +4,7 @@
  */
 import { WAITER_TIMEOUT_MS, MAX_REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
 import { namedLockTtlMs } from "../../src/lease/timing.ts";
-import { shareName } from "../../src/locks/name.ts";
+import { shareName } from "../../src/lock-protocol/name.ts";
 import { ApiConnection } from "./api-connection.ts";
 import { describeNodes, longestLeaseMs, waitUntil } from "./calm.ts";
 import { CALM_WORK_PACES, KEEP_PACES, type LockUser } from "./lock-user.ts";

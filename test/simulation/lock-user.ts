@@ -5,7 +5,7 @@
  * During the fault phase it may also crash or hang while it holds the lock. Afterwards it is well behaved: its work is
  * short, and it disconnects when it gives up waiting.
  */
-import type { LockQuery } from "../../src/api/query.ts";
+import type { LockQuery } from "../../src/api/request.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";

@@ -5,7 +5,7 @@
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../../src/base/types.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
-import type { LeaderStatus } from "../../src/node/lock/answer.ts";
+import type { LeaderStatus } from "../../src/node/default-lock/status.ts";
 import type { TenureNode } from "../../src/node/node.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { Core } from "../../src/raft/core.ts";

@@ -4,8 +4,8 @@
  *
  * During the fault phase it may exit, crash, or use a different partition count than the other clients.
  */
-import type { LongPollQuery } from "../../src/api/query.ts";
-import { shareName } from "../../src/locks/name.ts";
+import type { LongPollQuery } from "../../src/api/request.ts";
+import { shareName } from "../../src/lock-protocol/name.ts";
 import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";

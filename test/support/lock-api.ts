@@ -3,7 +3,7 @@
  * `faults` empty.
  */
 import { afterEach } from "vitest";
-import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/lock-api.ts";
+import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/server.ts";
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { createFakeApplication, type FakeApplication } from "./fake-application.ts";
 import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";

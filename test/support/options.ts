@@ -4,7 +4,7 @@
  */
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors.ts";
-import { wrapped } from "../../src/cli/wrap.ts";
+import { wrapped } from "../../src/cli/format.ts";
 
 const EXIT_USAGE = 2;
 const WIDTH = 120;

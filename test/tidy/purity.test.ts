@@ -7,7 +7,7 @@ import { mask } from "./support/mask.ts";
 import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
-const PURE = /^src\/(?:raft|lease|locks)\/.*\.ts$/u;
+const PURE = /^src\/(?:raft|lease|lock-protocol)\/.*\.ts$/u;
 
 /** Clocks, timers, randomness, the process, promises, output, and what the garbage collector or the locale decide. */
 const IMPURE = [

@@ -93,7 +93,7 @@ function removeLost({ view, others, voters, timing }: Group): MemberChange | nul
 }
 
 /**
- * Two voters can do without each other, by the group's object (src/raft/pair.ts), once both have the configuration: so
+ * Two voters can do without each other, by the group's object (src/raft/two-voters.ts), once both have the configuration: so
  * the second has to answer first. Any other even number survives no more failures than one fewer: two are promoted, or
  * the one that is missing.
  */

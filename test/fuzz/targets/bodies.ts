@@ -6,8 +6,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
-import { readJson } from "../../../src/api/body.ts";
-import { parseEligibility, parseTarget } from "../../../src/api/requests.ts";
+import { parseEligibility, parseTarget, readJson } from "../../../src/api/body.ts";
 import { MAX_BODY_BYTES } from "../../../src/base/limits.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { changeJson } from "../engine/json.ts";
@@ -75,7 +74,7 @@ const changeBody: Mutator = (input, dice, others) => {
 export function open(): Target {
   const seed = (head: string, body: string): Buffer => Buffer.from(`${head}${END}${body}`);
   return {
-    covers: ["src/api/body.ts", "src/api/requests.ts"],
+    covers: ["src/api/body.ts", "src/api/body.ts"],
     seeds: [
       seed("content-type: application/json", '{"to":"app-2"}'),
       seed("content-type: application/json; charset=utf-8\nx-chunk: 3", '{"eligible":false}'),

@@ -5,7 +5,7 @@
  * name a loopback host changes nothing.
  */
 import { createConnection } from "node:net";
-import { type LockApi, startLockApi } from "../../../src/api/lock-api.ts";
+import { type LockApi, startLockApi } from "../../../src/api/server.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { createFakeLocks } from "../../support/fake-locks.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";

@@ -1,11 +1,11 @@
 /**
- * The query of a long poll, and the names in Host and Origin (src/api/query.ts, host.ts).
+ * The query of a long poll, and the names in Host and Origin (src/api/request.ts, host.ts).
  *
  * An input is three lines: query, Host, Origin. Promises: an accepted number is the one that was written; a wait is
  * within its bounds; a browser takes every Host and Origin that passes for this machine.
  */
 import { isLoopbackAuthority, isSameOrigin } from "../../../src/api/host.ts";
-import { parseLongPoll } from "../../../src/api/query.ts";
+import { parseLongPoll } from "../../../src/api/request.ts";
 import { MAX_WAIT_MS } from "../../../src/base/limits.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { refusal, require, type Target } from "../engine/target.ts";
@@ -45,7 +45,7 @@ function leadsHere(host: string | null): boolean {
 
 export function open(): Target {
   return {
-    covers: ["src/api/query.ts", "src/api/host.ts"],
+    covers: ["src/api/request.ts", "src/api/host.ts"],
     seeds: [
       Buffer.from("index=41&wait=30s\nlocalhost:4040\nhttp://localhost:4040"),
       Buffer.from("wait=500ms&index=0\n127.0.0.1\nhttps://127.255.0.9"),

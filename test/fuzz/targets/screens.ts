@@ -6,7 +6,7 @@
  */
 import { stripVTControlCharacters } from "node:util";
 import { renderStatus } from "../../../src/cli/status.ts";
-import { printable } from "../../../src/cli/wrap.ts";
+import { printable } from "../../../src/cli/format.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { require, type Target } from "../engine/target.ts";
@@ -33,7 +33,7 @@ function shown(texts: readonly string[]): string {
 
 export function open(): Target {
   return {
-    covers: ["src/cli/status.ts", "src/cli/trouble.ts", "src/cli/table.ts", "src/cli/locks.ts", "src/cli/wrap.ts"],
+    covers: ["src/cli/status.ts", "src/cli/diagnose.ts", "src/cli/format.ts", "src/cli/locks.ts", "src/cli/format.ts"],
     seeds: [Buffer.from("app-0\0app\0app-1\0a pod is away"), Buffer.from("\u001b[2J\0\u202e\0\n\r\0")],
     mutate: bytesMutator(["\0", "\u001b[31m", "\u2028", "\u009b", "app-0", "\t"]),
     run: (input) => shown(input.toString("utf8").split("\0")),

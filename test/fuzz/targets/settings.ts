@@ -4,7 +4,7 @@
  * Promises: accepted settings are accepted again, and mean the same, when each is written out; every message can be
  * printed.
  */
-import { printable } from "../../../src/cli/wrap.ts";
+import { printable } from "../../../src/cli/format.ts";
 import { renderFaults } from "../../../src/cli/faults.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { type Key, KEYS, type Settings, VARIABLES } from "../../../src/config/variables.ts";

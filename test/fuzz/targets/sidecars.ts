@@ -6,7 +6,7 @@
  */
 import { createServer, type Socket } from "node:net";
 import { EXIT, runCommand } from "../../../src/cli/run-command.ts";
-import { printable } from "../../../src/cli/wrap.ts";
+import { printable } from "../../../src/cli/format.ts";
 import { printedBy } from "../../support/console.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Settings, VARIABLES } from "../../../src/config/variables.ts";
-import { runLegacyCommand } from "../../../src/earlier/commands.ts";
-import { type Invocation, parseInvocation } from "../../../src/earlier/understand.ts";
+import { runLegacyCommand } from "../../../src/compat/commands.ts";
+import { type Invocation, parseInvocation } from "../../../src/compat/invocation.ts";
 import { printedBy } from "../../support/console.ts";
 import { startBench } from "../../support/lock-api.ts";
 import { portOfNobody } from "../../support/nobody.ts";

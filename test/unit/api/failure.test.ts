@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { ask } from "../../support/http.ts";
 
-const MODULES = ["../../../src/api/lock-api.ts", "../../../src/base/assert.ts", "../../../src/base/errors.ts"].map(
+const MODULES = ["../../../src/api/server.ts", "../../../src/base/assert.ts", "../../../src/base/errors.ts"].map(
   (path) => new URL(path, import.meta.url).href,
 );
 const FAKE = new URL("../../support/fake-application.ts", import.meta.url).href;

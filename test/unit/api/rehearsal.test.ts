@@ -1,6 +1,6 @@
 /** What a sidecar plays as it starts, so that an application need not wait for it later. */
 import { afterEach, expect, it, vi } from "vitest";
-import { warmUpResign, warmUpLongPoll } from "../../../src/api/rehearsal.ts";
+import { warmUpResign, warmUpLongPoll } from "../../../src/api/warm-up.ts";
 import { SystemClock } from "../../../src/clock/system-clock.ts";
 import { startBench } from "../../support/lock-api.ts";
 

@@ -4,7 +4,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, it } from "vitest";
 import { fencingToken, memberId, term } from "../../../src/base/types.ts";
-import { formatElapsed } from "../../../src/cli/span.ts";
+import { formatElapsed } from "../../../src/cli/format.ts";
 import { renderStatus } from "../../../src/cli/status.ts";
 import type { LockListResponse } from "../../../src/ports/named-locks.ts";
 import { type ClusterResponse, type ClusterMember, type PastTenure, REASONS } from "../../../src/ports/application.ts";

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { LATENESS_WINDOW_MS } from "../../../src/base/limits.ts";
 import { monotonicMs } from "../../../src/base/types.ts";
-import { TimerLag } from "../../../src/clock/lateness.ts";
+import { TimerLag } from "../../../src/clock/system-clock.ts";
 
 it("is 0 before there was a timer, and for one that came a moment early", () => {
   const lateness = new TimerLag();

@@ -3,17 +3,22 @@
  */
 import { describe, expect, it } from "vitest";
 import { duration, formatDuration } from "../../../src/config/duration.ts";
-import { choice, fractionBetween, integer, path, booleanType, type SettingType } from "../../../src/config/kind.ts";
 import {
+  booleanType,
+  choice,
   dnsName,
   dnsServer,
+  fractionBetween,
   groupLeasePlace,
   host,
+  integer,
   loopbackHost,
+  path,
   port,
   serviceName,
+  type SettingType,
   uid,
-} from "../../../src/config/network-kinds.ts";
+} from "../../../src/config/setting-types.ts";
 
 const LABEL_63 = "a".repeat(63);
 

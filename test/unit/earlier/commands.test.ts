@@ -1,7 +1,7 @@
 /** The commands of earlier versions against a fake lock API: what goes to stdout and stderr, and the exit status. */
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { runLegacyCommand } from "../../../src/earlier/commands.ts";
+import { runLegacyCommand } from "../../../src/compat/commands.ts";
 import { printedBy } from "../../support/console.ts";
 import { startBench } from "../../support/lock-api.ts";
 import { holding, type Outcome, TOKEN } from "../../support/run-command.ts";

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
 import type { Settings } from "../../../src/config/variables.ts";
-import { FLAGS } from "../../../src/earlier/tables.ts";
-import { type LegacyOptions, parseInvocation } from "../../../src/earlier/understand.ts";
+import { FLAGS } from "../../../src/compat/deprecations.ts";
+import { type LegacyOptions, parseInvocation } from "../../../src/compat/invocation.ts";
 import { MemoryGroupLease } from "../../simulation/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 

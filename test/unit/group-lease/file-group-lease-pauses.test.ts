@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { FileGroupLease } from "../../../src/group-lease/file-group-lease.ts";
+import { FileGroupLease } from "../../../src/group-lease-store/file.ts";
 import type { GroupObject } from "../../../src/ports/group-lease.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 

@@ -2,7 +2,7 @@
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { FileGroupLease } from "../../../src/group-lease/file-group-lease.ts";
+import { FileGroupLease } from "../../../src/group-lease-store/file.ts";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 

@@ -1,6 +1,6 @@
 /** How the group lease looks as a Lease, and what others may do to it. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { openKubernetesGroupLease } from "../../../src/group-lease/kubernetes-group-lease.ts";
+import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../src/ports/group-lease.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";

@@ -1,6 +1,6 @@
 /** Work that is asked for while it is being done. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { startReconcileLoop } from "../../../src/kubernetes/repeater.ts";
+import { startReconcileLoop } from "../../../src/kubernetes/reconcile-loop.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

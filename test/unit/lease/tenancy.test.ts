@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { logIndex } from "../../../src/base/types.ts";
-import { ClaimState } from "../../../src/lease/tenancy.ts";
+import { ClaimState } from "../../../src/lease/claim-state.ts";
 
 function held(claim: number): ClaimState {
   const tenancy = new ClaimState();

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_ROWS, MAX_LOCKS } from "../../../src/base/limits.ts";
 import { fencingToken, monotonicMs } from "../../../src/base/types.ts";
-import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockReportRow, LockUpdate } from "../../../src/locks/message.ts";
-import { shareName } from "../../../src/locks/name.ts";
+import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
+import type { LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
 import { decodeDiallerFrame } from "../../../src/transport/codec.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { H } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { holderMs } from "../../../src/base/types.ts";
-import { RenewalExpiries } from "../../../src/locks/ends.ts";
+import { RenewalExpiries } from "../../../src/lock-protocol/member/leader-session.ts";
 
 describe("the ends of answers", () => {
   it("are those of the answers that came after a confirmation, and of no other", () => {

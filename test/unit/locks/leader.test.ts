@@ -1,8 +1,8 @@
 /** The leader's side of the rules of named locks. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs } from "../../../src/base/types.ts";
-import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockReport, LockReportRow, LockUpdate } from "../../../src/locks/message.ts";
+import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
+import type { LockReport, LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, L, LockBench, S } from "./support/bench.ts";

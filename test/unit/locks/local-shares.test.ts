@@ -1,9 +1,9 @@
 /** A share as the pod of its process knows it. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs } from "../../../src/base/types.ts";
-import type { LockOutgoing, ShareStatus } from "../../../src/locks/effect.ts";
-import type { LockUpdate, LockUpdateRow, ShareReportRow } from "../../../src/locks/message.ts";
-import { shareName } from "../../../src/locks/name.ts";
+import type { LockOutgoing, ShareStatus } from "../../../src/lock-protocol/effect.ts";
+import type { LockUpdate, LockUpdateRow, ShareReportRow } from "../../../src/lock-protocol/message.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { D } from "../../support/timing.ts";
 import { L, LockBench, S, tellOf } from "./support/bench.ts";

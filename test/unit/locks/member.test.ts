@@ -1,7 +1,7 @@
 /** The member's side of the rules of named locks. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, term } from "../../../src/base/types.ts";
-import type { LockReport, LockMessage } from "../../../src/locks/message.ts";
+import type { LockReport, LockMessage } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { L, LIFE, LockBench, S, tellOf } from "./support/bench.ts";
 import { D, H } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 /** P1 and P2 on every small case: shares are even after one round, with the fewest moves that do it, and then rest. */
 import { expect, it } from "vitest";
-import { isBefore, surplusOf } from "../../../src/locks/placement.ts";
+import { isBefore, surplusOf } from "../../../src/lock-protocol/leader/lock-set.ts";
 
 /** Each gives back what it has too many, and P1 gives on what is free. */
 function round(has: readonly number[], free: number): { readonly after: readonly number[]; readonly moves: number } {

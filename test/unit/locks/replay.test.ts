@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_ROWS } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
-import type { LockUpdateRow } from "../../../src/locks/message.ts";
+import type { LockUpdateRow } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { LockBench, tellOf } from "./support/bench.ts";
 

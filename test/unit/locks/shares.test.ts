@@ -2,8 +2,13 @@
 import { describe, expect, it } from "vitest";
 import { REBALANCE_DELAY_MS, MAX_REBALANCE_DELAY_MS } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, type MemberId, monotonicMs } from "../../../src/base/types.ts";
-import type { LockEffects, LockOutgoing, TableLine } from "../../../src/locks/effect.ts";
-import type { LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../../../src/locks/message.ts";
+import type { LockEffects, LockOutgoing, TableLine } from "../../../src/lock-protocol/effect.ts";
+import type {
+  LockReportRow,
+  LockUpdateRow,
+  ShareReportRow,
+  ShareUpdateRow,
+} from "../../../src/lock-protocol/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, LockBench, S } from "./support/bench.ts";

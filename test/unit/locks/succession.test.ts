@@ -1,8 +1,8 @@
 /** A leader of named locks hands over to the next one, with its table or without. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs, term } from "../../../src/base/types.ts";
-import type { LockOutgoing } from "../../../src/locks/effect.ts";
-import type { LockMessage, LockTableChunk, LockUpdate } from "../../../src/locks/message.ts";
+import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
+import type { LockMessage, LockTableChunk, LockUpdate } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { askOf, LockBench, S } from "./support/bench.ts";
 import { D } from "../../support/timing.ts";

@@ -1,8 +1,8 @@
 /** What a member has still to say to its leader. */
 import { expect, it } from "vitest";
 import { holderMs, memberId, monotonicMs, type Now, term } from "../../../src/base/types.ts";
-import { LocalLock } from "../../../src/locks/local-lock.ts";
-import { LeaderSession } from "../../../src/locks/talk.ts";
+import { LocalLock } from "../../../src/lock-protocol/member/local-lock.ts";
+import { LeaderSession } from "../../../src/lock-protocol/member/leader-session.ts";
 
 const HEARTBEAT_MS = 100;
 const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { addressOf, pickEvictionVictim } from "../../../src/net/crowd.ts";
+import { addressOf, pickEvictionVictim } from "../../../src/net/eviction.ts";
 
 describe("a crowd", () => {
   it("gives up the oldest of the address that has the most", () => {

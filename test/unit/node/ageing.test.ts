@@ -1,7 +1,7 @@
 /** The timer for answers that time alone changes, such as the end of a lease. */
 import { describe, expect, it } from "vitest";
 import { holderMs, type MonotonicMs, monotonicMs } from "../../../src/base/types.ts";
-import { DeadlineTimer } from "../../../src/node/lock/ageing.ts";
+import { DeadlineTimer } from "../../../src/node/timers.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 
 /** A clock whose timers fire when the test says so. */

@@ -1,8 +1,8 @@
-/** A dead application does not keep the lock beside one that asks (src/node/lock/application-activity.ts, life.ts). */
+/** A dead application does not keep the lock beside one that asks (src/node/client-sessions.ts, life.ts). */
 import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../../src/base/types.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { ApplicationActivity } from "../../../src/node/lock/application-activity.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { ApplicationActivity } from "../../../src/node/client-sessions.ts";
 import { nameOf, NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 

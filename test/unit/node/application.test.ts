@@ -1,9 +1,9 @@
 /** Whole nodes: an application that waits for a change hears of each one. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { diagnose } from "../../../src/cli/trouble.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeOverview } from "../../../src/node/overview.ts";
+import { diagnose } from "../../../src/cli/diagnose.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeOverview } from "../../../src/node/services/overview.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D, U } from "../../support/timing.ts";

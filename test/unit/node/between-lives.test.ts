@@ -1,6 +1,6 @@
 /** Whole nodes: a process ends, or an application resigns, while the node moves from one group to the next. */
 import { describe, expect, it } from "vitest";
-import { NodeApplication } from "../../../src/node/application.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 
 /** From now on each write takes half a second. Returns whether one has begun. */

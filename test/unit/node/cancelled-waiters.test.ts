@@ -1,7 +1,7 @@
 /** A client that has stopped waiting is not granted a lock, and does not keep one idle. */
 import { describe, expect, it } from "vitest";
-import { shareName } from "../../../src/locks/name.ts";
-import type { NodeLocks } from "../../../src/node/locks/named-locks.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
+import type { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import { D } from "../../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
 

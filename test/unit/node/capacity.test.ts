@@ -1,7 +1,7 @@
 /** The capacity limits of named locks, on the leader, on a follower and across a change of leader. */
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { shareName } from "../../../src/locks/name.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
 import type { LockNotification, LockRequest } from "../../../src/ports/named-locks.ts";
 import { D } from "../../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";

@@ -1,7 +1,7 @@
 /** Draining: neither too early for the application nor for ever (cilium#42920). */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs, type Now } from "../../../src/base/types.ts";
-import { Drain, type DrainCause } from "../../../src/node/lock/drain.ts";
+import { Drain, type DrainCause } from "../../../src/node/default-lock/drain.ts";
 
 function at(monotonic: number, holder = monotonic): Now {
   return { monotonicMs: monotonicMs(monotonic), holderMs: holderMs(holder) };

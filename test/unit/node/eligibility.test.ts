@@ -1,8 +1,8 @@
 /** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
 import { describe, expect, it } from "vitest";
-import { shareName } from "../../../src/locks/name.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeLocks } from "../../../src/node/locks/named-locks.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";

@@ -1,7 +1,7 @@
 /** Until when a pod may rely on its group, and for how long the object has been as it is (G2, G6). */
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../src/base/types.ts";
-import { GroupLeaseTracker } from "../../../src/node/founding/group-lease.ts";
+import { GroupLeaseTracker } from "../../../src/node/group-lease/tracker.ts";
 import type { GroupObject, GroupRecord } from "../../../src/ports/group-lease.ts";
 
 /** U is 9 s at a drift of 10 %. */

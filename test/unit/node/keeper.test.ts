@@ -2,8 +2,8 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { holderMs, monotonicMs } from "../../../src/base/types.ts";
-import { GroupLeaseManager } from "../../../src/node/founding/keeper.ts";
-import type { OwnGroup } from "../../../src/node/founding/next-step.ts";
+import { GroupLeaseManager } from "../../../src/node/group-lease/manager.ts";
+import type { OwnGroup } from "../../../src/node/group-lease/policy.ts";
 import { MemoryGroupLease } from "../../simulation/memory-group-lease.ts";
 
 const OWN: OwnGroup = {

@@ -1,6 +1,6 @@
 /** Whole nodes: a node that gets SIGTERM stays until the others can go on without it. */
 import { describe, expect, it } from "vitest";
-import { NodeApplication } from "../../../src/node/application.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 

@@ -1,4 +1,4 @@
-/** One life of a node in one group: what it starts from, what it writes, and whom it admits (src/node/life.ts). */
+/** One life of a node in one group: what it starts from, what it writes, and whom it admits (src/node/replica.ts). */
 import { describe, expect, it, vi } from "vitest";
 import { fencingToken, logIndex, term } from "../../../src/base/types.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";

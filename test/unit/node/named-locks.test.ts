@@ -2,8 +2,8 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { WAITER_TIMEOUT_MS } from "../../../src/base/limits.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeLocks } from "../../../src/node/locks/named-locks.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../../src/ports/named-locks.ts";
 import { MIN_REVISION_LOCKS } from "../../../src/ports/transport.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";

@@ -7,7 +7,7 @@ import {
   type OwnGroup,
   type PolicyInput,
   type GroupLeaseAction,
-} from "../../../src/node/founding/next-step.ts";
+} from "../../../src/node/group-lease/policy.ts";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 
 const T = 15_000;

@@ -1,7 +1,7 @@
 /** Beside pods of another protocol no group is founded (docs/internals/group-lease.md#g6). */
 import { beforeEach, describe, expect, it } from "vitest";
 import { memberId, monotonicMs } from "../../../src/base/types.ts";
-import { IncompatiblePeers } from "../../../src/node/founding/other-protocol.ts";
+import { IncompatiblePeers } from "../../../src/node/membership/incompatible-peers.ts";
 import type { ProbeResult } from "../../../src/ports/transport.ts";
 
 const LEASE_MS = 2_000;

@@ -1,8 +1,8 @@
 /** What one of two voters does about the group's object (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it } from "vitest";
 import { holderMs, memberId, monotonicMs } from "../../../src/base/types.ts";
-import { decide, type OwnGroup, type GroupLeaseAction } from "../../../src/node/founding/next-step.ts";
-import type { OwnPair } from "../../../src/node/founding/two-voters.ts";
+import { decide, type OwnGroup, type GroupLeaseAction } from "../../../src/node/group-lease/policy.ts";
+import type { OwnPair } from "../../../src/node/group-lease/policy.ts";
 import type { GroupRecord, Pair } from "../../../src/ports/group-lease.ts";
 
 const [A, B, C] = [memberId("a".repeat(32)), memberId("b".repeat(32)), memberId("c".repeat(32))];

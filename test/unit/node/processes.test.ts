@@ -1,8 +1,8 @@
-/** One process of a pod has the lock (src/node/lock/processes.ts, lock.ts). */
+/** One process of a pod has the lock (src/node/client-sessions.ts, lock.ts). */
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeOverview } from "../../../src/node/overview.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeOverview } from "../../../src/node/services/overview.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";

@@ -1,8 +1,8 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { shareName } from "../../../src/locks/name.ts";
-import { LockSet } from "../../../src/locks/set.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
+import { LockSet } from "../../../src/lock-protocol/leader/lock-set.ts";
 import { D } from "../../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
 

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../../src/base/limits.ts";
-import { shareName } from "../../../src/locks/name.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeLocks } from "../../../src/node/locks/named-locks.ts";
+import { shareName } from "../../../src/lock-protocol/name.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { ShareResponse } from "../../../src/ports/named-locks.ts";
 import { MIN_REVISION_LOCKS } from "../../../src/ports/transport.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";

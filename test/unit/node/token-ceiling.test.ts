@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../../src/base/limits.ts";
-import { NodeApplication } from "../../../src/node/application.ts";
-import { NodeLocks } from "../../../src/node/locks/named-locks.ts";
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 import { AWAY, PROMPT } from "../../simulation/memory-group-lease.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";

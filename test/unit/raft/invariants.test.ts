@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { HolderLease } from "../../../src/lease/holder-lease.ts";
 import { VoterPromise } from "../../../src/lease/promise.ts";
-import { ClaimState } from "../../../src/lease/tenancy.ts";
+import { ClaimState } from "../../../src/lease/claim-state.ts";
 import { logIndex, monotonicMs, term } from "../../../src/base/types.ts";
 import { checkState, checkTransition, remember } from "../../../src/raft/invariants.ts";
 import { Outbox } from "../../../src/raft/outbox.ts";

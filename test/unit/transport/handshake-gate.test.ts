@@ -4,7 +4,7 @@ import { connect, createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { HandshakeGate } from "../../../src/transport/handshake-gate.ts";
-import { HandshakeRateLimiter } from "../../../src/transport/handshake-ration.ts";
+import { HandshakeRateLimiter } from "../../../src/transport/handshake-rate-limiter.ts";
 
 it("closes without a fault when the other end was first", async () => {
   const server = createServer((socket) => socket.end()).listen(0, "127.0.0.1");

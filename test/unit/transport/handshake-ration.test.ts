@@ -3,7 +3,7 @@ import { pbkdf2Sync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { PEER_HANDSHAKE_BURST_MS, PEER_HANDSHAKE_SHARE } from "../../../src/base/limits.ts";
-import { HandshakeRateLimiter } from "../../../src/transport/handshake-ration.ts";
+import { HandshakeRateLimiter } from "../../../src/transport/handshake-rate-limiter.ts";
 
 const STRANGER = "10.0.0.66";
 const PEER = "10.0.0.1";

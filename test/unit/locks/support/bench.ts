@@ -8,15 +8,15 @@ import {
   type Now,
   term,
 } from "../../../../src/base/types.ts";
-import type { LockEffects, LockInput, LockOutgoing } from "../../../../src/locks/effect.ts";
-import { LockStateMachine } from "../../../../src/locks/locks.ts";
+import type { LockEffects, LockInput, LockOutgoing } from "../../../../src/lock-protocol/effect.ts";
+import { LockStateMachine } from "../../../../src/lock-protocol/state-machine.ts";
 import type {
   LockReport,
   LockReportRow,
   LockMessage,
   LockUpdate,
   LockUpdateRow,
-} from "../../../../src/locks/message.ts";
+} from "../../../../src/lock-protocol/message.ts";
 import type { LeadershipView, LeadingView } from "../../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../../support/cluster.ts";
 import { nowOf } from "../../../support/entries.ts";

@@ -4,9 +4,9 @@
  */
 import { assert } from "../../../../src/base/assert.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
-import type { LockEffects, LockInput } from "../../../../src/locks/effect.ts";
-import { LockStateMachine } from "../../../../src/locks/locks.ts";
-import type { LockMessage } from "../../../../src/locks/message.ts";
+import type { LockEffects, LockInput } from "../../../../src/lock-protocol/effect.ts";
+import { LockStateMachine } from "../../../../src/lock-protocol/state-machine.ts";
+import type { LockMessage } from "../../../../src/lock-protocol/message.ts";
 import { Core } from "../../../../src/raft/core.ts";
 import type { Input } from "../../../../src/raft/effect.ts";
 import type { Message } from "../../../../src/raft/message.ts";

@@ -3,7 +3,7 @@
  * comes and goes, and may crash at work: then it acts until the last deadline that it was told.
  */
 import type { FencingToken } from "../../../../src/base/types.ts";
-import { shareName } from "../../../../src/locks/name.ts";
+import { shareName } from "../../../../src/lock-protocol/name.ts";
 import type { LockPod } from "./pod.ts";
 
 /** Into how many locks the set is shared out. */

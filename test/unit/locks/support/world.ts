@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../../src/base/assert.ts";
 import type { FencingToken, Member } from "../../../../src/base/types.ts";
-import type { LockMessage } from "../../../../src/locks/message.ts";
+import type { LockMessage } from "../../../../src/lock-protocol/message.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { Agenda } from "../../../simulation/agenda.ts";
 import { Chance } from "../../../simulation/chance.ts";

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../../../src/base/assert.ts";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
-import { NodeApplication } from "../../../../src/node/application.ts";
+import { NodeApplication } from "../../../../src/node/services/application.ts";
 import { NodeWorld } from "../../../simulation/node-world.ts";
 import { D, H } from "../../../support/timing.ts";
 

@@ -1,7 +1,7 @@
 /** One `Life` of m0 without a node around it: what it says and saves is kept in order, and time stands still. */
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { PodState } from "../../../../src/node/lock/pod.ts";
-import { Replica } from "../../../../src/node/life.ts";
+import { PodState } from "../../../../src/node/pod-state.ts";
+import { Replica } from "../../../../src/node/replica.ts";
 import type { NodeOptions } from "../../../../src/node/options.ts";
 import type { Clock } from "../../../../src/ports/clock.ts";
 import type { Snapshot, Storage, StoredState } from "../../../../src/ports/storage.ts";

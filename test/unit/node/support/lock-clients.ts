@@ -1,7 +1,7 @@
 /** Applications that poll a simulated pod for a named lock or a share. */
-import { shareName } from "../../../../src/locks/name.ts";
-import { NodeApplication } from "../../../../src/node/application.ts";
-import { NodeLocks } from "../../../../src/node/locks/named-locks.ts";
+import { shareName } from "../../../../src/lock-protocol/name.ts";
+import { NodeApplication } from "../../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../../../src/ports/named-locks.ts";
 import type { NodeWorld, PodOptions } from "../../../simulation/node-world.ts";
 

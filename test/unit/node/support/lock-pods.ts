@@ -1,6 +1,6 @@
 /** A simulated group whose pods are driven through the application's side of named locks. */
-import { NodeApplication } from "../../../../src/node/application.ts";
-import { NodeLocks } from "../../../../src/node/locks/named-locks.ts";
+import { NodeApplication } from "../../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../../src/node/services/named-locks.ts";
 import type { TenureNode } from "../../../../src/node/node.ts";
 import type { NodeOptions } from "../../../../src/node/options.ts";
 import type { LockResponse, LockRequest } from "../../../../src/ports/named-locks.ts";

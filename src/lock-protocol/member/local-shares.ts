@@ -1,0 +1,118 @@
+/** The shares that processes of this pod ask for, beside the locks that they ask for by name. */
+import type { Now } from "../../base/types.ts";
+import type { LockOutbox, ShareStatus } from "../effect.ts";
+import type { LocalGrantee, LocalLock } from "./local-lock.ts";
+import { LocalShare } from "./local-lock.ts";
+import type { Assignee, LockUpdate, ShareReportRow } from "../message.ts";
+import { readShareName, setOf, shareName } from "../name.ts";
+import type { LeaderSession, ReportItem } from "./leader-session.ts";
+
+export class LocalShares {
+  readonly #shares = new Map<string, LocalShare>();
+  /** Their processes ask no more. */
+  readonly #left = new Set<LocalShare>();
+  #isEligible = true;
+
+  /** False: that is the name of a lock. */
+  ask(name: string, client: string, wants: "lock" | "look", talk: LeaderSession | null, now: Now): boolean {
+    const asked = readShareName(name);
+    if (asked === null) return false;
+    const key = keyOf(name, client);
+    const share = this.#shares.get(key) ?? new LocalShare(name, asked.set, { client, of: asked.of });
+    this.#shares.set(key, share);
+    if (wants === "look") this.leave(name, client, talk);
+    else if (share.ask(now)) talk?.enqueue(share);
+    return true;
+  }
+
+  /** It keeps what it has. */
+  leave(name: string, client: string, talk: LeaderSession | null): void {
+    const share = this.#shares.get(keyOf(name, client));
+    if (share === undefined) return;
+    this.#left.add(share);
+    if (share.since === null) return;
+    share.since = null;
+    talk?.enqueue(share);
+  }
+
+  /** The process that asks for a share with that lock in it; null: it does so no more. */
+  taker(lock: string, seat: Assignee, talk: LeaderSession): LocalGrantee | null {
+    const name = shareName(lock.slice(0, lock.lastIndexOf("/")), seat.of);
+    const key = keyOf(name, seat.client);
+    const share = this.#shares.get(key) ?? new LocalShare(name, setOf(lock), seat);
+    if (share.since !== null) return { client: seat.client, since: share.since, share };
+    // The leader does not know it yet, or has missed it: else it would give the lock to that process again and again.
+    this.#shares.set(key, share);
+    this.#left.add(share);
+    talk.enqueue(share);
+    return null;
+  }
+
+  /** Null if the client has no such share. */
+  holdsOf(name: string, client: string): ReadonlySet<LocalLock> | null {
+    return this.#shares.get(keyOf(name, client))?.holds ?? null;
+  }
+
+  /** Null: it has not asked for it. */
+  issueStatus(name: string, client: string, now: Now): ShareStatus | null {
+    return this.#shares.get(keyOf(name, client))?.issueStatus(this.#isEligible, now) ?? null;
+  }
+
+  applyUpdate({ shares = [], heard }: LockUpdate, out: LockOutbox): void {
+    if (shares.length === 0) return;
+    const rows = new Map(shares.map((row) => [row.set, row]));
+    for (const share of this.#shares.values()) {
+      const row = rows.get(share.set);
+      const news = row === undefined ? null : share.applyUpdate(row, heard);
+      if (news === "change") out.changed(share.name);
+      if (news === "answer") out.answered(share.name);
+    }
+  }
+
+  /** Whether their processes may get locks has changed: for those of one set, or for all. */
+  requeue(talk: LeaderSession | null, set: string | null = null): void {
+    for (const share of this.#shares.values()) if (set === null || share.set === set) talk?.enqueue(share);
+  }
+
+  setEligible(isEligible: boolean, talk: LeaderSession | null, out: LockOutbox): void {
+    this.#isEligible = isEligible;
+    this.requeue(talk);
+    for (const { name } of this.#shares.values()) out.changed(name);
+  }
+
+  /** There is no leader who could say again what was said. */
+  forgetAnswers(out: LockOutbox): void {
+    for (const share of this.#shares.values()) {
+      share.forgetAnswer();
+      out.changed(share.name);
+    }
+  }
+
+  /**
+   * @param blocked locks under which a process of this pod may still act by what it was told: it cannot get them again
+   * yet, so nobody here asks for a share with them
+   */
+  toReportRows(
+    topics: readonly ReportItem[],
+    blocked: Iterable<{ readonly name: string }>,
+    now: Now,
+  ): readonly ShareReportRow[] {
+    const sets = new Set([...blocked].map(({ name }) => setOf(name)));
+    const shares = topics.filter((topic) => topic instanceof LocalShare);
+    return shares.map((share) => share.toReportRow(this.#isEligible && !sets.has(share.set), now));
+  }
+
+  /** Forgets those that have nothing and do not ask, once the leader knows. */
+  prune(talk: LeaderSession | null): void {
+    for (const share of this.#left) {
+      const isBack = share.since !== null;
+      if (!isBack && (share.holds.size > 0 || talk?.isSynced(share) === false)) continue;
+      this.#left.delete(share);
+      if (!isBack) this.#shares.delete(keyOf(share.name, share.client));
+    }
+  }
+}
+
+function keyOf(name: string, client: string): string {
+  return `${client} ${name}`;
+}
