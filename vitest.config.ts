@@ -1,7 +1,7 @@
 /**
  * How the tests run: `npm test`, or `npx vitest run <part of a path>` for some of them.
  *
- * Do not use vitest's `retry` option: it would retry safety assertions too. scripts/second-try.ts has the retry policy.
+ * Do not use vitest's `retry` option: it would retry safety assertions too. scripts/test/retry.ts has the retry policy.
  */
 import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
@@ -9,7 +9,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { COMPUTING, LONGEST } from "./test/short-run.ts";
 
 /** The last one waits for certificates to end. */
-const PROCESS_TESTS = ["test/{process,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
+const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** Those that break nodes or close them. */
 const BREAK_NODES = ["faults", "singleton", "strict"].map((name) => `test/cluster/${name}.test.ts`);

@@ -2,7 +2,7 @@
  * The verdict: was there ever more than one holder, and did tokens only rise? It compares the times in which workers
  * *might* have written, so an overlap is a fault even if no two writes collided.
  */
-import { violationsOf } from "../test/process/chaos/oracle.ts";
+import { violationsOf } from "../test/chaos/oracle.ts";
 import type { Tenure } from "./evidence.ts";
 
 /** What is wrong with these tenures; empty when nothing is. */

@@ -7,7 +7,7 @@ import type { PeerMessage } from "../src/ports/transport.ts";
 import type { Machine } from "../test/simulation/machine.ts";
 import type { Spectator } from "../test/simulation/spectator.ts";
 import type { World } from "../test/simulation/world.ts";
-import type { Journey } from "../test/simulation/memory-group-lease.ts";
+import type { Journey } from "../test/simulation/ports/memory-group-lease.ts";
 import type { Flight, GroupLeaseState, LateWrite, PodState, Recorded, Sentence, Told, Topic } from "./recorded.ts";
 import { API_AWAY, API_BACK, sentenceOfChange, sentenceOfEvent, TWO_HOLDERS } from "./sentences.ts";
 import { firstAfter, Track } from "./track.ts";

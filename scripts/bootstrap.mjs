@@ -22,7 +22,7 @@ const NPM_NOTE = join(ROOT, "node_modules", ".package-lock.json");
 /** What each task runs, in order. `build --if-stale` says nothing unless it fails. */
 const TASKS = {
   build: [["scripts/build.ts"]],
-  test: [["scripts/test.ts"]],
+  test: [["scripts/test/main.ts"]],
   demo: [["scripts/build.ts", "--if-stale"], ["demo/main.ts"]],
   playground: [["playground/build.ts"]],
   bench: [["scripts/build.ts", "--if-stale"], ["bench/main.ts"]],
@@ -33,7 +33,7 @@ const TASKS = {
 /** What `npm run verify -- <word>` runs: searches for faults, as long as you like (docs/internals/verification.md). */
 const SEARCHES = {
   simulate: [["test/simulation/main.ts"]],
-  chaos: [["test/process/chaos/main.ts"]],
+  chaos: [["test/chaos/main.ts"]],
   fuzz: [["test/fuzz/main.ts"]],
   model: [["test/model/main.ts"]],
   mutants: [["test/mutants/main.ts"]],

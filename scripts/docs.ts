@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { renderChart } from "./docs/chart.ts";
 import { CONFIGURATION_PAGE, renderConfiguration } from "./docs/configuration.ts";
-import { UPGRADE_PAGE, withEarlier } from "./docs/earlier.ts";
+import { UPGRADE_PAGE, withEarlier } from "./docs/deprecations.ts";
 import { ERRORS_PAGE, renderErrors } from "./docs/errors.ts";
 import { METRICS_PAGE, renderMetrics } from "./docs/metrics.ts";
 

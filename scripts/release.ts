@@ -1,8 +1,8 @@
 /**
  * Keeps what a version promises, for the tests of all later ones: `node scripts/release.ts --write` writes
- * test/released/<version>, once nothing of that version will change any more.
+ * test/compat/released/<version>, once nothing of that version will change any more.
  *
- * What stands there never changes: each folder has a checksum in test/released/checksums.json.
+ * What stands there never changes: each folder has a checksum in test/compat/released/checksums.json.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -16,7 +16,7 @@ import { buildDist } from "./build.ts";
 import { surfaceOf } from "./surface.ts";
 
 const ROOT = dirname(import.meta.dirname);
-export const RELEASED = join(ROOT, "test/released");
+export const RELEASED = join(ROOT, "test/compat/released");
 const CHECKSUMS = join(RELEASED, "checksums.json");
 const MAIN = join(ROOT, "dist/main.js");
 
@@ -47,7 +47,7 @@ async function writeRelease(folder: string): Promise<void> {
   writeFileSync(join(folder, "main.js.br"), brotliCompressSync(readFileSync(MAIN)));
   const facts = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
   writeFileSync(join(folder, "surface.json"), `${JSON.stringify(Object.fromEntries(facts), null, 2)}\n`);
-  await copyFile(join(ROOT, "test/golden/wire.json"), join(folder, "frames.json"));
+  await copyFile(join(ROOT, "test/compat/golden/wire.json"), join(folder, "frames.json"));
   await copyDirectory(join(folder, "directory"));
   const { status, stderr } = spawnSync("tar", [
     "-czf",

@@ -1,7 +1,7 @@
 /**
  * The public surface of a version as a list of facts, read from what its tests hold against its code: reference pages,
  * openapi.yaml, the chart and its rules, the Dockerfile, the clients. `node scripts/release.ts --write` keeps the facts
- * of each release, and test/released holds today's version against them.
+ * of each release, and test/compat/released holds today's version against them.
  */
 import { parse } from "yaml";
 import { httpFacts } from "./surface-http.ts";

@@ -32,7 +32,7 @@ export const LONGEST: readonly string[] = [
   "test/clients/real-sidecars.test.ts",
   "test/clients/scenarios.test.ts",
   "test/cluster/upgrade.test.ts",
-  "test/process/chaos/sample.test.ts",
+  "test/chaos/sample.test.ts",
   "test/process/released.test.ts",
   "test/process/schedulers.test.ts",
 ];

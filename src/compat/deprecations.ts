@@ -1,6 +1,6 @@
 /**
  * What earlier versions had, and what took its place. `docs/operations/upgrading.md` has these tables, and
- * `test/released` holds them against what was released.
+ * `test/compat/released` holds them against what was released.
  */
 import type { NodeEvent } from "../ports/observer.ts";
 

@@ -132,7 +132,7 @@ export class TenureNode {
   }
 
   /**
-   * SIGTERM; see leaving.ts. Then this member is removed, so that those who stay need not count it; the last one
+   * SIGTERM; see shutdown.ts. Then this member is removed, so that those who stay need not count it; the last one
    * releases the group.
    */
   async leave(drainTimeoutMs: number): Promise<void> {

@@ -305,7 +305,7 @@ export class Replica {
     }
   }
 
-  /** SIGTERM; see leaving.ts. */
+  /** SIGTERM; see shutdown.ts. */
   leave(drainTimeoutMs: number): Promise<boolean> {
     const { pod, changed } = this.#options;
     pod.stop(drainTimeoutMs);

@@ -14,7 +14,7 @@ import type { Message } from "./message.ts";
 export type Input =
   /** Time has passed; at or after `wakeAt`. */
   | { readonly kind: "tick" }
-  /** `isEarlier`: from a release that does not know the rule of pair.ts. */
+  /** `isEarlier`: from a release that does not know the rule of two-voters.ts. */
   | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isEarlier?: boolean }
   /** The entries of an earlier `persist` up to this one are durable; only then does the leader count itself. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
@@ -35,7 +35,7 @@ export type Input =
   | { readonly kind: "groupLease"; readonly end: HolderMs; readonly tokenCeiling?: number }
   /**
    * Of two voters, the group's object has named this one alone, by a write of that leadership; or, null, a write is
-   * about to be sent that does not (see pair.ts).
+   * about to be sent that does not (see two-voters.ts).
    */
   | { readonly kind: "namedAlone"; readonly leadership: number | null }
   /** An ineligible node neither campaigns nor claims; what it holds it keeps until it resigns. */

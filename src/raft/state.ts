@@ -65,7 +65,7 @@ export interface Progress {
   named: boolean;
   priority: number;
   leaving: boolean;
-  /** Its release does not know the rule of pair.ts. */
+  /** Its release does not know the rule of two-voters.ts. */
   isEarlier: boolean;
   origin: OriginTimestamp | null;
   /** When `word` was heard. */
@@ -88,7 +88,7 @@ export interface Resignation {
 export interface Leadership {
   /** Tells it from all others of this process. */
   readonly number: number;
-  /** See pair.ts. */
+  /** See two-voters.ts. */
   holdsTiebreaker: boolean;
   readonly electedAt: Now;
   /** L5: the lock is not held before it. Later votes may bring it forward. */
@@ -172,7 +172,7 @@ export class CoreState {
   campaign: Campaign | null = null;
   leadership: Leadership | null = null;
   leaderships = 0;
-  /** See pair.ts. */
+  /** See two-voters.ts. */
   partner: MemberId | null = null;
   otherHeardAt: MonotonicMs | null = null;
 

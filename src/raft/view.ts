@@ -33,7 +33,7 @@ export interface PeerView {
   readonly named: boolean;
   readonly priority: number;
   readonly leaving: boolean;
-  /** Its release does not know the rule of pair.ts. */
+  /** Its release does not know the rule of two-voters.ts. */
   readonly isEarlier: boolean;
 }
 

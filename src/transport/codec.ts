@@ -1,5 +1,5 @@
 /**
- * Frames to values and back: JSON, checked once and here. test/golden/wire.json has one of each kind.
+ * Frames to values and back: JSON, checked once and here. test/compat/golden/wire.json has one of each kind.
  *
  * For any bytes, a decoder returns a value that its schema accepts or throws a `TenureError`; nothing else.
  */

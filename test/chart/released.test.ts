@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Ask, at, CHART, type KubeObject, needs, podSpecOf, render, ROOT, runHelm } from "./support/helm.ts";
 
-const RELEASED = join(ROOT, "test", "released");
+const RELEASED = join(ROOT, "test", "compat", "released");
 const VERSIONS = globSync("*/chart.tar.gz", { cwd: RELEASED }).map(dirname).toSorted();
 /** The first one. */
 const FIRST = "0.1.0-cf04f66";

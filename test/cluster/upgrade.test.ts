@@ -6,8 +6,8 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
-import type { Claim } from "../process/chaos/record.ts";
-import { RELEASED, VERSIONS } from "../released/support/versions.ts";
+import type { Claim } from "../chaos/record.ts";
+import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
 import { Group } from "./support/group.ts";
 import { IMAGE, loadReleased, unbreakable } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";

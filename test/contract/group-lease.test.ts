@@ -5,7 +5,7 @@ import { vi } from "vitest";
 import { FileGroupLease } from "../../src/group-lease-store/file.ts";
 import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
-import { AWAY, MemoryGroupLease, PROMPT } from "../simulation/memory-group-lease.ts";
+import { AWAY, MemoryGroupLease, PROMPT } from "../simulation/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { groupLeaseContract } from "./group-lease.contract.ts";
 

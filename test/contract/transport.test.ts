@@ -1,7 +1,7 @@
 /** Runs the contract of transports on each of them. */
 import { present } from "../../src/base/assert.ts";
 import { faultless } from "../simulation/faultless.ts";
-import { Life } from "../simulation/life.ts";
+import { Life } from "../simulation/node-process.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { lookOnlyFor } from "../simulation/violation.ts";
 import { World } from "../simulation/world.ts";

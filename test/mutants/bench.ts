@@ -21,10 +21,10 @@ const FOR_TESTS = ["test", "docs", "tsconfig.json", "vitest.config.ts"] as const
  */
 const OF_CORE = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
 const OF_STORAGE = ["test/unit/storage"] as const;
-const OF_LOCKS = ["test/unit/locks"] as const;
-const OF_NODE = ["test/unit/node"] as const;
+const OF_LOCKS = ["test/unit/lock-protocol", "test/simulation/lock-protocol"] as const;
+const OF_NODE = ["test/unit/node", "test/integration"] as const;
 const OF_LOCK_API = ["test/contract/api-locks"] as const;
-const OF_GROUP_LEASE = ["test/contract/group-lease", "test/unit/group-lease", "test/process/group-file"] as const;
+const OF_GROUP_LEASE = ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"] as const;
 /** One that fails is enough. */
 const BAIL = 1;
 /** The part of a hunt that comes before the directed tests: most mutants die within it. */

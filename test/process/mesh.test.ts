@@ -10,10 +10,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { SERVICE } from "../support/local-group.ts";
 import { MAIN, Sidecar } from "../support/sidecar.ts";
-import { missingMeans } from "./chaos/means.ts";
-import type { Host } from "./chaos/network.ts";
-import { openWorkshop } from "./chaos/room.ts";
-import { run } from "./chaos/shell.ts";
+import { missingMeans } from "../chaos/means.ts";
+import type { Host } from "../chaos/network.ts";
+import { openWorkshop } from "../chaos/room.ts";
+import { run } from "../chaos/shell.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 

@@ -6,7 +6,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openDiskStorage } from "../../src/storage/disk-storage.ts";
-import { VERSIONS } from "../released/support/versions.ts";
+import { VERSIONS } from "../compat/released/support/versions.ts";
 import type { HolderJournal } from "../support/holder-journal.ts";
 import { issue, makeCa, writeTlsDir } from "../support/ca.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";

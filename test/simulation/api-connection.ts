@@ -13,7 +13,7 @@ import { MAX_WAITERS } from "../../src/base/limits.ts";
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { LockResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { runAs } from "./api-timers.ts";
-import type { Life } from "./life.ts";
+import type { Life } from "./node-process.ts";
 
 const NS_PER_MS = 1e6;
 

@@ -4,8 +4,8 @@
  * observes the replacement.
  */
 import { present } from "../../src/base/assert.ts";
-import type { Life } from "./life.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { Life } from "./node-process.ts";
+import type { Surroundings } from "./environment.ts";
 
 /** Far more than one event causes. An endless chain would block a real sidecar, and the simulator with it. */
 const MAX_MICROTASKS = 10_000;

@@ -2,7 +2,7 @@
 import { TenureError } from "../../src/base/errors.ts";
 import { hostPort } from "../../src/base/host-port.ts";
 import type { PeerAddress } from "../../src/ports/discovery.ts";
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./prng.ts";
 import type { Swarm, Tally } from "./swarm.ts";
 
 const PORT = 7_400;

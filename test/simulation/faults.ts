@@ -6,7 +6,7 @@ import { unreachable } from "../../src/base/assert.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { Surroundings } from "./environment.ts";
 import { drawTiming, type RiskyMoment, type Strike, STRIKES } from "./swarm.ts";
 
 interface Burst {

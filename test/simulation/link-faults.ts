@@ -3,8 +3,8 @@
  * at the latest when the calm begins.
  */
 import type { Machine } from "./machine.ts";
-import type { Surroundings } from "./surroundings.ts";
-import { SILENCE_MS } from "./transport-port.ts";
+import type { Surroundings } from "./environment.ts";
+import { SILENCE_MS } from "./ports/transport-port.ts";
 
 type Links = readonly (readonly [from: number, to: number])[];
 

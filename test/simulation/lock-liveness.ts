@@ -6,7 +6,7 @@ import { WAITER_TIMEOUT_MS, MAX_REBALANCE_DELAY_MS } from "../../src/base/limits
 import { namedLockTtlMs } from "../../src/lease/timing.ts";
 import { shareName } from "../../src/lock-protocol/name.ts";
 import { ApiConnection } from "./api-connection.ts";
-import { describeNodes, longestLeaseMs, waitUntil } from "./calm.ts";
+import { describeNodes, longestLeaseMs, waitUntil } from "./liveness.ts";
 import { CALM_WORK_PACES, KEEP_PACES, type LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
 import { PARTITIONS, REVOCATION_PACES, type ShareUser } from "./share-user.ts";

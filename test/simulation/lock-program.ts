@@ -4,8 +4,8 @@
  */
 import { ApiConnection } from "./api-connection.ts";
 import type { Machine } from "./machine.ts";
-import type { Hold } from "./named-lock-checks.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { Hold } from "./invariants/named-lock-checks.ts";
+import type { Surroundings } from "./environment.ts";
 
 /** The wait of a long poll while the client holds nothing, as in the client libraries. */
 export const LONG_POLL_MS = 10_000;

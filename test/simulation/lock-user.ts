@@ -9,7 +9,7 @@ import type { LockQuery } from "../../src/api/request.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
-import type { Hold } from "./named-lock-checks.ts";
+import type { Hold } from "./invariants/named-lock-checks.ts";
 
 /** The longest work after the fault phase, and the longest keep time, in multiples of `paceMs`. */
 export const CALM_WORK_PACES = 1;

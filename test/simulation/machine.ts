@@ -6,13 +6,13 @@ import { type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
 import { addressAt } from "./directory.ts";
-import { Life } from "./life.ts";
+import { Life } from "./node-process.ts";
 import { Processes } from "./processes.ts";
-import type { Journey } from "./memory-group-lease.ts";
+import type { Journey } from "./ports/memory-group-lease.ts";
 import { settle } from "./microtasks.ts";
 import { Requests } from "./requests.ts";
-import { Disk } from "./storage-port.ts";
-import type { Surroundings } from "./surroundings.ts";
+import { Disk } from "./ports/storage-port.ts";
+import type { Surroundings } from "./environment.ts";
 import type { Fault, NodeSettings } from "./swarm.ts";
 
 const NS_PER_MS = 1e6;

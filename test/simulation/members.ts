@@ -4,7 +4,7 @@
  */
 import type { MemberId } from "../../src/base/types.ts";
 import type { Machine } from "./machine.ts";
-import type { Disk } from "./storage-port.ts";
+import type { Disk } from "./ports/storage-port.ts";
 
 export interface Incarnation {
   readonly machine: Machine;

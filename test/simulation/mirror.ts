@@ -5,7 +5,7 @@
 import { assert } from "../../src/base/assert.ts";
 import type { Append } from "../../src/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
-import type { Disk } from "./storage-port.ts";
+import type { Disk } from "./ports/storage-port.ts";
 
 export class Mirror {
   #baseIndex: number;

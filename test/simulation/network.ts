@@ -3,8 +3,8 @@
  * or both, or hold back everything and deliver it at once later. What was sent before a cut still arrives.
  */
 import { assert } from "../../src/base/assert.ts";
-import type { Agenda } from "./agenda.ts";
-import type { Chance } from "./chance.ts";
+import type { Agenda } from "./scheduler.ts";
+import type { Chance } from "./prng.ts";
 import type { LinkSettings, Tally } from "./swarm.ts";
 
 interface Link {

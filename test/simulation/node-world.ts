@@ -13,13 +13,13 @@ import type { Configuration } from "../../src/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
 import type { Directory } from "./directory.ts";
 import { faultless } from "./faultless.ts";
-import type { Life } from "./life.ts";
+import type { Life } from "./node-process.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
-import { type Journey, type MemoryGroupLease, PROMPT } from "./memory-group-lease.ts";
+import { type Journey, type MemoryGroupLease, PROMPT } from "./ports/memory-group-lease.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import type { NodeSettings } from "./swarm.ts";
-import { WIRE_CHECKS } from "./wire-checks.ts";
+import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import { World } from "./world.ts";
 
 const STEP_MS = 10;

@@ -4,7 +4,7 @@
  */
 import { type Machine, MAX_SURVIVAL_MS } from "./machine.ts";
 import { settingsFrom } from "./scenario.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { Surroundings } from "./environment.ts";
 
 export interface Help {
   /** After a random time, at the latest when the calm begins. */

@@ -5,7 +5,7 @@
 import type { Now } from "../../src/base/types.ts";
 import { Core } from "../../src/raft/core.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
-import type { Reading } from "./clock-port.ts";
+import type { Reading } from "./ports/clock-port.ts";
 
 const shippedStep = Core.prototype.step;
 

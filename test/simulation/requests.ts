@@ -1,8 +1,8 @@
 /** What the application and operators order a node to do through its API. */
 import { TenureError } from "../../src/base/errors.ts";
-import type { Life } from "./life.ts";
+import type { Life } from "./node-process.ts";
 import type { Machine } from "./machine.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { Surroundings } from "./environment.ts";
 import { isLookedFor, Violation } from "./violation.ts";
 
 const EXPECTED: ReadonlySet<string> = new Set(["not_holder", "unknown_target"]);

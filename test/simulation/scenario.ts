@@ -5,7 +5,7 @@
  * Every feature is enabled independently (swarm testing), so a campaign covers their combinations.
  */
 import type { LeaseTiming } from "../../src/lease/timing.ts";
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./prng.ts";
 import { type NodeSettings, type PodTemplate, RISKY_MOMENTS, type Strike, type Swarm } from "./swarm.ts";
 
 /** The longest default group lease, that of three or more voters. */

@@ -9,7 +9,7 @@ import { shareName } from "../../src/lock-protocol/name.ts";
 import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
-import type { Hold } from "./named-lock-checks.ts";
+import type { Hold } from "./invariants/named-lock-checks.ts";
 
 /** The partition count of the set, and the conflicting count that a few sessions use. */
 export const PARTITIONS = 8;

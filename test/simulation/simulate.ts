@@ -1,8 +1,8 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
 import { withSimulatedTimers } from "./api-timers.ts";
-import { type CalmResult, checkCalm, checkHealing } from "./calm.ts";
-import { spoilCalm } from "./calm-weather.ts";
-import { Chance } from "./chance.ts";
+import { type CalmResult, checkCalm, checkHealing } from "./liveness.ts";
+import { spoilCalm } from "./residual-faults.ts";
+import { Chance } from "./prng.ts";
 import { Faults } from "./faults.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
@@ -12,7 +12,7 @@ import { withScenario } from "./scenario.ts";
 import { ShareUser } from "./share-user.ts";
 import type { Swarm, Tally } from "./swarm.ts";
 import { isLookedFor, Violation } from "./violation.ts";
-import { WIRE_CHECKS } from "./wire-checks.ts";
+import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */

@@ -1,7 +1,7 @@
 /** Who watches a world from outside, such as the playground. Nothing that it does may change what happens. */
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
-import type { Journey } from "./memory-group-lease.ts";
+import type { Journey } from "./ports/memory-group-lease.ts";
 import type { Machine } from "./machine.ts";
 
 export interface Spectator {

@@ -7,7 +7,7 @@
 import type { NodeOptions } from "../../src/node/options.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { usableLeaseMs } from "../../src/lease/timing.ts";
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./prng.ts";
 
 /** The faults whose rates `drawSwarm` draws. */
 const BASE_STRIKES = [

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { AWAY } from "./memory-group-lease.ts";
+import { AWAY } from "./ports/memory-group-lease.ts";
 import { NodeWorld } from "./node-world.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "concepts", "failure-modes.md");

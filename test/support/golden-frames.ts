@@ -1,5 +1,5 @@
 /**
- * The frames of test/golden/wire.json, in its order, and the decoder that each of them is for.
+ * The frames of test/compat/golden/wire.json, in its order, and the decoder that each of them is for.
  */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
@@ -27,7 +27,7 @@ const framesSchema = v.array(
 export type GoldenFrame = v.InferOutput<typeof framesSchema>[number];
 
 export function goldenFrames(): readonly GoldenFrame[] {
-  return readFrames(readFileSync(new URL("../golden/wire.json", import.meta.url), "utf8"));
+  return readFrames(readFileSync(new URL("../compat/golden/wire.json", import.meta.url), "utf8"));
 }
 
 export function readFrames(json: string): readonly GoldenFrame[] {

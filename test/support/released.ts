@@ -1,6 +1,6 @@
 /**
  * What released versions of tenure left behind: a program, the data directory of a member of a group, and frames
- * between peers (test/released).
+ * between peers (test/compat/released).
  */
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { brotliDecompressSync } from "node:zlib";
 export type Released = "0.1.0-cf04f66" | "0.1.0-dfe0d0e" | "0.2.0" | "0.3.0" | "0.4.0" | "0.5.0";
 
 export const releasedPath = (version: Released, part: string): string =>
-  join(import.meta.dirname, "../released", version, part);
+  join(import.meta.dirname, "../compat/released", version, part);
 
 /** Unpacks its bundle into `directory`. Returns the path of the program. */
 export async function unpackProgram(version: Released, directory: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** The two sides of the retry policy that a test controls. scripts/second-try.ts describes the policy. */
+/** The two sides of the retry policy that a test controls. scripts/test/retry.ts describes the policy. */
 import { onTestFinished, TestRunner } from "vitest";
 import { expectNoViolation, Violation } from "./violation.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Failures that an overloaded machine can cause. They are the only ones that can be retried (scripts/second-try.ts).
+ * Failures that an overloaded machine can cause. They are the only ones that can be retried (scripts/test/retry.ts).
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { Violation } from "./violation.ts";

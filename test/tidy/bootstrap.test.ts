@@ -18,7 +18,7 @@ mkdirSync("node_modules/.bin", { recursive: true });
 symlinkSync(process.execPath, "node_modules/.bin/node");
 `;
 
-/** Stands in for scripts/test.ts. */
+/** Stands in for scripts/test/main.ts. */
 const TASK = `
 const args: readonly string[] = process.argv.slice(2);
 if (args.includes("wait")) {
@@ -50,13 +50,13 @@ describe("bootstrap", () => {
 
   beforeEach(() => {
     project = mkdtempSync(join(tmpdir(), "tenure-bootstrap-"));
-    mkdirSync(join(project, "scripts"));
+    mkdirSync(join(project, "scripts", "test"), { recursive: true });
     mkdirSync(join(project, "demo"));
     copyFileSync(join(ROOT, "scripts", "bootstrap.mjs"), join(project, "scripts", "bootstrap.mjs"));
     write("package.json", '{ "type": "module" }');
     write("package-lock.json", "{}");
     write("npm.cjs", NPM);
-    write("scripts/test.ts", TASK);
+    write("scripts/test/main.ts", TASK);
     write("scripts/build.ts", 'console.log("build", ...process.argv.slice(2));');
     write("demo/main.ts", 'console.log("demo", ...process.argv.slice(2));');
   });

@@ -6,10 +6,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/skips.ts";
-import { closingLine, judge } from "../../scripts/test.ts";
-import type { Outcome } from "../../scripts/test.ts";
-import type { SkippedTest, TestSummary } from "../../scripts/vitest-reporter.ts";
+import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/test/skips.ts";
+import { closingLine, judge } from "../../scripts/test/main.ts";
+import type { Outcome } from "../../scripts/test/main.ts";
+import type { SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
 import { ROOT } from "./support/tree.ts";
 
 const TESTS: Readonly<Record<string, string>> = {
@@ -33,7 +33,7 @@ describe("the summary of a run", () => {
 
   const run = (name: string): TestSummary => {
     const file = join(directory, `${name}.json`);
-    const reporter = `--reporter=${join(ROOT, "scripts", "vitest-reporter.ts")}`;
+    const reporter = `--reporter=${join(ROOT, "scripts", "test", "reporter.ts")}`;
     const vitest = join(ROOT, "node_modules", "vitest", "vitest.mjs");
     spawnSync(process.execPath, [vitest, "run", reporter, name], {
       cwd: directory,

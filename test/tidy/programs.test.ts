@@ -17,7 +17,7 @@ interface Runner {
 /** Runs these lines of shell at the same time, each under the name of its place. */
 function runAll(...scripts: readonly string[]): Runner {
   const program = `
-    import { run } from ${JSON.stringify(join(ROOT, "scripts", "programs.ts"))};
+    import { run } from ${JSON.stringify(join(ROOT, "scripts", "test", "spawn.ts"))};
     const runs = ${JSON.stringify(scripts)}.map((script, at) => run({ name: "ab"[at], command: ["sh", "-c", script] }));
     const all = await Promise.all(runs);
     console.log("succeeded", ...all.map(({ succeeded }) => succeeded));`;

@@ -1,6 +1,6 @@
 /**
  * A set as the leader has it: who asks for a share of its locks, and how many of them each process has. A lock without
- * a `/` in its name is a set of one, and the rules are the same (P1 and P2, see placement.ts).
+ * a `/` in its name is a set of one, and the rules are the same (P1 and P2, see lock-set.ts).
  *
  * While a process has a lock of a set that was shared out as 64, nobody gets one of the same set shared out as 32: the
  * same key could be in both locks.

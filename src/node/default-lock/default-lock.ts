@@ -1,7 +1,7 @@
 /**
  * The group's lock on this node: who holds it, what the application is told of it, and to whom it goes.
  *
- * Once it is being given up, no answer says "leader" before a new tenure; see giving-up.ts. Of the processes that name
+ * Once it is being given up, no answer says "leader" before a new tenure; see drain.ts. Of the processes that name
  * themselves, one has it (docs/guides/multi-process.md); after that one, another process of this pod may be next.
  */
 import { TenureError } from "../../base/errors.ts";

@@ -90,7 +90,7 @@ export class Drainer {
     if (this.#stopped) return;
     if (cause !== "resign" && drain.isAwaited) observe({ kind: "drained", confirmed: drain.confirmed });
     told.clear();
-    // A pod that stops hands over when there is somebody to take over: see leaving.ts.
+    // A pod that stops hands over when there is somebody to take over: see shutdown.ts.
     if (pod.stopping) return;
     await release(drain, now);
     if (this.#stopped) return;

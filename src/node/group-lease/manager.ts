@@ -1,5 +1,5 @@
 /**
- * Reads and writes the group lease, one request at a time, as next-step.ts decides (docs/internals/group-lease.md#g1).
+ * Reads and writes the group lease, one request at a time, as policy.ts decides (docs/internals/group-lease.md#g1).
  * The time of a request is noted before it is sent.
  *
  * The wait for answers of the group lease's store, which a pod that has to end gives up: one may take long.

@@ -93,9 +93,9 @@ function removeLost({ view, others, voters, timing }: Group): MemberChange | nul
 }
 
 /**
- * Two voters can do without each other, by the group's object (src/raft/two-voters.ts), once both have the configuration: so
- * the second has to answer first. Any other even number survives no more failures than one fewer: two are promoted, or
- * the one that is missing.
+ * Two voters can do without each other, by the group's object (src/raft/two-voters.ts), once both have the
+ * configuration: so the second has to answer first. Any other even number survives no more failures than one fewer: two
+ * are promoted, or the one that is missing.
  */
 function promotePair({ voters, standbys }: Group): MemberChange | null {
   const staying = 1 + voters.filter(({ leaving }) => !leaving).length;

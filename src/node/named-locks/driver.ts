@@ -1,6 +1,6 @@
 /**
- * Drives the named locks of one life (src/lock-protocol): inputs in, effects out, and the timer for what time alone changes.
- * Nothing of it waits for a disk.
+ * Drives the named locks of one life (src/lock-protocol): inputs in, effects out, and the timer for what time alone
+ * changes. Nothing of it waits for a disk.
  */
 import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";

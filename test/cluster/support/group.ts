@@ -1,10 +1,10 @@
 /** A group that the chart has installed, with an application in each pod that tells what it believes. */
 import { expect } from "vitest";
 import { CHART } from "../../chart/support/helm.ts";
-import { Claims } from "../../process/chaos/claims.ts";
-import { violationsOf } from "../../process/chaos/oracle.ts";
-import type { Claim } from "../../process/chaos/record.ts";
-import type { Report } from "../../process/chaos/witness-talk.ts";
+import { Claims } from "../../chaos/claims.ts";
+import { violationsOf } from "../../chaos/oracle.ts";
+import type { Claim } from "../../chaos/record.ts";
+import type { Report } from "../../chaos/witness-talk.ts";
 import { CODE, IMAGE, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { brotliDecompressSync } from "node:zlib";
 import { missing, pathOf } from "../../../scripts/tools.ts";
-import { RELEASED } from "../../released/support/versions.ts";
+import { RELEASED } from "../../compat/released/support/versions.ts";
 import { Timeout } from "../../support/timeout.ts";
 
 const run = promisify(execFile);

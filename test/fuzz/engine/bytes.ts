@@ -2,7 +2,7 @@
  * Changes bytes without knowing their format, and picks one of several kinds of change. The old input stays as it is;
  * the new one has at most MAX_INPUT_BYTES.
  */
-import type { Dice } from "./dice.ts";
+import type { Dice } from "./prng.ts";
 import type { Mutator } from "./target.ts";
 
 /** Above the limits of every surface that does not need a megabyte to be at its limit. */

@@ -3,7 +3,7 @@
  * JSON is changed as bytes.
  */
 import { bytesMutator, MAX_INPUT_BYTES } from "./bytes.ts";
-import type { Dice } from "./dice.ts";
+import type { Dice } from "./prng.ts";
 import type { Mutator } from "./target.ts";
 
 type Path = readonly (string | number)[];

@@ -4,7 +4,7 @@
  * Asking V8 for coverage costs as much as a hundred inputs, so one question covers a whole batch. Only a batch that
  * reached something new is run again, in halves, to find the input.
  */
-import { Dice } from "./dice.ts";
+import { Dice } from "./prng.ts";
 import type { Coverage } from "./coverage.ts";
 import { faultOf, shrink } from "./shrink.ts";
 import type { Target } from "./target.ts";

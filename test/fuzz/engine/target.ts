@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type ErrorCode, TenureError } from "../../../src/base/errors.ts";
-import type { Dice } from "./dice.ts";
+import type { Dice } from "./prng.ts";
 
 /** A new input from an old one; `others` are inputs that were worth keeping. */
 export type Mutator = (input: Buffer, dice: Dice, others: readonly Buffer[]) => Buffer;

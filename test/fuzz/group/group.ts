@@ -12,7 +12,7 @@ import type { Message } from "../../../src/raft/message.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { FOREVER } from "../../support/timing.ts";
 import { Disk, formed, pastOf } from "./disk.ts";
-import { Referee } from "./referee.ts";
+import { Referee } from "./invariants.ts";
 
 export const TIMING = { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 } as const;
 /** The bounds that `clockDrift` sets, mostly: a slow holder among fast voters has no margin to spare. */

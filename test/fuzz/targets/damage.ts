@@ -1,7 +1,7 @@
 /**
  * Damage to a data directory (src/storage).
  *
- * An input is a JSON list of edits to a known directory: test/golden/disk, or the life of a member. Promise: the
+ * An input is a JSON list of edits to a known directory: test/compat/golden/disk, or the life of a member. Promise: the
  * directory is read as exactly what was acknowledged, or refused with a code. Only the last append may be missing, and
  * only if the log looks torn by a crash: too short, or zeros at its end.
  */
@@ -15,7 +15,7 @@ import { EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-m
 import { changeJson, parsed } from "../engine/json.ts";
 import { refusal, require, same, type Target } from "../engine/target.ts";
 
-const GOLDEN = join(import.meta.dirname, "../../golden");
+const GOLDEN = join(import.meta.dirname, "../../compat/golden");
 const CODES = ["storage_corrupt", "storage_version", "storage_unreadable"] as const;
 const WAL = "wal";
 const SECTOR_BYTES = 512;

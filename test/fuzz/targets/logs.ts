@@ -1,5 +1,5 @@
 /**
- * Log files of any content with right checksums (src/storage/wal-scan.ts, shapes.ts, log.ts), as another version could
+ * Log files of any content with right checksums (src/storage/wal-scan.ts, schemas.ts, log.ts), as another version could
  * have written them.
  *
  * An input is a JSON list, one value for each record after the file header. Promise: a log that is accepted has no gap,

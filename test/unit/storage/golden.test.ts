@@ -1,6 +1,6 @@
 /**
- * One data directory of today's format (test/golden/disk), made by the calls of disk.calls.json. If this test fails,
- * the format has changed and needs a new version.
+ * One data directory of today's format (test/compat/golden/disk), made by the calls of disk.calls.json. If this test
+ * fails, the format has changed and needs a new version.
  */
 import { cp, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
 import { carryOut, statesOf, type StorageCall } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
-const GOLDEN = join(import.meta.dirname, "../../golden");
+const GOLDEN = join(import.meta.dirname, "../../compat/golden");
 const FILES = ["wal"];
 const OBSERVER = { synced: () => undefined, tailCut: (bytes: number) => expect.fail(`${bytes} bytes were cut off`) };
 

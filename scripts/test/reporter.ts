@@ -1,0 +1,100 @@
+/**
+ * What `npm test` wants to know of a run of vitest, written as JSON to the file named by TEST_SUMMARY_FILE.
+ *
+ * Why not vitest's own JSON reporter: it leaves out why a test was skipped.
+ *
+ * A file that could not be loaded, a failed suite hook and an error outside of any test each count as one failure.
+ */
+import { writeFileSync } from "node:fs";
+import type { Reporter, TestCase, TestModule, TestSuite } from "vitest/node";
+
+export interface SkippedTest {
+  readonly name: string;
+  /** From `context.skip(reason)`, or null. */
+  readonly reason: string | null;
+}
+
+export interface Failure {
+  readonly project: string;
+  readonly file: string;
+  /**
+   * Of the test or suite, with those of its suites before it; null: the file itself, or what happened outside of any
+   * test.
+   */
+  readonly title: readonly string[] | null;
+  /** The file has opted in to retries, and every error of this failure is a timeout (scripts/test/retry.ts). */
+  readonly isRetryable?: true;
+}
+
+export interface TestSummary {
+  readonly passed: number;
+  readonly failed: number;
+  readonly failures: readonly Failure[];
+  readonly skipped: readonly SkippedTest[];
+  /** How long each file took. */
+  readonly files: readonly { readonly file: string; readonly seconds: number }[];
+}
+
+function nameOf(test: TestCase): string {
+  return `${test.module.relativeModuleId} > ${test.fullName}`;
+}
+
+function titleOf(test: TestCase | TestSuite): readonly string[] {
+  const title = [test.name];
+  for (let { parent } = test; parent.type === "suite"; { parent } = parent) title.unshift(parent.name);
+  return title;
+}
+
+interface TestError {
+  readonly name?: string;
+  readonly message: string;
+}
+
+/** A Timeout (test/support/timeout.ts), or vitest's limit for a test. A hook that timed out may be a safety check. */
+function isTimeout({ name }: TestError): boolean {
+  return name === "Timeout" || name === "TestTimeoutError";
+}
+
+function failureOf(module: TestModule, title: Failure["title"], errors: readonly TestError[]): Failure {
+  const isRetryable = "retryTimeouts" in module.meta() && errors.length > 0 && errors.every(isTimeout);
+  return { project: module.project.name, file: module.relativeModuleId, title, ...(isRetryable && { isRetryable }) };
+}
+
+/** Vitest reports a test as skipped when a `beforeAll` above it has failed. That failure is counted instead. */
+function isInFailedSuite({ parent }: TestCase | TestSuite): boolean {
+  return parent.errors().length > 0 || (parent.type === "suite" && isInFailedSuite(parent));
+}
+
+/** Sums up a run that is over. */
+export function summarize(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): TestSummary {
+  let passed = 0;
+  const failures: Failure[] = [];
+  const skipped: SkippedTest[] = [];
+  for (const module of modules) {
+    const failuresBefore = failures.length;
+    for (const test of module.children.allTests()) {
+      const result = test.result();
+      if (result.state === "passed") passed += 1;
+      else if (result.state !== "skipped") failures.push(failureOf(module, titleOf(test), result.errors ?? []));
+      else if (!isInFailedSuite(test)) skipped.push({ name: nameOf(test), reason: result.note ?? null });
+    }
+    for (const suite of module.children.allSuites()) {
+      if (suite.errors().length > 0) failures.push(failureOf(module, titleOf(suite), suite.errors()));
+    }
+    const isUnexplained = module.state() === "failed" && failures.length === failuresBefore;
+    if (module.errors().length > 0 || isUnexplained) failures.push(failureOf(module, null, module.errors()));
+  }
+  for (const _ of unhandledErrors) failures.push({ project: "", file: "", title: null });
+  const files = modules.map((module) => ({
+    file: module.relativeModuleId,
+    seconds: module.diagnostic().duration / 1_000,
+  }));
+  return { passed, failed: failures.length, failures, skipped, files };
+}
+
+export default class SummaryReporter implements Reporter {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    const path = process.env["TEST_SUMMARY_FILE"];
+    if (path !== undefined) writeFileSync(path, JSON.stringify(summarize(modules, unhandledErrors)));
+  }
+}

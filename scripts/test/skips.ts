@@ -1,0 +1,34 @@
+/** The skip policy: in CI, a test may be skipped only because the host lacks something that cannot be installed. */
+import type { SkippedTest } from "./reporter.ts";
+
+/** The exact reasons that CI accepts. A missing tool or package does not belong here: .ci/run has to install it. */
+const HOST_CAPABILITIES: ReadonlySet<string> = new Set([
+  // A host has either cgroup v1 or v2. The test cluster needs v1, and CPU throttling has one test for each version.
+  "needs a cluster: this machine has cgroup version 2: use kind, and set KUBECONFIG",
+  "needs root, and version 1",
+  "needs root, and version 2",
+  // Privileges that a container may lack.
+  "needs a cluster: only root can start one",
+  "needs root, for namespaces",
+  "needs root, to make network namespaces",
+  "needs root, to mount a tmpfs",
+  "needs strace with the right to trace",
+  // Kernel features and network configuration.
+  "needs a kernel with bridges",
+  "needs nft, and a kernel that filters on bridges",
+  "needs an address that is not the loopback's",
+]);
+
+/** A test that is skipped without a note can give the reason in its title: "keeps the lease (needs nft)". */
+export function reasonOf({ name, reason }: SkippedTest): string {
+  return reason ?? /\((needs [^)]*)\)/u.exec(name)?.[1] ?? "no reason given";
+}
+
+export function isAllowedInCi(test: SkippedTest): boolean {
+  return HOST_CAPABILITIES.has(reasonOf(test));
+}
+
+/** One line for each reason, with the number of tests that it applies to. */
+export function countByReason(tests: readonly SkippedTest[]): readonly string[] {
+  return [...Map.groupBy(tests, reasonOf)].map(([reason, { length }]) => `${String(length).padStart(6)}  ${reason}`);
+}

@@ -1,0 +1,216 @@
+/**
+ * One campaign: a test-bed, the rounds of a schedule, the verdict, the report. It stops at the first violation of
+ * safety, and removes everything that it started.
+ */
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { machineMs } from "../../demo/machine-clock.ts";
+import { messageOf } from "../../src/base/errors.ts";
+import { type CampaignRequest, replayOf } from "./arguments.ts";
+import { Watch } from "./bounds.ts";
+import { keep, type ReportInput, renderReport, skippedKinds } from "./report.ts";
+import { Runner } from "./runner.ts";
+import { provokeWrites } from "./scene.ts";
+import { within } from "./wait.ts";
+import { rowOf } from "./kinds.ts";
+import { describe, type Round, roundsOf } from "./schedule.ts";
+import { Testbed } from "./testbed.ts";
+import { namedLockUsableMs, safetyOf, type Verdict, verdictOf } from "./verdict.ts";
+
+export interface CampaignResult {
+  readonly passed: boolean;
+  readonly interrupted: boolean;
+  readonly verdict: Verdict;
+}
+
+const MS_PER_MINUTE = 60_000;
+/** H: a tenth of D, as in the other tests of real processes. */
+const HEARTBEATS_PER_LEASE = 10;
+const PROGRESS_MS = 10_000;
+const FORMATION_PATIENCE_MS = 30_000;
+const MAX_TRIES = 3;
+const RATE_PATIENCE_MS = 15_000;
+/** Far more than named locks need after any fault, so that only a lock that is stuck exceeds it. */
+const WORKLOAD_PATIENCE_LEASES = 30;
+const MIN_WORKLOAD_PATIENCE_MS = 30_000;
+const WORKLOAD_POLL_MS = 100;
+
+export async function runCampaign(
+  request: CampaignRequest,
+  bundle: string,
+  signal: AbortSignal,
+  say: (text: string) => void,
+): Promise<CampaignResult> {
+  const { seed, nodes, leaseMs, kinds, loopback, namedLocks, slowRate } = request;
+  const testbed = await Testbed.create({
+    seed,
+    nodes,
+    leaseMs,
+    heartbeatMs: Math.round(leaseMs / HEARTBEATS_PER_LEASE),
+    kinds,
+    loopback,
+    namedLocks,
+    slowRate,
+    bundle,
+    say,
+  });
+  const watch = new Watch(testbed.pods);
+  try {
+    const formed = await within(FORMATION_PATIENCE_MS, () => signal.aborted || testbed.holder !== null);
+    if (!formed) testbed.timeouts.push("no holder after the start");
+    watch.start();
+    return await new Campaign(request, testbed, watch, signal, say).run();
+  } finally {
+    watch.stop();
+    await testbed.close();
+  }
+}
+
+class Campaign {
+  readonly #request: CampaignRequest;
+  readonly #testbed: Testbed;
+  readonly #watch: Watch;
+  readonly #signal: AbortSignal;
+  readonly #say: (text: string) => void;
+  readonly #notes: string[] = [];
+  readonly #runner: Runner;
+  readonly #fromMs = machineMs();
+  #saidMs = 0;
+
+  constructor(
+    request: CampaignRequest,
+    testbed: Testbed,
+    watch: Watch,
+    signal: AbortSignal,
+    say: (text: string) => void,
+  ) {
+    this.#request = request;
+    this.#testbed = testbed;
+    this.#watch = watch;
+    this.#signal = signal;
+    this.#say = say;
+    this.#runner = new Runner(testbed, (text) => void this.#notes.push(text));
+  }
+
+  async run(): Promise<CampaignResult> {
+    // The first faults must already meet locks that are held.
+    await this.#awaitNamedLocks("the start");
+    const rounds = await this.#rounds();
+    const isSafe = safetyOf(this.#testbed, this.#runner).length === 0;
+    if (isSafe) await this.#awaitNamedLocks("the last fault was healed");
+    const unexercised = isSafe ? await this.#awaitCoverage() : [];
+    await this.#measureRates();
+    const verdict = verdictOf(this.#testbed, this.#runner, this.#watch, this.#fromMs, unexercised);
+    const input: ReportInput = {
+      testbed: this.#testbed,
+      runner: this.#runner,
+      watch: this.#watch,
+      verdict,
+      rounds,
+      replay: replayOf(this.#request, rounds),
+      notes: this.#notes,
+    };
+    this.#say(renderReport(input));
+    for (const { kind, reason } of skippedKinds(this.#runner)) this.#say(`skipped ${kind}: ${reason}`);
+    const passed = [verdict.safety, verdict.other, verdict.timeouts].every(({ length }) => length === 0);
+    const directory = this.#request.out ?? (passed ? null : mkdtempSync(join(tmpdir(), "tenure-chaos-kept-")));
+    if (directory !== null) {
+      keep(directory, input);
+      this.#say(`kept in ${directory}: report.txt, rounds.txt, records.json, timeline.svg, logs`);
+    }
+    if (!passed) this.#say(`replay: ${input.replay}`);
+    return { passed, interrupted: this.#signal.aborted, verdict };
+  }
+
+  /** Waits until every named lock has been acquired anew and every partition has a holder. */
+  async #awaitNamedLocks(event: string): Promise<void> {
+    const testbed = this.#testbed;
+    const { workload } = testbed;
+    if (workload === null) return;
+    const sinceMs = machineMs();
+    const usableMs = (pod: string): number => namedLockUsableMs(testbed, pod);
+    const unavailable = await this.#awaitNone(() => workload.unavailable(sinceMs, machineMs(), usableMs));
+    const tookMs = Math.round(machineMs() - sinceMs);
+    if (unavailable.length > 0) testbed.timeouts.push(`${tookMs} ms after ${event}: ${unavailable.join(", ")}`);
+    this.#notes.push(`waited ${tookMs} ms after ${event} for all named locks and partitions`);
+  }
+
+  /** A short run may need a few more seconds to cover the workload. Resolves with the parts that it did not cover. */
+  #awaitCoverage(): Promise<readonly string[]> {
+    return this.#awaitNone(() => this.#testbed.workload?.unexercised(this.#runner.records) ?? []);
+  }
+
+  /** Resolves with the problems that remain at the timeout. A run that is interrupted or already broken has none. */
+  async #awaitNone(findProblems: () => readonly string[]): Promise<readonly string[]> {
+    const patienceMs = Math.max(MIN_WORKLOAD_PATIENCE_MS, WORKLOAD_PATIENCE_LEASES * this.#request.leaseMs);
+    let problems: readonly string[] = [];
+    const isSettled = (): boolean => {
+      problems = this.#signal.aborted || this.#testbed.hasFailed ? [] : findProblems();
+      return problems.length === 0;
+    };
+    await within(patienceMs, isSettled, WORKLOAD_POLL_MS);
+    return problems;
+  }
+
+  /** A sidecar's own log tells how fast its clock runs: every handover is a line, and time must have passed. */
+  async #measureRates(): Promise<void> {
+    const faked = this.#testbed.pods.filter(({ rate }) => rate !== 1);
+    const isDone = (): boolean => this.#signal.aborted || faked.every(({ measuredRate }) => measuredRate !== null);
+    if (!this.#testbed.hasFailed) await provokeWrites(this.#testbed, RATE_PATIENCE_MS, isDone);
+  }
+
+  /** Resolves to the number of rounds that were played. */
+  async #rounds(): Promise<number> {
+    const { seed, nodes, leaseMs, kinds, minutes } = this.#request;
+    const endMs = machineMs() + minutes * MS_PER_MINUTE;
+    const last = this.#request.rounds ?? Number.POSITIVE_INFINITY;
+    for (const round of roundsOf({ seed, nodes, leaseMs, kinds })) {
+      if (!(await this.#play(round))) return round.number;
+      if (round.number >= last || machineMs() >= endMs) return this.#again(round.number);
+    }
+    return 0;
+  }
+
+  /** Whether to go on. */
+  async #play(round: Round): Promise<boolean> {
+    this.#notes.push(describe(round));
+    try {
+      await this.#runner.run(round, this.#signal);
+    } catch (error) {
+      this.#testbed.broken.push(`round ${round.number}: ${messageOf(error)}`);
+    }
+    const violations = safetyOf(this.#testbed, this.#runner);
+    this.#progress(round.number, violations.length);
+    return violations.length === 0 && !this.#testbed.hasFailed && !this.#signal.aborted;
+  }
+
+  /** A kind that found nobody to strike, or that happened to have no effect, gets another chance, alone. */
+  async #again(rounds: number): Promise<number> {
+    let number = rounds;
+    for (let tries = 0; tries < MAX_TRIES; tries += 1) {
+      for (const kind of this.#runner.unproven()) {
+        number += 1;
+        const [, longest] = rowOf(kind).lasts;
+        const forMs = Math.round((longest * this.#request.leaseMs) / 2);
+        const fault = { kind, atMs: 0, forMs, aim: tries, detail: (tries + 1) / (MAX_TRIES + 2) };
+        if (!(await this.#play({ number, faults: [fault], settles: true }))) return number;
+      }
+    }
+    return number;
+  }
+
+  #progress(round: number, violations: number): void {
+    const nowMs = machineMs();
+    if (nowMs - this.#saidMs < PROGRESS_MS) return;
+    this.#saidMs = nowMs;
+    const seconds = Math.round((nowMs - this.#fromMs) / 1_000);
+    const { records } = this.#runner;
+    const proven = records.filter(({ proof }) => proof !== null).length;
+    const { claims, ledger } = this.#testbed;
+    this.#say(
+      `${String(seconds).padStart(5)} s  round ${round}, ${proven} faults, ${claims.length} tenures, ` +
+        `${ledger.refused} stale writes refused, ${violations} violations`,
+    );
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * A sample of the chaos campaigns, with every kind of fault at least once; and tests of the test-bed, which must notice
+ * faults and leave nothing behind.
+ *
+ * As root, with network namespaces, it takes about three minutes; elsewhere it runs the part on loopback.
+ */
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { machineMs } from "../../demo/machine-clock.ts";
+import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { MAIN as BUNDLE } from "../support/sidecar.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { Timeout, waitFor } from "../support/timeout.ts";
+import { FAULT_KINDS, type FaultKind } from "./kinds.ts";
+import { processesOf } from "./leftovers.ts";
+import { missingMeans, whyNot } from "./means.ts";
+import { podOf } from "./record.ts";
+import { Runner } from "./runner.ts";
+import { roundsForAll } from "./schedule.ts";
+import { Testbed } from "./testbed.ts";
+import { safetyOf } from "./verdict.ts";
+import { within } from "./wait.ts";
+import { expectNoViolation } from "../support/violation.ts";
+import type { WorkloadFigures } from "./workload-history.ts";
+import { partitionNames } from "./workload-plan.ts";
+
+retryTimeouts();
+
+const MAIN = join(import.meta.dirname, "main.ts");
+const SEED = 7;
+/** Every kind once, and then some more. */
+const ROUNDS = roundsForAll({ seed: SEED, nodes: 3, leaseMs: 1_000, kinds: FAULT_KINDS }) + 10;
+/** Three minutes, and as much again for a slow machine. */
+const PATIENCE_MS = 400_000;
+
+interface Records {
+  readonly violations: { readonly safety: readonly string[]; readonly other: readonly string[] };
+  readonly timeouts: readonly string[];
+  readonly kinds: Readonly<Record<FaultKind, { readonly proven: number; readonly skipped: number }>>;
+  readonly ledger: { readonly accepted: number; readonly refused: number };
+  readonly workload: WorkloadFigures;
+}
+
+interface Run {
+  readonly status: number | null;
+  readonly output: string;
+  readonly records: Records;
+}
+
+function readRecords(directory: string): Records {
+  return JSON.parse(readFileSync(join(directory, "records.json"), "utf8")) as Records;
+}
+
+/** Runs a campaign. Unless it is meant to be unsafe, its violations are checked even if the test times out. */
+async function chaos(args: readonly string[], { isUnsafe = false } = {}): Promise<Run> {
+  const temporary = await createTemporaryDirectory();
+  onTestFinished(() => temporary.remove());
+  const child = spawn(process.execPath, [MAIN, "--out", temporary.path, ...args], {
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  const closed = once(child, "close");
+  checkSafetyAtEnd(async () => {
+    // An interrupted campaign still writes its records.
+    child.kill("SIGTERM");
+    await closed;
+    const { safety, other } = readRecords(temporary.path).violations;
+    return isUnsafe ? [] : [...safety, ...other];
+  });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));
+  const [status] = (await closed) as [number | null];
+  const records = readRecords(temporary.path);
+  expect(readFileSync(join(temporary.path, "timeline.svg"), "utf8")).toContain("</svg>");
+  return { status, output, records };
+}
+
+/** Violations come first, so that a Timeout is thrown only for a campaign that has none. */
+function expectPassed({ status, output, records }: Run, expectedStatus = 0): void {
+  expectNoViolation([...records.violations.safety, ...records.violations.other]);
+  if (records.timeouts.length > 0) throw new Timeout(`${records.timeouts.join("\n")}\n${output}`);
+  expect(status, output).toBe(expectedStatus);
+}
+
+/** A slow machine gets less done in a campaign, so a count that is too low is a Timeout. */
+function expectProgress(what: string, count: number, minimum: number, output: string): void {
+  if (!Number.isInteger(count)) throw new Error(`${what}: not counted`);
+  if (count < minimum) throw new Timeout(`${what}: ${count}, expected at least ${minimum}\n${output}`);
+}
+
+/** Directories of test-beds; each bears the name of its run. */
+function leftDirectories(): readonly string[] {
+  return readdirSync(tmpdir()).filter((name) => name.startsWith("tenure-chaos-tc"));
+}
+
+function loops(): string {
+  return spawnSync("losetup", ["--list", "--noheadings"], { encoding: "utf8" }).stdout ?? "";
+}
+
+const missing = missingMeans("tcprobe", false);
+const noNetwork = missing.get("namespaces") ?? null;
+
+describe("a campaign", () => {
+  it(
+    `of every kind of fault has no violation (${ROUNDS} rounds)`,
+    async () => {
+      const loopback = noNetwork === null ? [] : ["--loopback"];
+      const before = leftDirectories();
+      const args = ["--seed", String(SEED), "--rounds", String(ROUNDS), "--minutes", "6", ...loopback];
+      const run = await chaos(args);
+      const { output, records } = run;
+      expect(leftDirectories()).toEqual(before);
+      expectPassed(run);
+      expectProgress("accepted writes", records.ledger.accepted, 101, output);
+      expectProgress("rejected stale writes", records.ledger.refused, 1, output);
+      const { namedLocks, partitions } = records.workload;
+      for (const [lock, { duringFaults }] of Object.entries({ ...namedLocks, ...partitions })) {
+        expectProgress(`holds of ${lock} during faults`, duringFaults, 1, output);
+      }
+      for (const kind of FAULT_KINDS) {
+        const { proven, skipped } = records.kinds[kind];
+        if (whyNot(kind, missing) === null) expectProgress(`effective ${kind} faults`, proven, 1, output);
+        else if (kind !== "clock-rate") expectProgress(`skipped ${kind} faults`, skipped, 1, output);
+      }
+    },
+    PATIENCE_MS,
+  );
+
+  it(
+    "on loopback skips what needs a network, and says so",
+    async () => {
+      const args = ["--loopback", "--seed", "1", "--fault", "kill,delay,cut", "--rounds", "4"];
+      const run = await chaos(args);
+      const { output, records } = run;
+      expectPassed(run);
+      expect(records.kinds.cut).toMatchObject({ proven: 0 });
+      expect(records.kinds.cut.skipped).toBeGreaterThan(0);
+      expect(output).toContain("skipped cut: asked for loopback");
+      for (const kind of ["kill", "delay"] as const) {
+        expectProgress(`effective ${kind} faults`, records.kinds[kind].proven, 1, output);
+      }
+    },
+    PATIENCE_MS,
+  );
+});
+
+describe("the test-bed", () => {
+  it(
+    "sees a lease that outlasts its time where exclusion is not promised: a clock far beyond the drift bound",
+    async (context) => {
+      const trouble = noNetwork ?? missing.get("faketime") ?? null;
+      context.skip(trouble !== null, trouble ?? "");
+      const args = ["--slow", "0.4", "--seed", "3", "--fault", "cut,clock-rate", "--minutes", "3", "--no-named-locks"];
+      const run = await chaos(args, { isUnsafe: true });
+      const { status, output, records } = run;
+      // A timeout can end the campaign before the fault that causes the violation.
+      if (records.violations.safety.length === 0) expectPassed(run);
+      expect(status, output).toBe(1);
+      expect(records.violations.safety.join("\n")).toMatch(/two holders for \d+|longer than its lease/u);
+      expect(output).toContain("replay: npm run verify -- chaos --seed 3");
+    },
+    PATIENCE_MS,
+  );
+
+  it(
+    "detects two holders of a partition when a clock is far beyond the drift bound",
+    async (context) => {
+      const trouble = missing.get("faketime") ?? null;
+      context.skip(trouble !== null, trouble ?? "");
+      const testbed = await Testbed.create({
+        seed: 3,
+        nodes: 3,
+        leaseMs: 1_000,
+        heartbeatMs: 100,
+        kinds: ["clock-rate"],
+        loopback: true,
+        namedLocks: true,
+        slowRate: 0.4,
+        bundle: BUNDLE,
+        say: () => undefined,
+      });
+      onTestFinished(() => testbed.close());
+      checkSafetyAtEnd(() => testbed.broken);
+      const slow = testbed.pods.find(({ rate }) => rate < 1);
+      if (slow === undefined) throw new Error("no pod has a slow clock");
+      const runner = new Runner(testbed, () => undefined);
+      const violations = (): string => safetyOf(testbed, runner).join("\n");
+      const overlap = /lock "orders\/\d+": two holders for \d+/u;
+      const holdsPartition = (): boolean =>
+        partitionNames(3)
+          .flatMap((lock) => testbed.workload?.locks.get(lock)?.claims.all ?? [])
+          .some(({ name, untilMs }) => podOf(name) === slow.name && untilMs > machineMs());
+      // The application writes until its inflated deadline, unless it happens to release its partitions before then.
+      for (let pauses = 0; pauses < 10 && !overlap.test(violations()); pauses += 1) {
+        if (!(await within(30_000, holdsPartition)))
+          throw new Timeout(`${slow.name} holds no partition\n${violations()}`);
+        await slow.running.pause();
+        await within(6_000, () => overlap.test(violations()));
+        slow.running.resume();
+      }
+      expect(violations()).toMatch(overlap);
+    },
+    PATIENCE_MS,
+  );
+
+  it.each(["SIGINT", "SIGKILL"] as const)("leaves nothing behind after %s", async (signal) => {
+    const [before, loopsBefore] = [leftDirectories(), loops()];
+    const out = await createTemporaryDirectory();
+    onTestFinished(() => out.remove());
+    const args = ["--out", out.path, "--minutes", "5", "--seed", "2", "--fault", "kill,pause"];
+    const child = spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "pipe", "inherit"] });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    // A killed campaign writes no records.
+    checkSafetyAtEnd(() => (existsSync(join(out.path, "records.json")) ? readRecords(out.path).violations.safety : []));
+    for await (const line of createInterface({ input: child.stdout })) if (line.includes("round 1,")) break;
+    const directory = leftDirectories().find((name) => !before.includes(name)) ?? "";
+    const [, runName = ""] = /^tenure-chaos-(tc[a-z0-9]+)-/u.exec(directory) ?? [];
+    expect(processesOf(runName).length).toBeGreaterThan(6);
+    const ended = once(child, "exit");
+    child.kill(signal);
+    await ended;
+    // The undertaker of a killed test-bed takes a moment.
+    await waitFor(() => expect(leftDirectories()).not.toContain(directory), 30_000);
+    expect(processesOf(runName)).toEqual([]);
+    expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(directory);
+    expect(spawnSync("ip", ["netns", "list"], { encoding: "utf8" }).stdout ?? "").not.toContain(runName);
+    expect(loops()).toEqual(loopsBefore);
+    if (signal === "SIGINT") expectPassed({ status: child.exitCode, output: "", records: readRecords(out.path) }, 130);
+  });
+});

@@ -1,0 +1,138 @@
+/**
+ * Frames that released versions sent. Those of dfe0d0e are read, and it can read ours: it refuses a field that it does
+ * not know. Those of cf04f66 say who it is, and that the two cannot talk.
+ */
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { TenureError } from "../../../src/base/errors.ts";
+import { outsiderOf } from "../../../src/transport/codec.ts";
+import type { PeerMessage } from "../../../src/ports/transport.ts";
+import { introduce, messageFor, revisionOf, welcomeTo } from "../../../src/transport/handshake.ts";
+import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
+import { DECODERS, type GoldenFrame, goldenFrames, readFrames } from "../../support/golden-frames.ts";
+import { appendReply, appendRequest } from "../../support/messages.ts";
+import { type Released, releasedPath } from "../../support/released.ts";
+import { peerAt } from "../../support/transport-recorder.ts";
+
+const framesOf = (version: Released) => readFrames(readFileSync(releasedPath(version, "frames.json"), "utf8"));
+const frames = framesOf("0.1.0-dfe0d0e");
+
+/** Where its fields are, whatever they hold: `entries.holder.name`. */
+function fieldsOf(value: unknown, at = ""): readonly string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, at));
+  if (typeof value !== "object" || value === null) return [at];
+  return Object.entries(value).flatMap(([name, field]) => [`${at}.${name}`, ...fieldsOf(field, `${at}.${name}`)]);
+}
+
+describe("dfe0d0e", () => {
+  it.each(frames)("sends $what, which is read", ({ by, body, value }) => {
+    expect(DECODERS[by](Buffer.from(body))).toEqual(value);
+  });
+
+  const isSent = ({ value }: GoldenFrame): boolean => messageFor(0, value as unknown as PeerMessage) !== null;
+
+  it("is told nothing of named locks", () => {
+    const unsaid = goldenFrames().filter((frame) => !isSent(frame));
+    expect(new Set(unsaid.map(({ value }) => value.kind))).toEqual(new Set(["lockAsk", "lockTell", "lockTable"]));
+    for (const { value } of unsaid) expect(messageFor(1, value as unknown as PeerMessage)).toBeNull();
+  });
+
+  const kinds = goldenFrames()
+    .filter(isSent)
+    .map(({ value }) => value.kind);
+
+  it.each([...new Set(kinds)])("knows each field of our %s", (kind) => {
+    const theirs = frames.filter(({ value }) => value.kind === kind);
+    const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
+    const ours = goldenFrames().filter(({ value }) => value.kind === kind);
+    // A new field goes only to peers whose revision is high enough: docs/internals/peer-protocol.md#versions.
+    const said = ours.flatMap(({ value }) => fieldsOf(messageFor(0, value as unknown as PeerMessage)));
+    expect(said.filter((field) => !known.has(field))).toEqual([]);
+  });
+
+  it("is not told of processes with names, and others are", () => {
+    const reply = appendReply(1, { named: true });
+    const replies = frames.filter(({ value }) => value.kind === "appendReply");
+    const known = new Set(replies.flatMap(({ value }) => fieldsOf(value)));
+    expect(fieldsOf(messageFor(0, reply)).filter((field) => !known.has(field))).toEqual([]);
+    expect(messageFor(1, reply)).toEqual(reply);
+  });
+
+  it("is not told who is ineligible, nor are 0.2.0 and 0.3.0", () => {
+    const request = appendRequest(1);
+    for (const revision of [0, 1, 2]) expect(messageFor(revision, request)).not.toHaveProperty("ineligible");
+    expect(messageFor(3, request)).toEqual(request);
+  });
+
+  it("is told nothing in the handshake that it does not know, and others are", () => {
+    const hello = frames.find(({ value }) => value.kind === "hello")?.value as unknown as Hello;
+    const local = { group: "app", groupId: null, self: peerAt("app-1", 2), version: "0.2.0", waitMs: 5_000 };
+    const ours = introduce("hello", local, "app-0");
+    expect([revisionOf(hello.version), revisionOf(ours.version)]).toEqual([0, 4]);
+    expect(fieldsOf(ours)).toEqual(fieldsOf(hello));
+    expect(Object.keys(welcomeTo(hello, local))).toEqual(Object.keys(hello));
+    expect(welcomeTo(ours, local)).toMatchObject({ waitMs: 5_000, version: "0.2.0 r4" });
+  });
+});
+
+describe.each([
+  { version: "0.3.0", revision: 2, what: "locks, and nothing of shares" },
+  { version: "0.4.0", revision: 3, what: "shares, too" },
+  { version: "0.5.0", revision: 3, what: "shares, too" },
+] as const)("$version", ({ version, revision, what }) => {
+  const theirs = framesOf(version);
+
+  it(`is told of ${what}`, () => {
+    const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
+    const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
+    const said = ofLocks.flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)));
+    expect(said.filter((field) => !known.has(field))).toEqual([]);
+    expect(said.some((field) => field.includes("share"))).toBe(revision === 3);
+  });
+
+  it.each(theirs)("sends $what, which is read", ({ by, body, value }) => {
+    expect(DECODERS[by](Buffer.from(body))).toEqual(value);
+  });
+});
+
+describe("0.5.0", () => {
+  const theirs = framesOf("0.5.0");
+  const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
+  const unknownFieldsSentTo = (revision: number): readonly string[] =>
+    goldenFrames()
+      .flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)))
+      .filter((field) => !known.has(field));
+
+  it("is sent none of the fields that revision 4 added", () => {
+    expect(unknownFieldsSentTo(3)).toEqual([]);
+    expect(unknownFieldsSentTo(4)).toEqual(expect.arrayContaining([".longGrantsMs", ".tokenCeiling"]));
+  });
+});
+
+describe("cf04f66", () => {
+  const decode = ({ by, body }: (typeof frames)[number]): WireFrame => DECODERS[by](Buffer.from(body));
+
+  const old = framesOf("0.1.0-cf04f66");
+
+  it.each(old.filter(({ value }) => value.kind !== "refusal"))("sends $what: is refused", (frame) => {
+    expect(() => decode(frame)).toThrow(TenureError);
+    expect(() => decode(frame)).toThrow(/speaks protocol 2, the (acceptor|dialler) 4/u);
+  });
+
+  it("says who is in no group", () => {
+    const outsiders = old.flatMap((frame) => {
+      try {
+        decode(frame);
+        return [];
+      } catch (error) {
+        return error instanceof TenureError ? [[frame.what, outsiderOf(error)]] : [];
+      }
+    });
+    expect(outsiders.filter(([, name]) => name !== null)).toEqual([["a dialler before there is a group", "app-0"]]);
+  });
+
+  it("says who refuses", () => {
+    const refusal = old.find(({ value }) => value.kind === "refusal");
+    expect(refusal === undefined ? null : decode(refusal)).toMatchObject({ kind: "refusal", from: { name: "app-1" } });
+  });
+});

@@ -1,0 +1,96 @@
+/** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
+import { describe, expect, it } from "vitest";
+import { shareName } from "../../src/lock-protocol/name.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
+import { D } from "../support/timing.ts";
+import { LockPods } from "./support/lock-pods.ts";
+
+describe("a pod that is shutting down", () => {
+  it("keeps draining and exits although its application reports that it is eligible", async () => {
+    const pods = await LockPods.start(3);
+    const { world } = pods;
+    const pod = world.follower();
+    const application = new NodeApplication(world.node(pod));
+    await pods.holdAll(pod, ["mails"]);
+    void world.leave(pod, D);
+    for (const eligible of [true, false, true]) void application.setEligible(eligible);
+    await world.run(D / 10);
+    for (const name of ["mails", "other"]) {
+      expect(pods.request(pod, name, "holder")).toMatchObject({ isLeader: false, reason: "draining" });
+    }
+    await world.until("the pod has left", () => world.hasLeft(pod), 5 * D);
+  });
+});
+
+describe("a pod that is made ineligible", () => {
+  it("reports draining to a client that holds partitions, and ineligible to one that holds none", async () => {
+    const world = await NodeWorld.formed(1);
+    const application = new NodeApplication(world.node(0));
+    const locks = new NodeLocks(world.node(0), application);
+    const poll = (client: string) => locks.share({ name: shareName("orders", 2), client, wants: "lock" }).answer;
+    await world.until("the client holds both partitions", () => poll("holder").locks.length === 2);
+    void application.setEligible(false);
+    expect(poll("holder")).toMatchObject({ locks: [], reason: "draining" });
+    expect(poll("other")).toMatchObject({ locks: [], reason: "ineligible" });
+  });
+
+  it("never renews a drained hold when it becomes eligible again, because the release may be in flight", async () => {
+    const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
+    const application = new NodeApplication(world.node(0));
+    const locks = new NodeLocks(world.node(0), application);
+    const lock = () => locks.ask({ name: "report", client: "a", wants: "lock" }).answer;
+    const share = () => locks.share({ name: shareName("orders", 2), client: "b", wants: "lock" }).answer;
+    await world.until("both clients are holders", () => [lock().isLeader, share().locks.length === 2].every(Boolean));
+    const [token, partitionToken] = [lock().token ?? Infinity, share().locks[0]?.token ?? Infinity];
+
+    void application.setEligible(false);
+    void application.setEligible(true);
+    expect(lock()).toMatchObject({ isLeader: false, reason: "draining" });
+    expect(share()).toMatchObject({ locks: [], reason: "draining" });
+
+    await world.until("the drain times out", () => [lock().isLeader, share().locks.length === 2].every(Boolean), 6 * D);
+    expect(lock().token).toBeGreaterThan(token);
+    expect(share().locks[0]?.token).toBeGreaterThan(partitionToken);
+  });
+});
+
+describe("a change of eligibility while the pod is in no group", () => {
+  /** A sixth pod is evicted by a network partition and rejoins; its eligibility is set to `eligible` in between. */
+  async function rejoin(eligible: boolean): Promise<LockPods> {
+    const world = await NodeWorld.formed(5);
+    await world.add(5);
+    const node = world.node(5);
+    const application = new NodeApplication(node);
+    await world.until("it has joined", () => world.configuration().learners.length === 1 && node.replica !== null);
+    void application.setEligible(!eligible);
+    world.cutOff(5);
+    await world.until("it is evicted", () => world.configuration().learners.length === 0, 200_000);
+    world.syncMs = (pod) => (pod === 5 ? 500 : 0);
+    world.heal();
+    await world.until("it has left the group", () => node.replica === null);
+    void application.setEligible(eligible);
+    expect(world.events.findLast(({ event }) => event.kind === "eligibilityChanged")?.event).toMatchObject({
+      eligible,
+    });
+    world.syncMs = () => 0;
+    await world.until("it has rejoined", () => node.replica !== null);
+    return new LockPods(world);
+  }
+
+  it("ends the drain of named locks", async () => {
+    const pods = await rejoin(true);
+    await pods.holdAll(5, ["report"]);
+    await pods.world.run(10 * D);
+    expect(pods.held(5)).toEqual(["report"]);
+  });
+
+  it("starts the drain of named locks", async () => {
+    const pods = await rejoin(false);
+    await pods.world.run(3 * D);
+    pods.request(5, "report", "a");
+    await pods.world.run(D);
+    expect(pods.request(5, "report", "a")).toMatchObject({ isLeader: false, reason: "ineligible" });
+  });
+});

@@ -1,0 +1,64 @@
+/** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
+import { expect, it, onTestFinished, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { shareName } from "../../src/lock-protocol/name.ts";
+import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
+import { D } from "../support/timing.ts";
+import { LockPods, requestFor } from "./support/lock-pods.ts";
+
+const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
+
+/** Returns a function that counts the holds that the pod has looked up since this call. */
+function countVisits(pods: LockPods): () => number {
+  const room = present(pods.world.node(0).pod.lockRequests.driver, "the pod is in a group");
+  const [all, some] = [vi.spyOn(room, "holds", "get"), vi.spyOn(room, "holdsOf")];
+  return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;
+}
+
+it("a client that connects, acquires, releases and disconnects visits no other hold", async () => {
+  const pods = await LockPods.start(1);
+  await pods.holdAll(0, NAMES);
+  const visits = countVisits(pods);
+  const disconnect = pods.locks(0).connects("a");
+  expect(pods.request(0, "report", "a").isLeader).toBe(true);
+  pods.locks(0).resign("report", "a", null, 0);
+  disconnect();
+  await pods.world.run(D / 2);
+  expect(visits()).toBeLessThanOrEqual(1);
+});
+
+it("a client that opens a connection for each request visits only the requested hold", async () => {
+  const pods = await LockPods.start(1);
+  const visits = countVisits(pods);
+  for (const name of NAMES) {
+    const disconnect = pods.locks(0).connects("a");
+    expect(pods.request(0, name, "a").isLeader).toBe(true);
+    disconnect();
+  }
+  expect(visits()).toBeLessThanOrEqual(2 * NAMES.length);
+});
+
+it("the locks of a silent client are released as soon as it disconnects", async () => {
+  const pods = await LockPods.start(1);
+  const disconnect = pods.locks(0).connects("a");
+  await pods.acquire(0, "report", "a");
+  await pods.world.run(5 * D);
+  expect(pods.held(0)).toEqual(["report"]);
+  disconnect();
+  expect(pods.held(0)).toEqual([]);
+});
+
+it("a request does not rebalance a set that has a client on a silent pod", async () => {
+  const pods = await LockPods.start(3);
+  const [leader = 0, follower = 0] = pods.byRole;
+  const share = requestFor(shareName("orders", 4), "worker");
+  const poll = (pod: number): number => pods.locks(pod).share(share).answer.locks.length;
+  pods.locks(leader).connects("worker");
+  await pods.world.until("the set is shared out", () => poll(leader) + poll(follower) === 4);
+  await pods.world.kill(follower);
+  await pods.world.until("the leader holds the whole set", () => poll(leader) === 4);
+  const spread = vi.spyOn(LockSet.prototype, "rebalance");
+  onTestFinished(() => spread.mockRestore());
+  for (const name of NAMES) expect(pods.request(leader, name, "a").isLeader).toBe(true);
+  expect(spread).not.toHaveBeenCalled();
+});

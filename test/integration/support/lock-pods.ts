@@ -1,0 +1,66 @@
+/** A simulated group whose pods are driven through the application's side of named locks. */
+import { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeLocks } from "../../../src/node/services/named-locks.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
+import type { NodeOptions } from "../../../src/node/options.ts";
+import type { LockResponse, LockRequest } from "../../../src/ports/named-locks.ts";
+import { NodeWorld } from "../../simulation/node-world.ts";
+import { D } from "../../support/timing.ts";
+
+type Options = Partial<Pick<NodeOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;
+
+export const requestFor = (name: string, client: string | null): LockRequest => ({ name, client, wants: "lock" });
+
+export class LockPods {
+  readonly world: NodeWorld;
+  readonly #locks = new Map<TenureNode, NodeLocks>();
+
+  constructor(world: NodeWorld) {
+    this.world = world;
+  }
+
+  /** Resolves once the group grants named locks. */
+  static async start(size: number, options: Options = {}): Promise<LockPods> {
+    const pods = new LockPods(await NodeWorld.formed(size, options));
+    await pods.acquire(0, "warm-up", "setup");
+    pods.locks(0).resign("warm-up", "setup", null, 0);
+    await pods.world.run(D);
+    return pods;
+  }
+
+  /** The leader, followed by the other pods. */
+  get byRole(): readonly number[] {
+    const leader = this.world.leader();
+    return [leader, ...this.world.ordinals().filter((pod) => pod !== leader)];
+  }
+
+  locks(pod: number): NodeLocks {
+    const node = this.world.node(pod);
+    const locks = this.#locks.get(node) ?? new NodeLocks(node, new NodeApplication(node));
+    this.#locks.set(node, locks);
+    return locks;
+  }
+
+  request(pod: number, name: string, client: string | null): LockResponse {
+    return this.locks(pod).ask(requestFor(name, client)).answer;
+  }
+
+  /** Polls until the client holds the lock, and returns how long that took in ms. */
+  async acquire(pod: number, name: string, client: string | null): Promise<number> {
+    const from = this.world.clock.nowMs;
+    await this.world.until(`${client} holds ${name}`, () => this.request(pod, name, client).isLeader, 20 * D);
+    return this.world.clock.nowMs - from;
+  }
+
+  /** Acquires the locks for a connected client, which keeps them without polling. */
+  async holdAll(pod: number, names: readonly string[], client = "holder"): Promise<void> {
+    this.locks(pod).connects(client);
+    const holdsAll = (): boolean => names.map((name) => this.request(pod, name, client).isLeader).every(Boolean);
+    await this.world.until(`${client} holds ${names.length} locks`, holdsAll, 20 * D);
+  }
+
+  held(pod: number): readonly string[] {
+    const { held } = this.locks(pod).list();
+    return held.map(({ name }) => name);
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Safety of named locks, in true time and across groups and reinstalls: at most one client works under each lock, its
+ * tokens rise, and a set is in use with only one partition count at a time. Liveness is checked in lock-liveness.ts.
+ */
+import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
+import type { Scene } from "./checks.ts";
+import type { Machine } from "../machine.ts";
+import { check, ROUNDING_MS } from "../violation.ts";
+
+export interface Hold {
+  readonly machine: Machine;
+  readonly client: string;
+  readonly lock: string;
+  readonly token: FencingToken;
+  /** The partition count of the share that the lock belongs to; null for a lock that was requested by name. */
+  readonly of: number | null;
+  /** The latest deadline that the client has received, on the holder clock of its machine. */
+  deadline: HolderMs;
+}
+
+/** The latest hold of a lock. Earlier holds had ended when it was granted, so they need no further checks. */
+interface LockState {
+  readonly hold: Hold;
+  /** When the client stopped working, in true time; null if it works until its deadline. */
+  stoppedAtMs: number | null;
+  keepMs: number;
+}
+
+export class NamedLockChecks {
+  readonly #scene: Scene;
+  readonly #locks = new Map<string, LockState>();
+  /** Keep times are enforced from this instant on. They are not guaranteed across sidecar failures. */
+  keepsFromMs = Infinity;
+  /** How often a lock was granted under a new token. */
+  moves = 0;
+
+  constructor(scene: Scene) {
+    this.#scene = scene;
+  }
+
+  /** Records a grant or a renewal before the client acts on it, and returns the hold that it belongs to. */
+  granted(grant: Hold): Hold {
+    const { lock, token, client, deadline } = grant;
+    const state = this.#locks.get(lock);
+    if (state?.hold.token === token && state.hold.client === client) {
+      if (deadline > state.hold.deadline) state.hold.deadline = deadline;
+      return state.hold;
+    }
+    if (state !== undefined) this.#checkSuccession(state, grant);
+    if (grant.of !== null) this.#checkPartitionCount(grant);
+    this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0 });
+    this.moves += 1;
+    const { agenda, transcript } = this.#scene;
+    const leftMs = deadline - grant.machine.holderNow();
+    const words = (): string => `${client} acquires ${lock} with token ${token} for ${leftMs.toFixed(0)} ms`;
+    transcript.add(agenda.nowMs, grant.machine.position, lock.length, words);
+    return grant;
+  }
+
+  /** The client has stopped working under this token. */
+  stopped(lock: string, token: FencingToken): void {
+    const state = this.#locks.get(lock);
+    if (state?.hold.token === token) state.stoppedAtMs ??= this.#scene.agenda.nowMs;
+  }
+
+  /** The sidecar has accepted a release with a keep time. */
+  kept(lock: string, keepMs: number): void {
+    const state = this.#locks.get(lock);
+    if (state !== undefined) state.keepMs = keepMs;
+  }
+
+  /** Every client process is gone, as after an uninstall. The tokens are remembered, as a fenced store would. */
+  stopAll(): void {
+    for (const { hold } of this.#locks.values()) this.stopped(hold.lock, hold.token);
+  }
+
+  get isAnyActive(): boolean {
+    return [...this.#locks.values()].some(({ hold }) => this.isActive(hold));
+  }
+
+  isActive(hold: Hold): boolean {
+    const state = this.#locks.get(hold.lock);
+    return state?.hold === hold && state.stoppedAtMs === null && hold.machine.holderNow() < hold.deadline;
+  }
+
+  /** The true time until which the lock was, or will be, in use or kept, assuming the slowest clock. */
+  busyUntilMs(lock: string): number {
+    const { agenda, honestDrift } = this.#scene;
+    const state = this.#locks.get(lock);
+    if (state === undefined) return 0;
+    if (state.stoppedAtMs !== null) return state.stoppedAtMs + state.keepMs / (1 - honestDrift);
+    const { machine, deadline } = state.hold;
+    return agenda.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
+  }
+
+  #checkSuccession({ hold: previous, stoppedAtMs, keepMs }: LockState, grant: Hold): void {
+    const { agenda, honest, honestDrift } = this.#scene;
+    const { lock, token, client } = grant;
+    const leftMs = previous.deadline - previous.machine.holderNow();
+    check(
+      !honest || previous.client === client || !this.isActive(previous) || leftMs < ROUNDING_MS,
+      "named exclusion",
+      () => `${describe(grant)} is granted while ${describe(previous)} is valid for another ${leftMs.toFixed(0)} ms`,
+    );
+    check(token > previous.token, "named token", () => `${describe(grant)} follows ${describe(previous)}`);
+    if (stoppedAtMs === null || stoppedAtMs < this.keepsFromMs) return;
+    const keptMs = agenda.nowMs - stoppedAtMs;
+    check(
+      keptMs >= keepMs / (1 + honestDrift) - ROUNDING_MS,
+      "keep time",
+      () => `${lock} is granted ${keptMs} ms after it was released with a keep time of ${keepMs} ms`,
+    );
+  }
+
+  /** With two partition counts, one key would belong to two locks. */
+  #checkPartitionCount(grant: Hold): void {
+    if (!this.#scene.honest) return;
+    for (const { hold } of this.#locks.values()) {
+      check(
+        hold.of === null || hold.of === grant.of || !this.isActive(hold),
+        "named exclusion",
+        () => `${describe(grant)} of ${grant.of} is granted while ${describe(hold)} of ${hold.of} is valid`,
+      );
+    }
+  }
+}
+
+function describe({ lock, token, client, machine }: Hold): string {
+  return `${lock} (token ${token}, ${client} on n${machine.position})`;
+}

@@ -1,0 +1,17 @@
+/**
+ * The simulated network carries objects, whereas a real receiver closes the connection if a message fails its schema.
+ * This check is a spectator, not one of `Checks`, because the schemas cannot be bundled for the playground.
+ */
+import * as v from "valibot";
+import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
+import { NOBODY, type Spectator } from "../spectator.ts";
+import { check } from "../violation.ts";
+
+export const WIRE_CHECKS: Spectator = {
+  ...NOBODY,
+  sent(from, _to, message) {
+    const { issues } = v.safeParse(MESSAGE_SCHEMAS[message.kind], message, { abortEarly: true });
+    if (issues === undefined) return;
+    check(false, "bounds", () => `n${from} sends an invalid ${message.kind}: ${v.summarize(issues)}`);
+  },
+};

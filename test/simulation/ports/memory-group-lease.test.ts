@@ -1,0 +1,42 @@
+/** What the group lease in memory can be told to do to a request. The rest is in its contract. */
+import { describe, expect, it } from "vitest";
+import type { GroupRecord } from "../../../src/ports/group-lease.ts";
+import { ANSWER_LOST, type Journey, MemoryGroupLease, PROMPT } from "./memory-group-lease.ts";
+
+const RECORD: GroupRecord = {
+  groupId: "a".repeat(32),
+  tokenBase: 1,
+  isReleased: false,
+  durationMs: 15_000,
+  leader: null,
+  holder: null,
+};
+
+describe("a group lease in memory", () => {
+  it("writes though the answer is lost", async () => {
+    const lease = new MemoryGroupLease();
+    await expect(lease.connect(() => ANSWER_LOST).write(RECORD, null)).rejects.toThrow("no answer");
+    expect(lease.object?.record).toEqual(RECORD);
+  });
+
+  it("lands a write late, unless somebody else was first", async () => {
+    for (const isOvertaken of [false, true]) {
+      const due = new Map<number, () => void>();
+      const lease = new MemoryGroupLease((delayMs, action) => void due.set(delayMs, action));
+      const slow: Journey = { thereMs: 9, backMs: 0, patienceMs: 5 };
+      const written = lease.connect(() => slow).write(RECORD, null);
+      due.get(5)?.();
+      await expect(written).rejects.toMatchObject({ code: "group_lease_unavailable" });
+      expect(lease.object).toBeNull();
+      if (isOvertaken) lease.put(null);
+      due.get(9)?.();
+      expect(lease.object?.record).toEqual(isOvertaken ? null : RECORD);
+    }
+  });
+
+  it("refuses to read another program's object", async () => {
+    const lease = new MemoryGroupLease();
+    lease.put("foreign");
+    await expect(lease.connect(() => PROMPT).read()).rejects.toMatchObject({ code: "group_lease_foreign" });
+  });
+});
