@@ -1,28 +1,25 @@
-/** What `npm test` runs of the tests that take long. `npm test -- --all` runs all. */
+/** Selects the slow tests that `npm test` runs. `npm test -- --all` runs all of them. */
 
-/**
- * Of the tests that start real processes, one for each promise: a file of test/process, and words from the title of the
- * test.
- */
+/** One process test for each guarantee, given as a file in test/process and a substring of the test's title. */
 export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
-  // Failover, and two holders never at once: the old one is dead, or wakes up too late.
-  ["group", "replace a killed holder"],
-  ["group", "replace a paused holder"],
-  // Handover: at a SIGTERM, when the application has said that it stopped.
+  // Failover with mutual exclusion, when the old leader has crashed or resumes too late.
+  ["group", "replace a killed leader"],
+  ["group", "replace a paused leader"],
+  // Handover after SIGTERM, once the application has confirmed that it stopped.
   ["drain", "keeps the lease until the application confirms"],
-  // Pods that come back, are replaced one by one, or are all lost at once.
-  ["restart", "comes back as the same group"],
-  ["membership", "of 3 pods keeps a holder"],
-  ["membership", "of everybody: the pods of today"],
-  // Pods of the first released version, which this one cannot talk to, are replaced.
-  ["released", "which has been here before"],
-  // Strangers do not keep a peer out.
-  ["bad-peers", "are a thousand and idle"],
-  // The worker of the README, through a drain, a crash and a step that takes too long.
+  // Pods that restart, are replaced one by one, or are all lost simultaneously.
+  ["restart", "restarts as the same group"],
+  ["membership", "of 3 pods preserves the group"],
+  ["membership", "all pods makes the new pods bootstrap"],
+  // An upgrade from the first release, whose peer protocol is incompatible.
+  ["released", "even if the current version ran before"],
+  // A connection flood does not lock out a peer.
+  ["bad-peers", "with a thousand idle connections"],
+  // The README's worker, through a drain, a crash and a step that outlasts its deadline.
   ["examples", "in python"],
 ];
 
-/** Tests that compute for minutes, and wait for nothing. */
+/** CPU-bound tests that run for minutes. */
 export const COMPUTING: readonly string[] = ["test/model/model.test.ts", "test/simulation/sample.test.ts"];
 
 /** The slowest files. They start first, so that none of them runs alone at the end. */

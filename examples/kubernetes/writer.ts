@@ -1,4 +1,4 @@
-/** Writes to a store each second, with the token that it has from tenure-run. */
+/** Writes to a store once per second, using the fencing token that tenure-run provides. */
 import { setTimeout as delay } from "node:timers/promises";
 
 const { STORE_URL: store = "", TENURE_TOKEN: token = "", HOSTNAME: pod } = process.env;

@@ -1,9 +1,9 @@
 /**
- * A file that refuses stale tokens. It stores one value with the highest token that wrote it, and both are replaced
- * together. An equal token is accepted, because a holder writes more than once.
+ * A file that rejects writes with stale fencing tokens. It stores one value together with the highest token seen, and
+ * replaces both atomically. An equal token is accepted, because a holder writes more than once.
  *
- * Use one process for each file: the check and the write must be one step. With a database, that is a transaction; see
- * fence.sql.
+ * Only one process may use each file, because the check and the write must be atomic. A database achieves that with a
+ * transaction; see fence.sql.
  */
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -15,28 +15,34 @@ export interface Fenced {
 
 export class FencedFile {
   readonly #path: string;
-  #now: Fenced;
+  #current: Fenced;
 
-  /** A file that is not there counts as never written; one that cannot be read is an error, never "empty". */
+  /**
+   * A missing file is treated as never written. An unreadable file throws, because treating it as empty would reset the
+   * fence.
+   */
   constructor(path: string) {
     this.#path = path;
-    this.#now = load(path);
+    this.#current = load(path);
   }
 
   read(): Fenced {
-    return this.#now;
+    return this.#current;
   }
 
-  /** False when a later holder was here first. After an error, nobody knows what is on the disk: end the process. */
+  /**
+   * Returns false if a higher token has already written. If this throws, the state on disk is unknown: exit the
+   * process.
+   */
   write(token: number, value: string): boolean {
     if (!Number.isSafeInteger(token) || token < 1) throw new RangeError(`not a fencing token: ${token}`);
-    if (token < this.#now.token) return false;
+    if (token < this.#current.token) return false;
     const next = { token, value };
     const temporary = `${this.#path}.tmp`;
     writeFileSync(temporary, JSON.stringify(next), { flush: true });
     renameSync(temporary, this.#path);
     syncDirectory(dirname(this.#path));
-    this.#now = next;
+    this.#current = next;
     return true;
   }
 }
@@ -57,7 +63,7 @@ function load(path: string): Fenced {
   return { token, value };
 }
 
-/** A rename is durable once its directory is. */
+/** A rename is durable only after its directory has been synced. */
 function syncDirectory(path: string): void {
   const directory = openSync(path, "r");
   fsyncSync(directory);

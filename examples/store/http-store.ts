@@ -1,11 +1,11 @@
 /**
- * A store over HTTP that refuses writes with an older fencing token.
+ * An HTTP store that rejects writes with a stale fencing token.
  *
- *   PUT / with the header Fencing-Token    204 written; 409 a later holder was here; 428 no token
- *   GET /                                  the value, with the token that wrote it
+ *   PUT / with a Fencing-Token header    204 written; 409 stale token; 428 missing token
+ *   GET /                                 returns the value and the token that wrote it
  *
- * Run it with `node examples/store/http-store.ts`. HOST (default 127.0.0.1), PORT (default 8080), FILE (default
- * ./fenced.json). It has no users and no TLS.
+ * Run it with `node examples/store/http-store.ts`. The settings are HOST (default 127.0.0.1), PORT (default 8080) and
+ * FILE (default ./fenced.json). The server has no authentication and no TLS.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { FencedFile, type Fenced } from "./fenced-file.ts";
@@ -14,17 +14,17 @@ const MAX_BODY_BYTES = 65_536;
 /** A token is an integer from 1 to 2^53 - 1, in decimal digits. */
 const TOKEN = /^[1-9]\d{0,15}$/;
 
-/** What the server needs of a store. */
+/** The storage backend of the server. */
 export interface TokenStore {
   read(): Fenced;
-  /** False: refused. */
+  /** Returns false if the token is stale. */
   write(token: number, value: string): boolean | Promise<boolean>;
 }
 
 export function createStore(store: TokenStore): Server {
   return createServer((req, res) => {
     serve(store, req, res).catch((error: unknown) => {
-      // After an error, nobody knows what is on the disk. The next start reads it again.
+      // After an error the state on disk is unknown, so crash. The next start reloads the file.
       process.nextTick(() => {
         throw error;
       });
@@ -36,19 +36,19 @@ async function serve(store: TokenStore, req: IncomingMessage, res: ServerRespons
   if (req.method === "GET") {
     const { token, value } = store.read();
     res.setHeader("Fencing-Token", token);
-    return answer(res, 200, value);
+    return respond(res, 200, value);
   }
-  if (req.method !== "PUT") return answer(res, 405, "GET and PUT only\n");
-  const given = req.headers["fencing-token"];
-  const token = typeof given === "string" && TOKEN.test(given) ? Number(given) : Number.NaN;
-  if (!Number.isSafeInteger(token)) return answer(res, 428, "a write needs the header Fencing-Token\n");
+  if (req.method !== "PUT") return respond(res, 405, "only GET and PUT are supported\n");
+  const header = req.headers["fencing-token"];
+  const token = typeof header === "string" && TOKEN.test(header) ? Number(header) : Number.NaN;
+  if (!Number.isSafeInteger(token)) return respond(res, 428, "a write requires a valid Fencing-Token header\n");
   const value = await readText(req);
-  if (value === null) return answer(res, 413, "the value is too long\n");
-  if (await store.write(token, value)) return answer(res, 204, "");
-  return answer(res, 409, `token ${token} is stale: ${store.read().token} was here\n`);
+  if (value === null) return respond(res, 413, "the value is too long\n");
+  if (await store.write(token, value)) return respond(res, 204, "");
+  return respond(res, 409, `token ${token} is stale: the highest token is ${store.read().token}\n`);
 }
 
-/** Null: too long, or cut off on the way. */
+/** Returns null if the body is too large or the request was aborted. */
 async function readText(req: IncomingMessage): Promise<string | null> {
   const chunks: Buffer[] = [];
   let bytes = 0;
@@ -65,7 +65,7 @@ async function readText(req: IncomingMessage): Promise<string | null> {
   return Buffer.concat(chunks).toString();
 }
 
-function answer(res: ServerResponse, status: number, text: string): void {
+function respond(res: ServerResponse, status: number, text: string): void {
   res.writeHead(status, { "Content-Type": "text/plain; charset=utf-8" });
   res.end(text);
 }
@@ -73,8 +73,8 @@ function answer(res: ServerResponse, status: number, text: string): void {
 if (import.meta.main) {
   const { HOST = "127.0.0.1", PORT = "8080", FILE = "fenced.json" } = process.env;
   const server = createStore(new FencedFile(FILE)).listen(Number(PORT), HOST, () => {
-    console.log(`http://${HOST}:${PORT}/ writes to ${FILE}`);
+    console.log(`listening on http://${HOST}:${PORT}/ and writing to ${FILE}`);
   });
-  // The first process of a container hears no signal that it does not ask for.
+  // PID 1 in a container ignores signals for which it has no handler.
   process.once("SIGTERM", () => server.close());
 }

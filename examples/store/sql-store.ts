@@ -1,6 +1,7 @@
 /**
- * A table that refuses stale tokens, with the SQLite of Node 24. Check and write are one statement; if no row changed,
- * the write was refused. For more than one row, keep the token in a table of its own: see fence.sql.
+ * A table that rejects stale fencing tokens, using the SQLite module of Node 24. One statement performs both the check
+ * and the write; if it changes no row, the token was stale. To protect several rows, keep the token in a separate
+ * table; see fence.sql.
  */
 import { DatabaseSync } from "node:sqlite";
 
@@ -24,9 +25,9 @@ export class SqlStore {
     return { token: Number(row?.["token"]), value: String(row?.["value"]) };
   }
 
-  /** False when a later holder was here first. */
+  /** Returns false if a higher token has already written. */
   write(token: number, value: string): boolean {
-    // As BigInt: node:sqlite binds a number as a float.
+    // Pass a BigInt, because node:sqlite binds a number as a float.
     const { changes } = this.#database.prepare(WRITE).run({ id: 1, value, token: BigInt(token) });
     return changes === 1;
   }

@@ -1,4 +1,4 @@
-/** A scheduler in JavaScript, for each pod: every two seconds, one of them writes the report. */
+/** Every pod runs this scheduler. Every two seconds, one of them writes the report. */
 import cron from "node-cron";
 // In your project: import { runCoordinator } from "tenure-client";
 import { runCoordinator } from "../../clients/typescript/src/index.ts";

@@ -1,38 +1,38 @@
 /**
- * A web service that only the leader provides, in TypeScript for Node 24, without packages. The Service of the leader
- * sends the requests here while this pod holds the lock.
+ * A web service that only the leader serves, in TypeScript for Node 24 with no dependencies. The leader Service routes
+ * requests to this pod while it holds the lock.
  *
- * TENURE_URL: the lock API.
+ * TENURE_URL is the address of the sidecar's lock API.
  */
 import { createServer, type ServerResponse } from "node:http";
 
 const { TENURE_URL: tenure = "http://127.0.0.1:4040" } = process.env;
 
-/** The fields of `/leader` that matter here. */
+/** The fields of the `/leader` response that this example uses. */
 interface Leader {
   readonly isLeader: boolean;
   readonly self?: string;
   readonly token?: number | null;
 }
 
-async function ask(): Promise<Leader> {
+async function fetchLeader(): Promise<Leader> {
   const response = await fetch(`${tenure}/leader`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
   return response === null ? { isLeader: false } : ((await response.json()) as Leader);
 }
 
 // [docs]
-async function answer(response: ServerResponse): Promise<void> {
-  const { isLeader, self, token } = await ask();
+async function handleRequest(response: ServerResponse): Promise<void> {
+  const { isLeader, self, token } = await fetchLeader();
   if (isLeader) response.end(`${self} leads with token ${token}\n`);
-  // The client's next try is a new connection, which goes to the new holder.
+  // Close the connection, so that the client's retry is routed to the new leader.
   else response.writeHead(503, { Connection: "close" }).end("another pod leads\n");
 }
 
-const server = createServer((_, response) => void answer(response));
+const server = createServer((_, response) => void handleRequest(response));
 server.listen(8080);
 
 process.once("SIGTERM", () => {
-  // Called when no request is under way any more, so this is true: "I have stopped".
+  // The callback runs once no request is in flight, so it is safe to confirm that the work has stopped.
   server.close(() => void fetch(`${tenure}/resign`, { method: "POST" }).catch(() => null));
 });
 // [/docs]

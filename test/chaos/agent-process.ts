@@ -1,65 +1,65 @@
-/** An agent as the test-bed sees it: questions with answers. When the agent ends, open questions are rejected. */
-import type { AgentAnswer, AgentCounts, AgentOrder, Got } from "./agent-talk.ts";
+/** The test bed's RPC client for an agent (agent.ts). Pending requests are rejected when the agent exits. */
+import type { AgentResponse, AgentCounts, AgentCommand, HttpResult } from "./agent-talk.ts";
 import { HelperProcess } from "./helper-process.ts";
 
-interface Owed {
-  readonly resolve: (result: AgentCounts | Got | string | null) => void;
+interface PendingRequest {
+  readonly resolve: (result: AgentCounts | HttpResult | string | null) => void;
   readonly reject: (error: Error) => void;
 }
 
 export class Agent {
   readonly #process: HelperProcess;
-  readonly #owed = new Map<number, Owed>();
-  #last = 0;
+  readonly #pending = new Map<number, PendingRequest>();
+  #lastId = 0;
 
   constructor(enter: readonly string[], env: Readonly<Record<string, string>>) {
     this.#process = new HelperProcess({
       script: "agent.ts",
       enter,
       env,
-      // agent.ts sends nothing else.
-      heard: (message) => this.#settle(message as AgentAnswer),
+      // agent.ts sends no other message type.
+      onMessage: (message) => this.#settle(message as AgentResponse),
       ended: (_signal, stderr) => {
-        for (const { reject } of this.#owed.values()) reject(new Error(`the agent ended; ${stderr}`));
-        this.#owed.clear();
+        for (const { reject } of this.#pending.values()) reject(new Error(`the agent exited: ${stderr}`));
+        this.#pending.clear();
       },
     });
   }
 
-  async order(order: Exclude<AgentOrder, { do: "counts" | "get" | "certificate" }>): Promise<void> {
-    await this.#ask(order);
+  async command(command: Exclude<AgentCommand, { do: "counts" | "get" | "certificate" }>): Promise<void> {
+    await this.#request(command);
   }
 
   async counts(): Promise<AgentCounts> {
-    return (await this.#ask({ do: "counts" })) as AgentCounts;
+    return (await this.#request({ do: "counts" })) as AgentCounts;
   }
 
-  async get(port: number, path: string): Promise<Got> {
-    return (await this.#ask({ do: "get", port, path })) as Got;
+  async get(port: number, path: string): Promise<HttpResult> {
+    return (await this.#request({ do: "get", port, path })) as HttpResult;
   }
 
   async certificate(host: string, port: number): Promise<string> {
-    return (await this.#ask({ do: "certificate", host, port })) as string;
+    return (await this.#request({ do: "certificate", host, port })) as string;
   }
 
   async crash(): Promise<void> {
     await this.#process.crash();
   }
 
-  #ask(order: AgentOrder): Promise<AgentCounts | Got | string | null> {
-    this.#last += 1;
-    const id = this.#last;
+  #request(command: AgentCommand): Promise<AgentCounts | HttpResult | string | null> {
+    this.#lastId += 1;
+    const id = this.#lastId;
     return new Promise((resolve, reject) => {
-      if (!this.#process.running) return reject(new Error("the agent has ended"));
-      this.#owed.set(id, { resolve, reject });
-      this.#process.send({ id, order });
+      if (!this.#process.running) return reject(new Error("the agent has exited"));
+      this.#pending.set(id, { resolve, reject });
+      this.#process.send({ id, command });
     });
   }
 
-  #settle(answer: AgentAnswer): void {
-    const owed = this.#owed.get(answer.id);
-    this.#owed.delete(answer.id);
-    if ("error" in answer) owed?.reject(new Error(answer.error));
-    else owed?.resolve(answer.result);
+  #settle(response: AgentResponse): void {
+    const pending = this.#pending.get(response.id);
+    this.#pending.delete(response.id);
+    if ("error" in response) pending?.reject(new Error(response.error));
+    else pending?.resolve(response.result);
   }
 }

@@ -1,24 +1,27 @@
-/** The messages between the test-bed and an agent, the helper in each pod's network. */
+/** The IPC messages between the test bed and an agent, the helper process in each pod's network namespace. */
 import type { DnsPeer } from "../support/dns-server.ts";
 
-export type AgentOrder =
-  /** Where everyone listens; links to `proxied` lead through this agent, by the file that the pod's sidecar reads. */
+export type AgentCommand =
+  /**
+   * Publishes the peer addresses. Connections to `proxied` peers are routed through this agent by `cablesFile`, which
+   * the pod's sidecar reads.
+   */
   | {
       readonly do: "peers";
       readonly peers: readonly DnsPeer[];
       readonly proxied: readonly string[];
       readonly cablesFile: string;
-      /** No peer can be dialled but through this agent. */
+      /** Whether peers are reachable only through this agent. */
       readonly isStrict: boolean;
     }
-  /** Every chunk waits, in each direction, for between `minMs` and `maxMs`; the order within a connection stays. */
+  /** Delays each chunk by `minMs` to `maxMs` in each direction, preserving the order within a connection. */
   | { readonly do: "delay"; readonly minMs: number; readonly maxMs: number }
-  /** Breaks what goes through this agent's links. */
+  /** Closes all connections that this agent proxies. */
   | { readonly do: "drop" }
   | { readonly do: "counts" }
-  /** GET from a port of this pod. */
+  /** Sends a GET request to a port of this pod. */
   | { readonly do: "get"; readonly port: number; readonly path: string }
-  /** The fingerprint of the certificate that is shown at a port of this pod. */
+  /** Returns the fingerprint of the certificate that a port of this pod presents. */
   | { readonly do: "certificate"; readonly host: string; readonly port: number };
 
 export interface AgentCounts {
@@ -28,17 +31,17 @@ export interface AgentCounts {
   readonly connections: number;
 }
 
-export interface Got {
+export interface HttpResult {
   readonly status: number;
   readonly date: string | null;
   readonly text: string;
 }
 
-export interface AgentQuestion {
+export interface AgentRequest {
   readonly id: number;
-  readonly order: AgentOrder;
+  readonly command: AgentCommand;
 }
 
-export type AgentAnswer =
-  | { readonly id: number; readonly result: AgentCounts | Got | string | null }
+export type AgentResponse =
+  | { readonly id: number; readonly result: AgentCounts | HttpResult | string | null }
   | { readonly id: number; readonly error: string };

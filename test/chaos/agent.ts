@@ -1,6 +1,7 @@
 /**
- * The helper in each pod's network: it has a DNS server, links through a proxy, and asks questions for the test-bed,
- * which is in another network. Without orders it delays and changes nothing.
+ * The helper process in each pod's network namespace. It runs a DNS server, proxies peer connections, and sends
+ * requests on behalf of the test bed, which runs in another namespace. It does not delay or alter traffic until it
+ * receives a command.
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -10,7 +11,7 @@ import { messageOf } from "../../src/base/errors.ts";
 import { NOWHERE } from "../support/cables.ts";
 import { SERVICE } from "../support/local-group.ts";
 import { startDnsServer } from "../support/dns-server.ts";
-import type { AgentAnswer, AgentCounts, AgentOrder, AgentQuestion, Got } from "./agent-talk.ts";
+import type { AgentResponse, AgentCounts, AgentCommand, AgentRequest, HttpResult } from "./agent-talk.ts";
 import { type Delay, Link } from "../support/link.ts";
 
 const TIMEOUT_MS = 3_000;
@@ -24,7 +25,7 @@ async function setPeers({
   proxied,
   cablesFile,
   isStrict,
-}: AgentOrder & { readonly do: "peers" }): Promise<void> {
+}: AgentCommand & { readonly do: "peers" }): Promise<void> {
   const cables: Record<string, number> = isStrict ? { ...NOWHERE } : {};
   for (const { name, host, port } of peers) {
     if (!proxied.includes(name)) continue;
@@ -47,7 +48,7 @@ function countsNow(): AgentCounts {
   };
 }
 
-function fetchFrom(port: number, path: string): Promise<Got> {
+function fetchFrom(port: number, path: string): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
     const sent = get({ host: "127.0.0.1", port, path, agent: false, timeout: TIMEOUT_MS }, (response) => {
       let text = "";
@@ -57,12 +58,12 @@ function fetchFrom(port: number, path: string): Promise<Got> {
         resolve({ status: response.statusCode ?? 0, date: response.headers.date ?? null, text }),
       );
     });
-    sent.once("timeout", () => sent.destroy(new Error(`${path}: no answer in ${TIMEOUT_MS} ms`)));
+    sent.once("timeout", () => sent.destroy(new Error(`${path}: no response within ${TIMEOUT_MS} ms`)));
     sent.once("error", reject);
   });
 }
 
-/** TLS 1.3 shows the server's certificate before it asks for ours. */
+/** No client certificate is needed: a TLS 1.3 handshake completes for the client before the server validates it. */
 function fingerprintAt(host: string, port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, rejectUnauthorized: false, timeout: TIMEOUT_MS }, () => {
@@ -70,18 +71,18 @@ function fingerprintAt(host: string, port: number): Promise<string> {
       socket.destroy();
       resolve(fingerprint256);
     });
-    socket.once("timeout", () => socket.destroy(new Error("no certificate in time")));
+    socket.once("timeout", () => socket.destroy(new Error("timed out waiting for the certificate")));
     socket.once("error", reject);
   });
 }
 
-async function carryOut(order: AgentOrder): Promise<AgentCounts | Got | string | null> {
-  switch (order.do) {
+async function execute(command: AgentCommand): Promise<AgentCounts | HttpResult | string | null> {
+  switch (command.do) {
     case "peers":
-      await setPeers(order);
+      await setPeers(command);
       return null;
     case "delay":
-      delay = order;
+      delay = command;
       return null;
     case "drop":
       for (const link of links.values()) link.drop();
@@ -89,22 +90,22 @@ async function carryOut(order: AgentOrder): Promise<AgentCounts | Got | string |
     case "counts":
       return countsNow();
     case "get":
-      return fetchFrom(order.port, order.path);
+      return fetchFrom(command.port, command.path);
     case "certificate":
-      return fingerprintAt(order.host, order.port);
+      return fingerprintAt(command.host, command.port);
     default:
-      return unreachable(order);
+      return unreachable(command);
   }
 }
 
-function tell(answer: AgentAnswer): void {
-  if (process.connected) process.send?.(answer);
+function respond(response: AgentResponse): void {
+  if (process.connected) process.send?.(response);
 }
 
-process.on("message", ({ id, order }: AgentQuestion) => {
-  carryOut(order).then(
-    (result) => tell({ id, result }),
-    (error: unknown) => tell({ id, error: messageOf(error) }),
+process.on("message", ({ id, command }: AgentRequest) => {
+  execute(command).then(
+    (result) => respond({ id, result }),
+    (error: unknown) => respond({ id, error: messageOf(error) }),
   );
 });
 process.on("disconnect", () => process.exit(0));

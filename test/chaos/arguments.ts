@@ -1,4 +1,4 @@
-/** The command line of the chaos test-bed. */
+/** Parses the command line of the chaos tests. */
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors.ts";
 import { SLOW } from "./clock.ts";
@@ -8,7 +8,7 @@ export interface CampaignRequest {
   readonly kind: "run" | "plan";
   readonly seed: number;
   readonly minutes: number;
-  /** Ends after so many rounds, if that is sooner; null: when the time is up. */
+  /** Stops after this many rounds or at the time limit, whichever comes first. Null means no round limit. */
   readonly rounds: number | null;
   readonly nodes: number;
   readonly kinds: readonly FaultKind[];
@@ -16,46 +16,46 @@ export interface CampaignRequest {
   readonly loopback: boolean;
   readonly namedLocks: boolean;
   readonly slowRate: number;
-  /** Null: dist/main.js, built again when it is stale. */
+  /** Null selects dist/main.js, which is rebuilt if it is stale. */
   readonly bundle: string | null;
-  /** Where everything is kept; null: only after a failure, in a new directory. */
+  /** The directory for the artifacts. If null, they are saved only after a failure, in a new directory. */
   readonly out: string | null;
   readonly peer: "etcd" | null;
 }
 
 export type Request =
-  CampaignRequest | { readonly kind: "help" } | { readonly kind: "fault"; readonly message: string };
+  CampaignRequest | { readonly kind: "help" } | { readonly kind: "error"; readonly message: string };
 
 const WIDTH = Math.max(...FAULT_KINDS.map((kind) => kind.length));
-const TABLE = FAULT_KINDS.map((kind) => `  ${kind.padEnd(WIDTH)}  ${rowOf(kind).about}`);
+const TABLE = FAULT_KINDS.map((kind) => `  ${kind.padEnd(WIDTH)}  ${rowOf(kind).description}`);
 
 export const HELP = `npm run verify -- chaos [options]
 
-Runs real sidecars under real faults, with a witness beside each of them, and checks that no two ever held at once.
+Injects faults into real sidecars, each with a witness application, and checks that no lock ever has two holders.
 Each witness contends for the default lock, for several named locks, and for a share of a partitioned set.
-As root on Linux every pod has a network of its own; without root, all are on loopback, and faults that need more are
-skipped and counted as skipped.
+As root on Linux, each pod gets its own network namespace. Otherwise all pods use loopback, and faults that need root
+are reported as skipped.
 
-  --seed S       of the schedule; one is drawn and printed else
-  --minutes M    how long, 3 unless said
-  --rounds R     end after so many rounds, if that is sooner
-  --nodes N      pods, 3 unless said
-  --fault A,B    only these kinds, see below; may be given again
-  --lease MS     D, 1000 unless said
-  --slow RATE    the rate of the slow pod's clock, ${SLOW} unless said; below 0.9 exclusion is not promised any more
-  --loopback     no network namespaces, also as root
+  --seed S       seed of the fault schedule (default: random, and printed)
+  --minutes M    time limit (default: 3)
+  --rounds R     stop after R rounds, if that comes first
+  --nodes N      number of pods (default: 3)
+  --fault A,B    inject only these faults, listed below; can be repeated
+  --lease MS     lease duration (default: 1000)
+  --slow RATE    clock rate of the slow pod (default: ${SLOW}); mutual exclusion is not guaranteed below 0.9
+  --loopback     do not use network namespaces, even as root
   --no-named-locks
                  use the default lock only, without named locks and shares
-  --bundle FILE  the sidecar to test; by default dist/main.js, built again when it is stale
-  --out DIR      keep records, logs and the timeline there; after a failure they are kept anyway
-  --peer etcd    the same kills and pauses for tenure and for etcd's own client, side by side
-  --plan         print the first rounds of the schedule and start nothing
-  --help         print this
+  --bundle FILE  the sidecar to test (default: dist/main.js, rebuilt if stale)
+  --out DIR      save the records, logs and timeline in DIR; they are always saved after a failure
+  --peer etcd    compare tenure with etcdctl under the same kills and pauses
+  --plan         print the first rounds of the schedule without running them
+  --help         print this help
 
 Faults:
 ${TABLE.join("\n")}
 
-Exit status: 0 without a violation, 1 with one, 2 for a bad command line, 130 after Ctrl-C.
+Exit status: 0 on success, 1 for a violation or timeout, 2 for a usage error, 130 after Ctrl-C.
 `;
 
 const OPTIONS = {
@@ -82,7 +82,7 @@ export function readArguments(args: readonly string[]): Request {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS, strict: true, allowPositionals: false });
     if (values.help === true) return { kind: "help" };
-    if (values.peer !== undefined && values.peer !== "etcd") throw new Error("--peer knows etcd only");
+    if (values.peer !== undefined && values.peer !== "etcd") throw new Error("--peer supports only etcd");
     return {
       kind: values.plan === true ? "plan" : "run",
       seed: numberOf("seed", values.seed, Math.floor(Math.random() * MAX_SEED), 0, 2 ** 52),
@@ -99,15 +99,15 @@ export function readArguments(args: readonly string[]): Request {
       peer: values.peer ?? null,
     };
   } catch (error) {
-    return { kind: "fault", message: messageOf(error) };
+    return { kind: "error", message: messageOf(error) };
   }
 }
 
-/** The command that plays these rounds again. */
+/** Returns the command that replays these rounds. */
 export function replayOf(request: CampaignRequest, rounds: number): string {
   const { seed, nodes, leaseMs, loopback, namedLocks, kinds, slowRate } = request;
-  const isUsual = kinds.length === FAULT_KINDS.length && kinds.every((kind, at) => kind === FAULT_KINDS[at]);
-  const faults = isUsual ? "" : ` --fault ${kinds.join(",")}`;
+  const hasAllKinds = kinds.length === FAULT_KINDS.length && kinds.every((kind, at) => kind === FAULT_KINDS[at]);
+  const faults = hasAllKinds ? "" : ` --fault ${kinds.join(",")}`;
   const lease = leaseMs === 1_000 ? "" : ` --lease ${leaseMs}`;
   const slow = slowRate === SLOW ? "" : ` --slow ${slowRate}`;
   const where = loopback ? " --loopback" : "";
@@ -121,7 +121,7 @@ function kindsOf(lists: readonly string[]): readonly FaultKind[] {
   return lists
     .flatMap((list) => list.split(","))
     .map((text) => {
-      if (!isFaultKind(text)) throw new Error(`--fault ${text}: there is no such fault`);
+      if (!isFaultKind(text)) throw new Error(`--fault ${text}: unknown fault; see --help`);
       return text;
     });
 }
@@ -129,14 +129,14 @@ function kindsOf(lists: readonly string[]): readonly FaultKind[] {
 function numberOf(
   name: string,
   text: string | undefined,
-  usual: number,
+  fallback: number,
   low: number,
   high: number,
-  whole = true,
+  isInteger = true,
 ): number {
-  const value = text === undefined ? usual : Number(text);
-  if (text?.trim() === "" || !(value >= low && value <= high) || (whole && !Number.isInteger(value))) {
-    throw new Error(`--${name} takes a ${whole ? "whole " : ""}number from ${low} to ${high}, not ${text}`);
+  const value = text === undefined ? fallback : Number(text);
+  if (text?.trim() === "" || !(value >= low && value <= high) || (isInteger && !Number.isInteger(value))) {
+    throw new Error(`--${name} must be ${isInteger ? "an integer" : "a number"} from ${low} to ${high}, got ${text}`);
   }
   return value;
 }

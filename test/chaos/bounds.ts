@@ -1,14 +1,14 @@
 /**
- * Watches what sidecars use during the campaign: memory, descriptors, sockets, log volume. It also counts how often the
- * machine itself stood still.
+ * Monitors the resource usage of the sidecars during a campaign: memory, file descriptors, sockets and log volume. It
+ * also records stalls of the machine itself.
  *
- * Highest values are kept for each pod. A slow leak needs a long-lived process: leave out the faults that kill
- * (`--fault`).
+ * Peaks are tracked per pod. A slow leak shows only in a long-lived process, so use `--fault` to exclude the faults
+ * that kill processes when looking for one.
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { machineMs } from "../../demo/machine-clock.ts";
 import type { Pod } from "./pod.ts";
-import type { Span } from "./record.ts";
+import type { Interval } from "./record.ts";
 
 export interface Peak {
   readonly name: string;
@@ -16,26 +16,26 @@ export interface Peak {
   readonly descriptors: number;
   readonly sockets: number;
   readonly logBytes: number;
-  readonly longestLifeS: number;
+  readonly longestUptimeS: number;
 }
 
-/** Above what was ever seen, below what a leak needs an hour for. */
+/** Each limit is above the highest observed value, and low enough for a leak to reach it within an hour. */
 export const MAX_RESIDENT_MIB = 192;
 export const MAX_DESCRIPTORS = 160;
 export const MAX_SOCKETS = 120;
-/** For all sidecars together, per fault. A line is some 200 bytes. */
+/** The total for all sidecars, per fault. A log line is about 200 bytes. */
 export const MAX_LOG_BYTES_PER_FAULT = 40_000;
 
 const SAMPLE_MS = 2_000;
 const TICK_MS = 20;
-/** A timer that is later than this counts as a pause of the machine. */
+/** A timer that fires later than this indicates a stall of the machine. */
 const SLACK_MS = 25;
 
-export class Watch {
+export class ResourceMonitor {
   readonly #pods: readonly Pod[];
   readonly #peaks = new Map<string, Peak>();
-  readonly #births = new Map<number, number>();
-  readonly #stalls: Span[] = [];
+  readonly #startTimes = new Map<number, number>();
+  readonly #stalls: Interval[] = [];
   #sampler: NodeJS.Timeout | null = null;
   #ticker: NodeJS.Timeout | null = null;
 
@@ -65,22 +65,22 @@ export class Watch {
     });
   }
 
-  get stalls(): readonly Span[] {
+  get stalls(): readonly Interval[] {
     return this.#stalls;
   }
 
-  /** For how long of this span the machine stood still, as the test-bed itself felt it. */
-  stalledMs({ fromMs, toMs }: Span): number {
+  /** Returns how long the machine was stalled during the interval, as observed by the test bed's own timer. */
+  stalledMs({ fromMs, toMs }: Interval): number {
     return this.#stalls.reduce(
       (sum, stall) => sum + Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),
       0,
     );
   }
 
-  /** Every bound that was passed, in words. */
+  /** Describes each limit that was exceeded. */
   violations(faults: number): readonly string[] {
     const found = this.peaks.flatMap(({ name, residentMib, descriptors, sockets }) => [
-      ...(residentMib > MAX_RESIDENT_MIB ? [`${name} took ${residentMib.toFixed(0)} MiB of memory`] : []),
+      ...(residentMib > MAX_RESIDENT_MIB ? [`${name} used ${residentMib.toFixed(0)} MiB of memory`] : []),
       ...(descriptors > MAX_DESCRIPTORS ? [`${name} had ${descriptors} descriptors open`] : []),
       ...(sockets > MAX_SOCKETS ? [`${name} had ${sockets} sockets open`] : []),
     ]);
@@ -88,7 +88,7 @@ export class Watch {
     const perFault = logBytes / Math.max(1, faults);
     return perFault <= MAX_LOG_BYTES_PER_FAULT
       ? found
-      : [...found, `${perFault.toFixed(0)} bytes of log for each fault`];
+      : [...found, `${perFault.toFixed(0)} bytes of log output per fault`];
   }
 
   #sample(): void {
@@ -96,20 +96,20 @@ export class Watch {
       const pid = pod.sidecar?.child.pid;
       if (pid === undefined) continue;
       try {
-        this.#note(pod.name, pid);
+        this.#recordUsage(pod.name, pid);
       } catch {
-        // It has just ended.
+        // The process has just exited.
       }
     }
   }
 
-  #note(name: string, pid: number): void {
+  #recordUsage(name: string, pid: number): void {
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
     const residentMib = Number(/^VmRSS:\s+(\d+) kB$/mu.exec(status)?.[1] ?? 0) / 1_024;
     const open = readdirSync(`/proc/${pid}/fd`);
     const sockets = open.filter((fd) => linkOf(pid, fd).startsWith("socket:")).length;
-    const bornMs = this.#births.get(pid) ?? machineMs();
-    this.#births.set(pid, bornMs);
+    const startedMs = this.#startTimes.get(pid) ?? machineMs();
+    this.#startTimes.set(pid, startedMs);
     const before = this.#peaks.get(name);
     this.#peaks.set(name, {
       name,
@@ -117,7 +117,7 @@ export class Watch {
       descriptors: Math.max(before?.descriptors ?? 0, open.length),
       sockets: Math.max(before?.sockets ?? 0, sockets),
       logBytes: 0,
-      longestLifeS: Math.max(before?.longestLifeS ?? 0, (machineMs() - bornMs) / 1_000),
+      longestUptimeS: Math.max(before?.longestUptimeS ?? 0, (machineMs() - startedMs) / 1_000),
     });
   }
 }

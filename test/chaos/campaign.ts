@@ -1,6 +1,6 @@
 /**
- * One campaign: a test-bed, the rounds of a schedule, the verdict, the report. It stops at the first violation of
- * safety, and removes everything that it started.
+ * Runs one campaign: creates a test bed, runs the rounds of a schedule, checks the history and prints a report. The
+ * campaign stops at the first safety violation, and always cleans up.
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { machineMs } from "../../demo/machine-clock.ts";
 import { messageOf } from "../../src/base/errors.ts";
 import { type CampaignRequest, replayOf } from "./arguments.ts";
-import { Watch } from "./bounds.ts";
-import { keep, type ReportInput, renderReport, skippedKinds } from "./report.ts";
+import { ResourceMonitor } from "./bounds.ts";
+import { saveArtifacts, type ReportInput, renderReport, skippedKinds } from "./report.ts";
 import { Runner } from "./runner.ts";
 import { provokeWrites } from "./scene.ts";
 import { within } from "./wait.ts";
@@ -25,22 +25,22 @@ export interface CampaignResult {
 }
 
 const MS_PER_MINUTE = 60_000;
-/** H: a tenth of D, as in the other tests of real processes. */
+/** The heartbeat interval is a tenth of the lease duration, as in the other process tests. */
 const HEARTBEATS_PER_LEASE = 10;
 const PROGRESS_MS = 10_000;
-const FORMATION_PATIENCE_MS = 30_000;
+const BOOTSTRAP_TIMEOUT_MS = 30_000;
 const MAX_TRIES = 3;
-const RATE_PATIENCE_MS = 15_000;
+const RATE_TIMEOUT_MS = 15_000;
 /** Far more than named locks need after any fault, so that only a lock that is stuck exceeds it. */
-const WORKLOAD_PATIENCE_LEASES = 30;
-const MIN_WORKLOAD_PATIENCE_MS = 30_000;
+const WORKLOAD_TIMEOUT_LEASES = 30;
+const MIN_WORKLOAD_TIMEOUT_MS = 30_000;
 const WORKLOAD_POLL_MS = 100;
 
 export async function runCampaign(
   request: CampaignRequest,
   bundle: string,
   signal: AbortSignal,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<CampaignResult> {
   const { seed, nodes, leaseMs, kinds, loopback, namedLocks, slowRate } = request;
   const testbed = await Testbed.create({
@@ -53,16 +53,16 @@ export async function runCampaign(
     namedLocks,
     slowRate,
     bundle,
-    say,
+    print,
   });
-  const watch = new Watch(testbed.pods);
+  const monitor = new ResourceMonitor(testbed.pods);
   try {
-    const formed = await within(FORMATION_PATIENCE_MS, () => signal.aborted || testbed.holder !== null);
-    if (!formed) testbed.timeouts.push("no holder after the start");
-    watch.start();
-    return await new Campaign(request, testbed, watch, signal, say).run();
+    const formed = await within(BOOTSTRAP_TIMEOUT_MS, () => signal.aborted || testbed.holder !== null);
+    if (!formed) testbed.timeouts.push("no leader was elected after startup");
+    monitor.start();
+    return await new Campaign(request, testbed, monitor, signal, print).run();
   } finally {
-    watch.stop();
+    monitor.stop();
     await testbed.close();
   }
 }
@@ -70,56 +70,56 @@ export async function runCampaign(
 class Campaign {
   readonly #request: CampaignRequest;
   readonly #testbed: Testbed;
-  readonly #watch: Watch;
+  readonly #monitor: ResourceMonitor;
   readonly #signal: AbortSignal;
-  readonly #say: (text: string) => void;
+  readonly #print: (text: string) => void;
   readonly #notes: string[] = [];
   readonly #runner: Runner;
   readonly #fromMs = machineMs();
-  #saidMs = 0;
+  #lastProgressMs = 0;
 
   constructor(
     request: CampaignRequest,
     testbed: Testbed,
-    watch: Watch,
+    monitor: ResourceMonitor,
     signal: AbortSignal,
-    say: (text: string) => void,
+    print: (text: string) => void,
   ) {
     this.#request = request;
     this.#testbed = testbed;
-    this.#watch = watch;
+    this.#monitor = monitor;
     this.#signal = signal;
-    this.#say = say;
+    this.#print = print;
     this.#runner = new Runner(testbed, (text) => void this.#notes.push(text));
   }
 
   async run(): Promise<CampaignResult> {
-    // The first faults must already meet locks that are held.
+    // Locks must already be held when the first faults are injected.
     await this.#awaitNamedLocks("the start");
     const rounds = await this.#rounds();
     const isSafe = safetyOf(this.#testbed, this.#runner).length === 0;
     if (isSafe) await this.#awaitNamedLocks("the last fault was healed");
     const unexercised = isSafe ? await this.#awaitCoverage() : [];
     await this.#measureRates();
-    const verdict = verdictOf(this.#testbed, this.#runner, this.#watch, this.#fromMs, unexercised);
+    const verdict = verdictOf(this.#testbed, this.#runner, this.#monitor, this.#fromMs, unexercised);
     const input: ReportInput = {
       testbed: this.#testbed,
       runner: this.#runner,
-      watch: this.#watch,
+      monitor: this.#monitor,
       verdict,
       rounds,
       replay: replayOf(this.#request, rounds),
       notes: this.#notes,
     };
-    this.#say(renderReport(input));
-    for (const { kind, reason } of skippedKinds(this.#runner)) this.#say(`skipped ${kind}: ${reason}`);
+    this.#print(renderReport(input));
+    for (const { kind, reason } of skippedKinds(this.#runner)) this.#print(`skipped ${kind}: ${reason}`);
     const passed = [verdict.safety, verdict.other, verdict.timeouts].every(({ length }) => length === 0);
     const directory = this.#request.out ?? (passed ? null : mkdtempSync(join(tmpdir(), "tenure-chaos-kept-")));
     if (directory !== null) {
-      keep(directory, input);
-      this.#say(`kept in ${directory}: report.txt, rounds.txt, records.json, timeline.svg, logs`);
+      saveArtifacts(directory, input);
+      this.#print(`saved in ${directory}: report.txt, rounds.txt, records.json, timeline.svg, logs`);
     }
-    if (!passed) this.#say(`replay: ${input.replay}`);
+    if (!passed) this.#print(`replay: ${input.replay}`);
     return { passed, interrupted: this.#signal.aborted, verdict };
   }
 
@@ -143,58 +143,58 @@ class Campaign {
 
   /** Resolves with the problems that remain at the timeout. A run that is interrupted or already broken has none. */
   async #awaitNone(findProblems: () => readonly string[]): Promise<readonly string[]> {
-    const patienceMs = Math.max(MIN_WORKLOAD_PATIENCE_MS, WORKLOAD_PATIENCE_LEASES * this.#request.leaseMs);
+    const timeoutMs = Math.max(MIN_WORKLOAD_TIMEOUT_MS, WORKLOAD_TIMEOUT_LEASES * this.#request.leaseMs);
     let problems: readonly string[] = [];
     const isSettled = (): boolean => {
       problems = this.#signal.aborted || this.#testbed.hasFailed ? [] : findProblems();
       return problems.length === 0;
     };
-    await within(patienceMs, isSettled, WORKLOAD_POLL_MS);
+    await within(timeoutMs, isSettled, WORKLOAD_POLL_MS);
     return problems;
   }
 
-  /** A sidecar's own log tells how fast its clock runs: every handover is a line, and time must have passed. */
+  /** Measures each faked clock rate from the sidecar's log timestamps. Handovers are forced so that it logs. */
   async #measureRates(): Promise<void> {
     const faked = this.#testbed.pods.filter(({ rate }) => rate !== 1);
     const isDone = (): boolean => this.#signal.aborted || faked.every(({ measuredRate }) => measuredRate !== null);
-    if (!this.#testbed.hasFailed) await provokeWrites(this.#testbed, RATE_PATIENCE_MS, isDone);
+    if (!this.#testbed.hasFailed) await provokeWrites(this.#testbed, RATE_TIMEOUT_MS, isDone);
   }
 
-  /** Resolves to the number of rounds that were played. */
+  /** Resolves with the number of rounds that were run. */
   async #rounds(): Promise<number> {
     const { seed, nodes, leaseMs, kinds, minutes } = this.#request;
     const endMs = machineMs() + minutes * MS_PER_MINUTE;
     const last = this.#request.rounds ?? Number.POSITIVE_INFINITY;
     for (const round of roundsOf({ seed, nodes, leaseMs, kinds })) {
-      if (!(await this.#play(round))) return round.number;
-      if (round.number >= last || machineMs() >= endMs) return this.#again(round.number);
+      if (!(await this.#runRound(round))) return round.number;
+      if (round.number >= last || machineMs() >= endMs) return this.#retryUnproven(round.number);
     }
     return 0;
   }
 
-  /** Whether to go on. */
-  async #play(round: Round): Promise<boolean> {
+  /** Resolves with whether the campaign should continue. */
+  async #runRound(round: Round): Promise<boolean> {
     this.#notes.push(describe(round));
     try {
       await this.#runner.run(round, this.#signal);
     } catch (error) {
-      this.#testbed.broken.push(`round ${round.number}: ${messageOf(error)}`);
+      this.#testbed.violations.push(`round ${round.number}: ${messageOf(error)}`);
     }
     const violations = safetyOf(this.#testbed, this.#runner);
     this.#progress(round.number, violations.length);
     return violations.length === 0 && !this.#testbed.hasFailed && !this.#signal.aborted;
   }
 
-  /** A kind that found nobody to strike, or that happened to have no effect, gets another chance, alone. */
-  async #again(rounds: number): Promise<number> {
+  /** Retries, each in a round of its own, the fault kinds that found no target or had no observable effect. */
+  async #retryUnproven(rounds: number): Promise<number> {
     let number = rounds;
     for (let tries = 0; tries < MAX_TRIES; tries += 1) {
       for (const kind of this.#runner.unproven()) {
         number += 1;
-        const [, longest] = rowOf(kind).lasts;
+        const [, longest] = rowOf(kind).durationRange;
         const forMs = Math.round((longest * this.#request.leaseMs) / 2);
-        const fault = { kind, atMs: 0, forMs, aim: tries, detail: (tries + 1) / (MAX_TRIES + 2) };
-        if (!(await this.#play({ number, faults: [fault], settles: true }))) return number;
+        const fault = { kind, atMs: 0, forMs, target: tries, detail: (tries + 1) / (MAX_TRIES + 2) };
+        if (!(await this.#runRound({ number, faults: [fault], settles: true }))) return number;
       }
     }
     return number;
@@ -202,15 +202,15 @@ class Campaign {
 
   #progress(round: number, violations: number): void {
     const nowMs = machineMs();
-    if (nowMs - this.#saidMs < PROGRESS_MS) return;
-    this.#saidMs = nowMs;
+    if (nowMs - this.#lastProgressMs < PROGRESS_MS) return;
+    this.#lastProgressMs = nowMs;
     const seconds = Math.round((nowMs - this.#fromMs) / 1_000);
     const { records } = this.#runner;
     const proven = records.filter(({ proof }) => proof !== null).length;
     const { claims, ledger } = this.#testbed;
-    this.#say(
+    this.#print(
       `${String(seconds).padStart(5)} s  round ${round}, ${proven} faults, ${claims.length} tenures, ` +
-        `${ledger.refused} stale writes refused, ${violations} violations`,
+        `${ledger.refused} stale writes rejected, ${violations} violations`,
     );
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The group's own CA, certificates for its pods, and bad ones. Good ones are valid for hours before and after now,
+ * Issues valid and invalid certificates for the pods. Valid certificates extend hours into the past and the future,
  * because faults step the wall clock by an hour.
  */
 import { X509Certificate } from "node:crypto";
@@ -10,7 +10,7 @@ import { SERVICE } from "../support/local-group.ts";
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-export type Quality = "good" | "expired" | "foreign";
+export type CertificateKind = "good" | "expired" | "foreign";
 
 export class Certificates {
   readonly #directory: string;
@@ -29,14 +29,14 @@ export class Certificates {
     const period = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + DAY_MS) };
     this.#ca = await makeCa("chaos", period);
     this.#foreign = await makeCa("another CA", period);
-    for (const name of names) await this.give(name, "good");
+    for (const name of names) await this.install(name, "good");
   }
 
-  /** Writes a fresh one into the pod's directory; resolves to its fingerprint. */
-  async give(name: string, quality: Quality): Promise<string> {
-    if (this.#ca === null || this.#foreign === null) throw new Error("there is no CA yet");
-    const issuer = quality === "foreign" ? this.#foreign : this.#ca;
-    const untilMs = quality === "expired" ? -3 * HOUR_MS : 6 * HOUR_MS;
+  /** Writes a new certificate to the pod's TLS directory, and resolves with its fingerprint. */
+  async install(name: string, certificateKind: CertificateKind): Promise<string> {
+    if (this.#ca === null || this.#foreign === null) throw new Error("the CA has not been created yet");
+    const issuer = certificateKind === "foreign" ? this.#foreign : this.#ca;
+    const untilMs = certificateKind === "expired" ? -3 * HOUR_MS : 6 * HOUR_MS;
     const certificate: IssuedCertificate = await issue(issuer, {
       dnsNames: [`${name}.${SERVICE}`],
       notBefore: new Date(Date.now() - 6 * HOUR_MS),

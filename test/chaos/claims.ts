@@ -1,8 +1,9 @@
 /**
- * What the witnesses of all pods have believed: one claim for each token in each pod.
+ * Collects the intervals during which witnesses considered themselves the holder: one claim per token and holder.
  *
- * A claim ends only when its application says that it has stopped. If the application was killed, the claim goes on,
- * because the sidecar still keeps the lock for it; the application that starts next in the same pod can end it.
+ * A claim ends before its deadline only if the application reports that it has stopped. The claim of a killed
+ * application continues, because the sidecar still reserves the lock for it. The next application in the same pod can
+ * end that claim.
  */
 import type { Claim, Keep } from "./record.ts";
 import type { Report } from "./witness-talk.ts";
@@ -15,8 +16,8 @@ export class Claims {
   readonly #held = new Map<string, Held>();
   readonly #keeps: Keep[] = [];
 
-  take(name: string, report: Report): void {
-    if (report.report === "claim") this.#grow(name, report.token, report.fromMs, report.untilMs);
+  record(name: string, report: Report): void {
+    if (report.report === "claim") this.#extend(name, report.token, report.fromMs, report.untilMs);
     if (report.report !== "stop") return;
     const { token, atMs, keptUntilMs = atMs } = report;
     if (token === null) {
@@ -46,7 +47,7 @@ export class Claims {
     }));
   }
 
-  #grow(name: string, token: number, fromMs: number, untilMs: number): void {
+  #extend(name: string, token: number, fromMs: number, untilMs: number): void {
     const key = `${token} ${name}`;
     const known = this.#held.get(key);
     this.#held.set(key, {

@@ -1,39 +1,39 @@
 /**
- * The clock of a pod: the machine's, one that runs 9 % fast or slow (the drift bound is 10 %), or one whose wall time
- * can be stepped.
+ * The clock of a pod: the real clock, a clock that runs 9% fast or slow (the drift bound is 10%), or a clock whose wall
+ * time can be stepped.
  *
- * A slow pod also gets a /proc/uptime that stands still. The holder uses the faster of its two clocks and faketime
- * fakes only one, so its lease would otherwise run at the true rate.
+ * A slow pod also gets a frozen /proc/uptime. The holder uses the faster of its two clocks and faketime fakes only one,
+ * so the lease would otherwise expire at the real rate.
  */
 import { writeFileSync } from "node:fs";
 import { Chance } from "../simulation/prng.ts";
 import type { FaultKind } from "./kinds.ts";
-import { faketimeLibrary, type Missing, whyNot } from "./means.ts";
+import { faketimeLibrary, type MissingCapabilities, skipReason } from "./means.ts";
 
 export type ClockProfile =
   | { readonly kind: "true" }
   | { readonly kind: "rate"; readonly rate: number }
-  /** `file` has the offset of the wall clock. */
+  /** `file` contains the offset of the wall clock. */
   | { readonly kind: "stepped"; readonly file: string };
 
 export const TRUE_CLOCK: ClockProfile = { kind: "true" };
 const FAST = 1.09;
 export const SLOW = 0.91;
 
-/** By the seed: one slow, one fast and one stepped, as far as there are pods and the campaign has those faults. */
+/** Assigns one slow, one fast and one stepped clock by seed, if there are enough pods and those faults are enabled. */
 export function clocksOf(
   names: readonly string[],
   seed: number,
   kinds: readonly FaultKind[],
-  missing: Missing,
+  missing: MissingCapabilities,
   fileOf: (name: string) => string,
   slow = SLOW,
 ): ReadonlyMap<string, ClockProfile> {
-  const chance = new Chance(seed);
-  const order = names.toSorted().map((name) => ({ name, place: chance.next() }));
+  const prng = new Chance(seed);
+  const order = names.toSorted().map((name) => ({ name, place: prng.next() }));
   const free = order.toSorted((a, b) => a.place - b.place).map(({ name }) => name);
   const clocks = new Map<string, ClockProfile>();
-  const wants = (kind: FaultKind): boolean => kinds.includes(kind) && whyNot(kind, missing) === null;
+  const wants = (kind: FaultKind): boolean => kinds.includes(kind) && skipReason(kind, missing) === null;
   for (const rate of wants("clock-rate") ? [slow, FAST] : []) {
     const name = free.pop();
     if (name !== undefined) clocks.set(name, { kind: "rate", rate });
@@ -43,27 +43,27 @@ export function clocksOf(
   return clocks;
 }
 
-/** How fast this pod's clock runs; 1 is true. */
+/** Returns the rate of the clock relative to real time. */
 export function rateOf(clock: ClockProfile): number {
   return clock.kind === "rate" ? clock.rate : 1;
 }
 
 /**
- * The start of the command line of a process with this clock.
- * @param still a file for a slow pod's /proc/uptime; null where no mount namespace is to be had
+ * Returns the command prefix that runs a process with this clock.
+ * @param frozenUptime the file to mount over a slow pod's /proc/uptime, or null without mount namespaces
  */
-export function underClock(clock: ClockProfile, still: string | null): readonly string[] {
+export function underClock(clock: ClockProfile, frozenUptime: string | null): readonly string[] {
   if (clock.kind === "true") return [];
   const library = `LD_PRELOAD=${faketimeLibrary() ?? ""}`;
   if (clock.kind === "stepped") {
-    // A second of caching, because each look at the file costs more than a look at the clock.
+    // Cache the offset for a second, because reading the file is much slower than reading the clock.
     const settings = [`FAKETIME_TIMESTAMP_FILE=${clock.file}`, "FAKETIME_CACHE_DURATION=1", "DONT_FAKE_MONOTONIC=1"];
     return ["env", library, ...settings];
   }
   const faked = ["env", library, `FAKETIME=+0 x${clock.rate}`];
-  if (clock.rate >= 1 || still === null) return faked;
-  const mount = `mount --bind ${still} /proc/uptime && exec "$@"`;
-  // Slave: a volume that is unmounted must not live on in here.
+  if (clock.rate >= 1 || frozenUptime === null) return faked;
+  const mount = `mount --bind ${frozenUptime} /proc/uptime && exec "$@"`;
+  // With slave propagation, a volume that the test bed unmounts is also unmounted in this namespace.
   return ["unshare", "--mount", "--propagation", "slave", "sh", "-c", mount, "sh", ...faked];
 }
 

@@ -1,32 +1,31 @@
 /**
- * Faults of the disk and of wall clocks. A sidecar whose disk fails must end with status 1 and a last line that says
- * why.
+ * Disk and wall-clock faults. A sidecar whose disk fails must exit with status 1 and log the cause in its last line.
  *
- * strace makes system calls fail in the running process; full disks and power losses are real ones of the kernel.
- * Damaged reads are tested in test/unit/storage.
+ * strace injects system call failures into the running process. Full disks and power losses use a real file system.
+ * Corrupted reads are tested in test/unit/storage.
  */
 import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { LogLine, Sidecar } from "../support/sidecar.ts";
 import type { Pod } from "./pod.ts";
-import { type Executors, type Injection, provokeWrites, type Scene } from "./scene.ts";
+import { type Executors, type Injection, provokeWrites, type FaultContext } from "./scene.ts";
 import { within } from "./wait.ts";
 import { stepWallClock } from "./clock.ts";
 
-/** The group may have to find a holder first, on a busy machine. */
-const PATIENCE_MS = 15_000;
+/** Long enough for the group to elect a leader first on a busy machine. */
+const TIMEOUT_MS = 15_000;
 const ATTACH_MS = 5_000;
 const HOUR_S = 3_600;
 
 interface Tracer {
-  /** System calls that were tampered with so far. */
+  /** The number of system calls that have been failed or delayed so far. */
   injected(): Promise<number>;
   detach(): Promise<void>;
 }
 
-/** Joins the running process; what it does to it ends with it. */
-async function trace({ testbed }: Scene, pod: Pod, injection: string): Promise<Tracer> {
+/** Attaches strace to the running sidecar. The injection ends when strace detaches or the sidecar exits. */
+async function trace({ testbed }: FaultContext, pod: Pod, injection: string): Promise<Tracer> {
   const sidecar = pod.running;
   const { pid } = sidecar.child;
   const file = join(testbed.directory, `strace-${pod.name}-${pod.starts}-${Date.now()}`);
@@ -40,8 +39,8 @@ async function trace({ testbed }: Scene, pod: Pod, injection: string): Promise<T
     child.once("error", () => resolve());
     child.once("exit", () => resolve());
   });
-  const joined = await within(ATTACH_MS, async () => {
-    // It may have met its first failure, and ended by it, before anybody saw that it was joined.
+  const attached = await within(ATTACH_MS, async () => {
+    // The first injected failure may end the sidecar before this poll sees that strace has attached.
     if (!sidecar.running) return true;
     const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
     return /^TracerPid:\s+[1-9]/mu.test(status);
@@ -50,9 +49,9 @@ async function trace({ testbed }: Scene, pod: Pod, injection: string): Promise<T
     child.kill("SIGTERM");
     await ended;
   };
-  if (!joined) {
+  if (!attached) {
     await detach();
-    throw new Error("strace could not join");
+    throw new Error("strace could not attach");
   }
   return {
     injected: async () => [...(await readFile(file, "utf8").catch(() => "")).matchAll(/INJECTED|DELAYED/gu)].length,
@@ -60,50 +59,57 @@ async function trace({ testbed }: Scene, pod: Pod, injection: string): Promise<T
   };
 }
 
-/** What the last line of a sidecar that gave up must be. */
-function saysWhy(line: LogLine | undefined, code: string, pattern: RegExp): boolean {
+/** Whether this is the fatal log line of a sidecar that exited with the given error. */
+function isFatalLine(line: LogLine | undefined, code: string, pattern: RegExp): boolean {
   return line?.event === "fatal" && line["code"] === code && pattern.test(String(line["message"]));
 }
 
-/** Waits until the sidecar has given up, as the pod expects since before the fault, and judges how it did. */
-async function givesUp(scene: Scene, sidecar: Sidecar, code: string, pattern: RegExp): Promise<string | null> {
-  const { testbed, pod } = scene;
-  const ended = await provokeWrites(testbed, PATIENCE_MS, () => !sidecar.running);
+/** Waits for the sidecar to exit, and checks its exit status and last log line. The caller has set `expectsExit`. */
+async function awaitFatalExit(
+  context: FaultContext,
+  sidecar: Sidecar,
+  code: string,
+  pattern: RegExp,
+): Promise<string | null> {
+  const { testbed, pod } = context;
+  const ended = await provokeWrites(testbed, TIMEOUT_MS, () => !sidecar.running);
   if (!ended) {
-    pod.expectsEnd = false;
+    pod.expectsExit = false;
     return null;
   }
   const exit = await sidecar.exited;
   const last = sidecar.log.at(-1);
-  if (exit.code === 1 && saysWhy(last, code, pattern)) return `exit status 1, ${code}`;
-  testbed.broken.push(`${pod.name} did not say why it ended: ${JSON.stringify(exit)} ${JSON.stringify(last)}`);
+  if (exit.code === 1 && isFatalLine(last, code, pattern)) return `exit status 1, ${code}`;
+  testbed.violations.push(
+    `${pod.name} exited without logging the cause: ${JSON.stringify(exit)} ${JSON.stringify(last)}`,
+  );
   return null;
 }
 
-async function fsyncError(scene: Scene): Promise<Injection> {
-  const { pod, testbed } = scene;
+async function fsyncError(context: FaultContext): Promise<Injection> {
+  const { pod, testbed } = context;
   const sidecar = pod.running;
-  pod.expectsEnd = true;
-  const tracer = await trace(scene, pod, "error=EIO").catch((error: unknown) => {
-    pod.expectsEnd = false;
+  pod.expectsExit = true;
+  const tracer = await trace(context, pod, "error=EIO").catch((error: unknown) => {
+    pod.expectsExit = false;
     throw error;
   });
-  const said = await givesUp(scene, sidecar, "storage_sync_failed", /EIO/u);
+  const proof = await awaitFatalExit(context, sidecar, "storage_sync_failed", /EIO/u);
   const calls = await tracer.injected();
-  if (said === null && calls > 0) testbed.broken.push(`${pod.name} lives on after ${calls} failed syncs`);
+  if (proof === null && calls > 0) testbed.violations.push(`${pod.name} kept running after ${calls} failed syncs`);
   await tracer.detach();
   const heal = async (): Promise<string | null> => {
     if (pod.sidecar === null) await testbed.startPod(pod);
-    return said === null ? null : `${calls} syncs failed, ${said}`;
+    return proof === null ? null : `${calls} syncs failed, ${proof}`;
   };
   return { impaired: [pod], heal };
 }
 
-async function slowSync(scene: Scene): Promise<Injection> {
-  const { testbed, pod, fault } = scene;
+async function slowSync(context: FaultContext): Promise<Injection> {
+  const { testbed, pod, fault } = context;
   const delayMs = Math.round(100 + fault.detail * 900);
-  const tracer = await trace(scene, pod, `delay_exit=${delayMs}ms`);
-  // Every tenure writes to every disk.
+  const tracer = await trace(context, pod, `delay_exit=${delayMs}ms`);
+  // Each new tenure causes a write on every member.
   void testbed.holder?.resign();
   const heal = async (): Promise<string | null> => {
     const calls = await tracer.injected();
@@ -113,62 +119,62 @@ async function slowSync(scene: Scene): Promise<Injection> {
   return { impaired: [pod], heal };
 }
 
-async function diskFull(scene: Scene): Promise<Injection> {
-  const { pod, testbed } = scene;
+async function diskFull(context: FaultContext): Promise<Injection> {
+  const { pod, testbed } = context;
   const { volume } = pod.options;
-  if (!volume.isLoop) throw new Error("it has no file system of its own");
+  if (!volume.isLoop) throw new Error("the pod has no dedicated file system");
   const sidecar = pod.running;
   volume.fill();
-  pod.expectsEnd = true;
-  let said: string | null = null;
+  pod.expectsExit = true;
+  let proof: string | null = null;
   try {
-    said = await givesUp(scene, sidecar, "storage_unreadable", /ENOSPC/u);
+    proof = await awaitFatalExit(context, sidecar, "storage_unreadable", /ENOSPC/u);
   } finally {
     volume.unfill();
   }
   const heal = async (): Promise<string | null> => {
     if (pod.sidecar === null) await testbed.startPod(pod);
-    return said;
+    return proof;
   };
   return { impaired: [pod], heal };
 }
 
-async function losePower(scene: Scene, pods: readonly Pod[]): Promise<Injection> {
-  const { testbed } = scene;
-  const struck = pods.filter(({ options }) => options.volume.isLoop);
-  if (struck.length === 0) throw new Error("nobody has a file system of its own");
-  for (const pod of struck) pod.expectsEnd = true;
+async function losePower(context: FaultContext, pods: readonly Pod[]): Promise<Injection> {
+  const { testbed } = context;
+  const victims = pods.filter(({ options }) => options.volume.isLoop);
+  if (victims.length === 0) throw new Error("no pod has a dedicated file system");
+  for (const pod of victims) pod.expectsExit = true;
   await Promise.all(
-    struck.map(async ({ options, sidecar }) => {
+    victims.map(async ({ options, sidecar }) => {
       await options.volume.powerOff();
       await sidecar?.crash();
     }),
   );
   const heal = async (): Promise<string | null> => {
-    const lost = await Promise.all(struck.map(({ options }) => options.volume.powerOn()));
-    await Promise.all(struck.map((pod) => testbed.startPod(pod)));
+    const lost = await Promise.all(victims.map(({ options }) => options.volume.powerOn()));
+    await Promise.all(victims.map((pod) => testbed.startPod(pod)));
     const count = lost.filter(Boolean).length;
-    return count < struck.length ? null : `what ${count} had not synced is gone`;
+    return count < victims.length ? null : `${count} pods lost their unsynced data`;
   };
-  return { targets: struck, impaired: struck, heal };
+  return { targets: victims, impaired: victims, heal };
 }
 
-/** By more than the validity of a lease, a session, or anything else that somebody might measure by the wall clock. */
-async function stepWall(scene: Scene): Promise<Injection> {
-  const { testbed } = scene;
+/** Steps the wall clock by more than a lease, a session or any other duration that might wrongly depend on it. */
+async function stepWall(context: FaultContext): Promise<Injection> {
+  const { testbed } = context;
   const pod = testbed.pods.find(({ options }) => options.clock.kind === "stepped");
-  if (pod?.options.clock.kind !== "stepped") throw new Error("no pod has a clock to step");
+  if (pod?.options.clock.kind !== "stepped") throw new Error("no pod has a steppable clock");
   const { file } = pod.options.clock;
-  const seconds = scene.fault.detail < 0.5 ? HOUR_S : -HOUR_S;
+  const seconds = context.fault.detail < 0.5 ? HOUR_S : -HOUR_S;
   const aheadS = async (): Promise<number> => {
     const { date } = await pod.agent.get(pod.running.ports.ops, "/healthz");
     return date === null ? 0 : (Date.parse(date) - Date.now()) / 1_000;
   };
   stepWallClock(file, seconds);
-  const seen = await within(PATIENCE_MS, async () => Math.abs((await aheadS().catch(() => 0)) - seconds) < 10);
+  const seen = await within(TIMEOUT_MS, async () => Math.abs((await aheadS().catch(() => 0)) - seconds) < 10);
   const heal = (): Promise<string | null> => {
     stepWallClock(file, 0);
-    return Promise.resolve(seen ? `its wall clock was ${seconds} s off` : null);
+    return Promise.resolve(seen ? `the wall clock was off by ${seconds} s` : null);
   };
   return { targets: [pod], heal };
 }
@@ -177,7 +183,7 @@ export const DISK_FAULTS: Executors = {
   "fsync-error": fsyncError,
   "slow-sync": slowSync,
   "disk-full": diskFull,
-  "power-loss": (scene) => losePower(scene, [scene.pod]),
-  "power-loss-all": (scene) => losePower(scene, scene.all),
+  "power-loss": (context) => losePower(context, [context.pod]),
+  "power-loss-all": (context) => losePower(context, context.all),
   "wall-step": stepWall,
 };

@@ -1,15 +1,15 @@
 /**
- * One pod of the comparison with etcd: an etcd server, and etcd's own client, which campaigns through it and is
- * restarted whenever it ends.
+ * One pod of the comparison with etcd: an etcd server, and an etcdctl client that campaigns through the cluster and is
+ * restarted whenever it exits.
  *
- * Its application may believe that it leads from the line that says so until the client ends; time in which the whole
- * pod was paused does not count.
+ * The application counts as the leader from etcdctl's first output until etcdctl exits, excluding the time during which
+ * the whole pod is paused.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { machineMs } from "../../demo/machine-clock.ts";
 import type { Host } from "./network.ts";
-import type { Span } from "./record.ts";
+import type { Interval } from "./record.ts";
 
 const CLIENT_PORT = 2_379;
 const PEER_PORT = 2_380;
@@ -31,10 +31,10 @@ export class EtcdPod {
   #server: ChildProcess | null = null;
   #client: ChildProcess | null = null;
   #wanted = false;
-  #believesSinceMs: number | null = null;
+  #leaderSinceMs: number | null = null;
   #pausedSinceMs: number | null = null;
-  /** What was believed while it could act. */
-  readonly beliefs: Span[] = [];
+  /** The completed intervals during which the pod considered itself the leader and was not paused. */
+  readonly leaderships: Interval[] = [];
 
   constructor(options: EtcdPodOptions) {
     this.#options = options;
@@ -44,18 +44,18 @@ export class EtcdPod {
     return this.#options.host.name;
   }
 
-  get believes(): boolean {
-    return this.#believesSinceMs !== null && this.#pausedSinceMs === null;
+  get isLeader(): boolean {
+    return this.#leaderSinceMs !== null && this.#pausedSinceMs === null;
   }
 
   get running(): boolean {
     return this.#wanted && this.#pausedSinceMs === null;
   }
 
-  /** With the one that goes on. */
-  get allBeliefs(): readonly Span[] {
-    const open = this.believes ? [{ fromMs: this.#believesSinceMs ?? 0, toMs: machineMs() }] : [];
-    return [...this.beliefs, ...open];
+  /** Includes the current interval. */
+  get allLeaderships(): readonly Interval[] {
+    const open = this.isLeader ? [{ fromMs: this.#leaderSinceMs ?? 0, toMs: machineMs() }] : [];
+    return [...this.leaderships, ...open];
   }
 
   start(): void {
@@ -79,7 +79,7 @@ export class EtcdPod {
     this.#startClient();
   }
 
-  /** kill -9 of both. */
+  /** Sends SIGKILL to the server and the client. */
   async kill(): Promise<void> {
     this.#wanted = false;
     this.#end();
@@ -98,11 +98,11 @@ export class EtcdPod {
     for (const child of [this.#server, this.#client]) child?.kill("SIGSTOP");
     const nowMs = machineMs();
     this.#pausedSinceMs = nowMs;
-    if (this.#believesSinceMs !== null) this.beliefs.push({ fromMs: this.#believesSinceMs, toMs: nowMs });
+    if (this.#leaderSinceMs !== null) this.leaderships.push({ fromMs: this.#leaderSinceMs, toMs: nowMs });
   }
 
   resume(): void {
-    if (this.#believesSinceMs !== null) this.#believesSinceMs = machineMs();
+    if (this.#leaderSinceMs !== null) this.#leaderSinceMs = machineMs();
     this.#pausedSinceMs = null;
     for (const child of [this.#client, this.#server]) child?.kill("SIGCONT");
   }
@@ -113,7 +113,7 @@ export class EtcdPod {
     const client = this.#spawn(["etcdctl", "--endpoints", endpoints, ...campaign], { ETCDCTL_API: "3" });
     this.#client = client;
     client.stdout?.on("data", () => {
-      if (client === this.#client && this.#wanted) this.#believesSinceMs ??= machineMs();
+      if (client === this.#client && this.#wanted) this.#leaderSinceMs ??= machineMs();
     });
     client.once("exit", () => {
       if (client !== this.#client) return;
@@ -125,10 +125,10 @@ export class EtcdPod {
   }
 
   #end(): void {
-    if (this.#believesSinceMs !== null && this.#pausedSinceMs === null) {
-      this.beliefs.push({ fromMs: this.#believesSinceMs, toMs: machineMs() });
+    if (this.#leaderSinceMs !== null && this.#pausedSinceMs === null) {
+      this.leaderships.push({ fromMs: this.#leaderSinceMs, toMs: machineMs() });
     }
-    this.#believesSinceMs = null;
+    this.#leaderSinceMs = null;
   }
 
   #spawn(command: readonly string[], env: Readonly<Record<string, string>> = {}): ChildProcess {

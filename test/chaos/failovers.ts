@@ -1,18 +1,18 @@
 /**
- * How long the group had no holder. A failover lasts from the first step of a fault at the holder until an application
- * believes in another token. A gap is any time in which no application believed anything.
+ * Measures how long the group had no holder. A failover lasts from the start of a fault on the holder until an
+ * application claims a new token. A gap is any interval that no claim covers.
  */
 import { type FaultKind, SLOW_KINDS } from "./kinds.ts";
-import type { Claim, FaultRecord, Span } from "./record.ts";
+import type { Claim, FaultRecord, Interval } from "./record.ts";
 
 export interface Failover {
-  /** "several": other faults were on as well before the next holder was there. */
+  /** "several" means that other faults were also active during the failover. */
   readonly kind: FaultKind | "several";
   readonly atMs: number;
   readonly tookMs: number;
 }
 
-/** @param settleMs a change of the holder later than this after the heal is not the fault's doing */
+/** @param settleMs a change of holder more than this long after the fault was healed is not attributed to it */
 export function failoversOf(
   claims: readonly Claim[],
   faults: readonly FaultRecord[],
@@ -31,24 +31,24 @@ export function failoversOf(
       const next = ordered.find(({ fromMs }) => fromMs > atMs);
       if (next === undefined || next.fromMs > (healed?.toMs ?? atMs) + settleMs || seen.has(next.token)) return [];
       seen.add(next.token);
-      const span = { fromMs: atMs, toMs: next.fromMs };
-      const isAlone = !faults.some((other) => other !== fault && other.kind !== "clock-rate" && isOn(other, span));
+      const interval = { fromMs: atMs, toMs: next.fromMs };
+      const isAlone = !faults.some((other) => other !== fault && other.kind !== "clock-rate" && isOn(other, interval));
       return [{ kind: isAlone ? kind : ("several" as const), atMs, tookMs: next.fromMs - atMs }];
     });
 }
 
-function isOn({ injected, healed }: FaultRecord, { fromMs, toMs }: Span): boolean {
+function isOn({ injected, healed }: FaultRecord, { fromMs, toMs }: Interval): boolean {
   return injected.fromMs < toMs && (healed?.toMs ?? Number.POSITIVE_INFINITY) > fromMs;
 }
 
-/** The times in which nobody believed to be the holder. */
-export function gapsOf(claims: readonly Claim[], whole: Span): readonly Span[] {
-  const gaps: Span[] = [];
-  let coveredMs = whole.fromMs;
+/** Returns the intervals that no claim covers. */
+export function gapsOf(claims: readonly Claim[], runInterval: Interval): readonly Interval[] {
+  const gaps: Interval[] = [];
+  let coveredMs = runInterval.fromMs;
   for (const { fromMs, untilMs } of claims.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    if (fromMs > coveredMs) gaps.push({ fromMs: coveredMs, toMs: Math.min(fromMs, whole.toMs) });
+    if (fromMs > coveredMs) gaps.push({ fromMs: coveredMs, toMs: Math.min(fromMs, runInterval.toMs) });
     coveredMs = Math.max(coveredMs, untilMs);
   }
-  if (coveredMs < whole.toMs) gaps.push({ fromMs: coveredMs, toMs: whole.toMs });
+  if (coveredMs < runInterval.toMs) gaps.push({ fromMs: coveredMs, toMs: runInterval.toMs });
   return gaps.filter(({ fromMs, toMs }) => toMs > fromMs);
 }

@@ -1,14 +1,14 @@
-/** A helper process of the test-bed in the network of one pod, with a channel to it. It ends with the channel. */
+/** A helper process that runs in one pod's network namespace. It exits when its IPC channel closes. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 
 export interface HelperOptions {
-  /** A file of this folder. */
+  /** The name of a file in this directory. */
   readonly script: string;
-  /** The start of the command line, such as `nsenter` with its options. */
+  /** The command prefix, such as `nsenter` with its options. */
   readonly enter: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  readonly heard: (message: unknown) => void;
+  readonly onMessage: (message: unknown) => void;
   readonly ended: (signal: NodeJS.Signals | null, stderr: string) => void;
 }
 
@@ -17,21 +17,21 @@ export class HelperProcess {
   readonly ended: Promise<NodeJS.Signals | null>;
   #stderr = "";
 
-  constructor({ script, enter, env, heard, ended }: HelperOptions) {
+  constructor({ script, enter, env, onMessage, ended }: HelperOptions) {
     const command: readonly string[] = [...enter, process.execPath, join(import.meta.dirname, script)];
     const [program = "", ...args] = command;
     const child = spawn(program, args, {
       env: { ...process.env, ...env },
       stdio: ["ignore", "ignore", "pipe", "ipc"],
-      // Out of this terminal's reach: Ctrl-C is for the test-bed, which then ends its helpers.
+      // Detach from the terminal, so that Ctrl-C reaches only the test bed, which then stops its helpers.
       detached: true,
     });
     this.#child = child;
-    child.on("message", heard);
+    child.on("message", onMessage);
     child.stderr
       ?.setEncoding("utf8")
       .on("data", (text: string) => (this.#stderr = (this.#stderr + text).slice(-4_000)));
-    // A message to a helper that has just ended is lost, which is no fault.
+    // Sending to a helper that has just exited fails, which is harmless.
     child.on("error", () => undefined);
     this.ended = new Promise((resolve) => {
       child.once("exit", (_code, signal) => {

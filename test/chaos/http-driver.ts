@@ -18,7 +18,10 @@ const RESPONSE_TIMEOUT_MS = 3_000;
 const IDLE_CONNECTION_MS = 1_000;
 
 /** Converts the time in a response to a deadline on the true clock. */
-export type DeadlineOf = (answer: Pick<LockResponse, "deadlineMonotonicNs" | "remainingMs">, sentMs: number) => number;
+export type DeadlineOf = (
+  response: Pick<LockResponse, "deadlineMonotonicNs" | "remainingMs">,
+  sentMs: number,
+) => number;
 
 interface Reply<Body> {
   readonly body: Body;

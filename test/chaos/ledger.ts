@@ -1,15 +1,15 @@
 /**
- * The shared resource: it refuses a write whose token is lower than the highest it has seen. Of each writer and token
- * it keeps the first and the last accepted write, and every refused one.
+ * The fenced store that witnesses write to. It rejects a write whose token is lower than the highest it has seen. For
+ * each writer and token it records the first and last accepted write, and it records the rejected writes.
  *
- * Witnesses write through pipes, which no partition cuts.
+ * Witnesses write through pipes, which network partitions do not affect.
  */
 import type { Write } from "./record.ts";
 
-/** Refusals kept for the report; all are counted. */
+/** The number of rejected writes that are recorded in full. Further ones are only counted. */
 const MAX_KEPT_REFUSALS = 20_000;
 
-export interface Page {
+export interface WriterRecord {
   readonly name: string;
   readonly token: number;
   readonly accepted: number;
@@ -18,7 +18,7 @@ export interface Page {
 }
 
 export class Ledger {
-  readonly #pages = new Map<string, Page>();
+  readonly #writers = new Map<string, WriterRecord>();
   readonly refusals: Write[] = [];
   /** Late writes that were accepted, because no newer token had been used yet. */
   readonly lateAccepted: Write[] = [];
@@ -26,7 +26,7 @@ export class Ledger {
   refused = 0;
   #highest = 0;
 
-  /** Returns whether it was accepted. */
+  /** Returns whether the write was accepted. */
   write(write: Write): boolean {
     const accepted = write.token >= this.#highest;
     if (!accepted) {
@@ -38,19 +38,19 @@ export class Ledger {
     this.accepted += 1;
     if (write.late) this.lateAccepted.push(write);
     const key = `${write.token} ${write.name}`;
-    const page = this.#pages.get(key);
-    this.#pages.set(key, {
+    const writer = this.#writers.get(key);
+    this.#writers.set(key, {
       name: write.name,
       token: write.token,
-      accepted: (page?.accepted ?? 0) + 1,
-      first: page?.first ?? write,
+      accepted: (writer?.accepted ?? 0) + 1,
+      first: writer?.first ?? write,
       last: write,
     });
     return true;
   }
 
-  /** In the order of their first accepted write. */
-  get pages(): readonly Page[] {
-    return [...this.#pages.values()];
+  /** Ordered by first accepted write. */
+  get writers(): readonly WriterRecord[] {
+    return [...this.#writers.values()];
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Removes everything that a run has made in the kernel and on the disk: processes, mounts, loop devices, namespaces,
- * control groups, directories. It touches only what has the run's name.
+ * Removes the processes, mounts, loop devices, namespaces, cgroups and directories that a run has created. It touches
+ * only resources that carry the run's name.
  *
- * It is called at the end of a run. Started as a program, it waits until its standard input closes, which is when the
- * test-bed has died, and then removes the rest.
+ * The test bed starts this file as a separate program, which cleans up when its standard input closes. That happens
+ * both at the normal end of a run and when the test bed is killed.
  */
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -12,10 +12,10 @@ import { tryRun } from "./shell.ts";
 
 const NAMESPACES = "/run/netns";
 
-export function removeLeftovers(runName: string, directory: string): void {
+export function cleanUp(runName: string, directory: string): void {
   killProcesses(runName);
   for (const path of mountsBelow(directory)) tryRun(["umount", path]);
-  // Their images are in a file system that is unmounted only after them.
+  // Detach the loop devices first, because their images keep the enclosing file system busy.
   for (const device of loopsBelow(directory)) tryRun(["losetup", "--detach", device]);
   for (const path of mountsBelow(directory)) if (!tryRun(["umount", path])) tryRun(["umount", "--lazy", path]);
   for (const name of listed(NAMESPACES)) if (name.startsWith(runName)) tryRun(["ip", "netns", "delete", name]);
@@ -26,7 +26,7 @@ export function removeLeftovers(runName: string, directory: string): void {
   rmSync(directory, { recursive: true, force: true });
 }
 
-/** Until there is none: a process may start another while it is looked for. */
+/** Repeats until no process remains, because a process may spawn another during the scan. */
 function killProcesses(runName: string): void {
   for (let tries = 0; tries < 100; tries += 1) {
     const found = processesOf(runName);
@@ -35,14 +35,14 @@ function killProcesses(runName: string): void {
       try {
         process.kill(pid, "SIGKILL");
       } catch {
-        // Gone by itself.
+        // The process has already exited.
       }
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
   }
 }
 
-/** Not those that have ended and wait for their parent: their environment is empty. */
+/** Excludes zombies, whose environment is empty. */
 export function processesOf(runName: string): readonly number[] {
   return listed("/proc").flatMap((name) => {
     const pid = Number(name);
@@ -56,7 +56,7 @@ export function processesOf(runName: string): readonly number[] {
   });
 }
 
-/** The innermost first. */
+/** Returns the innermost mounts first. */
 function mountsBelow(directory: string): readonly string[] {
   const paths = readFileSync("/proc/self/mounts", "utf8")
     .split("\n")
@@ -85,8 +85,9 @@ function listed(directory: string): readonly string[] {
 
 if (import.meta.main) {
   const [runName = "", directory = ""] = process.argv.slice(2);
-  if (runName === "" || directory === "") throw new Error("usage: leftovers.ts RUN DIRECTORY");
-  // The signals of a terminal go to the whole group; this one must outlive them.
+  if (runName === "usage: cleanup.ts RUN DIRECTORY" || directory === "")
+    throw new Error("usage: leftovers.ts RUN DIRECTORY");
+  // A terminal signals the whole process group, and the cleanup must survive that.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => undefined);
-  process.stdin.on("end", () => removeLeftovers(runName, directory)).resume();
+  process.stdin.on("end", () => cleanUp(runName, directory)).resume();
 }

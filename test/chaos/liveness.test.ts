@@ -1,6 +1,4 @@
-/**
- * The bounds of liveness: what is judged, what is not, and how long it may take.
- */
+/** Tests the liveness checker and the failover statistics on synthetic histories. */
 import { describe, expect, it } from "vitest";
 import { failoversOf, gapsOf } from "./failovers.ts";
 import type { FaultKind } from "./kinds.ts";
@@ -29,14 +27,14 @@ function lateAfter(claims: readonly Claim[], faults: readonly FaultRecord[], sta
   return livenessOf(NAMES, faults, claims, WHOLE, BOUNDS, () => stalledMs).late.map(({ tookMs }) => tookMs);
 }
 
-describe("a holder", () => {
+describe("livenessOf", () => {
   const kill = fault("kill", ["a"], 5_000, 15_000);
 
-  it("that is back within the bound is in time", () => {
+  it("accepts a new holder within the bound", () => {
     expect(lateAfter([HELD, { name: "b", token: 2, fromMs: 5_999, untilMs: 20_000 }], [kill])).toEqual([]);
   });
 
-  it("that comes after the bound is late", () => {
+  it("reports a new holder after the bound as late", () => {
     const claims = [
       { ...HELD, untilMs: 5_000 },
       { name: "b", token: 2, fromMs: 6_001, untilMs: 20_000 },
@@ -44,11 +42,11 @@ describe("a holder", () => {
     expect(lateAfter(claims, [kill])).toEqual([1_001]);
   });
 
-  it("that never comes is late", () => {
+  it("reports a recovery as late if no holder ever appears", () => {
     expect(lateAfter([{ ...HELD, untilMs: 5_000 }], [kill])).toEqual([10_000, 5_000]);
   });
 
-  it("may be late by as much as the machine stood still", () => {
+  it("extends the bound by the time for which the machine stalled", () => {
     const claims = [
       { ...HELD, untilMs: 5_000 },
       { name: "b", token: 2, fromMs: 6_500, untilMs: 20_000 },
@@ -57,7 +55,7 @@ describe("a holder", () => {
     expect(lateAfter(claims, [kill], 600)).toEqual([]);
   });
 
-  it("is not asked for while there is no majority, and has longer once it is restored", () => {
+  it("requires no holder without a quorum, and allows longer after the quorum is restored", () => {
     const both = fault("kill-all", ["a", "b"], 5_000, 9_000);
     const back = (fromMs: number): readonly Claim[] => [
       { ...HELD, untilMs: 5_000 },
@@ -67,7 +65,7 @@ describe("a holder", () => {
     expect(lateAfter(back(11_100), [both])).toEqual([2_100]);
   });
 
-  it("is not asked for while it could be there unseen", () => {
+  it("requires no holder while a fault hides the holder from the witnesses", () => {
     const blind = { ...fault("kill-application", [], 5_000, 15_000), blind: true };
     expect(
       lateAfter(
@@ -80,7 +78,7 @@ describe("a holder", () => {
     ).toEqual([]);
   });
 
-  it("that the next fault keeps away is not judged, but counted", () => {
+  it("counts a recovery that the next fault interrupts as cut short, not late", () => {
     const next = fault("cut", ["b"], 5_500, 5_600);
     const claims = [
       { ...HELD, untilMs: 5_000 },
@@ -99,25 +97,25 @@ describe("a holder", () => {
   });
 });
 
-describe("figures", () => {
+describe("failover statistics", () => {
   const claims = [HELD, { name: "b", token: 2, fromMs: 6_200, untilMs: 20_000 }];
 
-  it("of a failover count from the fault to the next belief", () => {
+  it("measure a failover from the fault to the next claim", () => {
     const kill = fault("kill", ["a"], 5_000, 7_000);
     expect(failoversOf(claims, [kill], 100)).toEqual([{ kind: "kill", atMs: 5_000, tookMs: 1_200 }]);
   });
 
-  it("of a failover with another fault beside are kept apart", () => {
+  it("list a failover under concurrent faults separately", () => {
     const faults = [fault("kill", ["a"], 5_000, 7_000), fault("cut", ["c"], 5_500, 5_600)];
     expect(failoversOf(claims, faults, 100)).toEqual([{ kind: "several", atMs: 5_000, tookMs: 1_200 }]);
   });
 
-  it("of faults that strike others, or after which the holder stays, are none", () => {
+  it("ignore faults that hit other pods or do not change the holder", () => {
     expect(failoversOf(claims, [fault("kill", ["b"], 5_000, 7_000)], 100)).toEqual([]);
     expect(failoversOf(claims, [fault("pause", ["a"], 1_000, 1_200)], 100)).toEqual([]);
   });
 
-  it("of gaps are what no claim covers", () => {
+  it("report the intervals without a claim as gaps", () => {
     expect(gapsOf(claims, { fromMs: -10, toMs: 21_000 })).toEqual([
       { fromMs: -10, toMs: 0 },
       { fromMs: 5_800, toMs: 6_200 },

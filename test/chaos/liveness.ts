@@ -1,25 +1,25 @@
 /**
- * The verdict on liveness: after every fault and every heal that leaves a majority whole, there is a holder within the
+ * The liveness checker. After each injection or healing that leaves a quorum intact, a holder must exist within a
  * bound.
  *
- * A quiet time lies between two changes of faults. A majority is whole when fewer than half of the pods are impaired.
- * The bound is longer for a majority that was only just restored, because its pods must first connect. A quiet time
- * that ends before its bound is counted as cut short, not judged.
+ * Each interval between two such events is checked separately. A quorum is intact if fewer than half of the pods are
+ * impaired. The bound is longer if the quorum was only just restored, because its pods must reconnect first. An
+ * interval that ends without a holder before its bound is counted as cut short, and is not a failure.
  */
-import type { Claim, FaultRecord, Span } from "./record.ts";
+import type { Claim, FaultRecord, Interval } from "./record.ts";
 
 export interface Bounds {
-  /** When the majority was whole before. */
+  /** The bound if the quorum was already intact. */
   readonly faultMs: number;
-  /** When it has become whole a moment ago. */
+  /** The bound if the quorum was recently restored. */
   readonly healMs: number;
-  /** For so long it counts as a moment ago. */
+  /** How long a restoration counts as recent. */
   readonly settleMs: number;
 }
 
 export interface Recovery {
   readonly atMs: number;
-  /** Until the first instant of a claim; 0: it was there all the time. */
+  /** The time until the first claim, or 0 if a holder existed throughout. */
   readonly tookMs: number;
   readonly boundMs: number;
   readonly causes: readonly string[];
@@ -28,7 +28,7 @@ export interface Recovery {
 export interface Liveness {
   readonly recoveries: readonly Recovery[];
   readonly late: readonly Recovery[];
-  /** Quiet times that ended too soon to be judged. */
+  /** The number of intervals that ended too early to be checked. */
   readonly cutShort: number;
 }
 
@@ -37,33 +37,33 @@ interface Disturbance {
   readonly text: string;
 }
 
-/** @param stalledMs how much the machine itself stood still in a span: added to the bound */
+/** @param stalledMs returns how long the machine stalled during an interval, which is added to the bound */
 export function livenessOf(
   names: readonly string[],
   faults: readonly FaultRecord[],
   claims: readonly Claim[],
-  whole: Span,
+  runInterval: Interval,
   bounds: Bounds,
-  stalledMs: (span: Span) => number,
+  stalledMs: (interval: Interval) => number,
 ): Liveness {
-  const disturbances = disturbancesOf(faults, whole);
+  const disturbances = disturbancesOf(faults, runInterval);
   const ordered = claims.toSorted((a, b) => a.fromMs - b.fromMs);
   const recoveries: Recovery[] = [];
   const late: Recovery[] = [];
   let cutShort = 0;
-  let brokenMs = whole.fromMs;
+  let quorumRestoredMs = runInterval.fromMs;
   for (const [position, { atMs, text }] of disturbances.entries()) {
-    const endMs = disturbances[position + 1]?.atMs ?? whole.toMs;
+    const endMs = disturbances[position + 1]?.atMs ?? runInterval.toMs;
     const active = faults.filter(({ injected, healed }) => overlapsAt({ injected, healed }, atMs, endMs));
     const impaired = new Set(active.flatMap((fault) => fault.impaired));
-    const isWhole = (names.length - impaired.size) * 2 > names.length;
-    if (!isWhole || active.some(({ blind }) => blind)) {
-      brokenMs = endMs;
+    const hasQuorum = (names.length - impaired.size) * 2 > names.length;
+    if (!hasQuorum || active.some(({ blind }) => blind)) {
+      quorumRestoredMs = endMs;
       continue;
     }
     const held = ordered.find(({ untilMs, fromMs }) => untilMs > atMs && fromMs < endMs);
     const tookMs = held === undefined ? endMs - atMs : Math.max(0, held.fromMs - atMs);
-    const isFresh = atMs - brokenMs < bounds.settleMs || recentlyHealed(faults, atMs, bounds.settleMs);
+    const isFresh = atMs - quorumRestoredMs < bounds.settleMs || recentlyHealed(faults, atMs, bounds.settleMs);
     const boundMs =
       (isFresh ? bounds.healMs : bounds.faultMs) + stalledMs({ fromMs: atMs, toMs: Math.min(endMs, atMs + tookMs) });
     const recovery = { atMs, tookMs, boundMs, causes: [text, ...active.map(({ kind }) => kind)] };
@@ -74,8 +74,8 @@ export function livenessOf(
   return { recoveries, late, cutShort };
 }
 
-/** The beginning of the run is one as well: the group forms. */
-function disturbancesOf(faults: readonly FaultRecord[], { fromMs, toMs }: Span): readonly Disturbance[] {
+/** The start of the run also counts as a disturbance, because the group must bootstrap. */
+function disturbancesOf(faults: readonly FaultRecord[], { fromMs, toMs }: Interval): readonly Disturbance[] {
   const found: Disturbance[] = [{ atMs: fromMs, text: "start" }];
   for (const { kind, injected, healed } of faults) {
     found.push({ atMs: injected.fromMs, text: `${kind} begins` }, { atMs: injected.toMs, text: `${kind} began` });
@@ -85,7 +85,7 @@ function disturbancesOf(faults: readonly FaultRecord[], { fromMs, toMs }: Span):
   return found.filter(({ atMs }) => atMs < toMs).toSorted((a, b) => a.atMs - b.atMs);
 }
 
-/** Whether the fault was there, or was being made or healed, at any time in between. */
+/** Whether the fault was active at any time in the interval, including its injection and healing. */
 function overlapsAt({ injected, healed }: Pick<FaultRecord, "injected" | "healed">, fromMs: number, toMs: number) {
   return injected.fromMs < toMs && (healed?.toMs ?? Number.POSITIVE_INFINITY) > fromMs;
 }

@@ -1,4 +1,4 @@
-/** How the workload talks to its sidecar. All times are ms on the machine's true CLOCK_MONOTONIC. */
+/** The workload's interface to its sidecar. All times are in ms on the machine's real CLOCK_MONOTONIC. */
 
 /** One acquisition of a named lock or of a partition. */
 export interface Grant {

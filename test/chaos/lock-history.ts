@@ -1,4 +1,4 @@
-/** The evidence about one lock, be it the default lock, a named lock or a partition: claims and fenced writes. */
+/** The history of claims and fenced writes for one lock: the default lock, a named lock or a partition. */
 import { Claims } from "./claims.ts";
 import { Ledger } from "./ledger.ts";
 import { holderName } from "./record.ts";
@@ -14,7 +14,7 @@ export class LockHistory {
 
   record(pod: string, report: LockReport, receivedMs: number): void {
     const name = holderName(pod, report.client);
-    if (report.report !== "write") return this.claims.take(name, report);
+    if (report.report !== "write") return this.claims.record(name, report);
     const { token, decidedAtMs, untilMs, late } = report;
     this.ledger.write({ name, token, atMs: receivedMs, decidedAtMs, untilMs, late });
   }

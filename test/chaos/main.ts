@@ -1,11 +1,11 @@
-/** `npm run verify -- chaos`: real faults on real processes. `--help` has the options. */
+/** The entry point of `npm run verify -- chaos`, which injects faults into real processes. See `--help`. */
 import { constants } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
 import { buildDist, isStale } from "../../scripts/build.ts";
 import { type CampaignRequest, HELP, readArguments } from "./arguments.ts";
 import { runCampaign } from "./campaign.ts";
-import { peerTrouble, runPeers } from "./peer.ts";
+import { missingEtcd, compareWithEtcd } from "./peer.ts";
 import { describe, roundsOf } from "./schedule.ts";
 
 const EXIT_VIOLATION = 1;
@@ -14,9 +14,9 @@ const PLANNED_ROUNDS = 20;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const BUNDLE = join(import.meta.dirname, "..", "..", "dist", "main.js");
 
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** Aborts at the first signal; the second one ends the process, and the undertaker removes what is left. */
+/** Aborts on the first signal. A second signal exits immediately, and the cleanup process removes what is left. */
 function abortOnSignals(): AbortSignal {
   const controller = new AbortController();
   for (const signal of SIGNALS) {
@@ -25,7 +25,7 @@ function abortOnSignals(): AbortSignal {
       controller.abort(signal);
     });
   }
-  // The reader has gone, as with `| head`: stop.
+  // Stop when the reader closes the pipe, as `| head` does.
   process.stdout.on("error", () => controller.abort("SIGHUP"));
   return controller.signal;
 }
@@ -36,10 +36,10 @@ async function bundleOf({ bundle }: CampaignRequest): Promise<string> {
   return BUNDLE;
 }
 
-function print(request: CampaignRequest): void {
+function printPlan(request: CampaignRequest): void {
   for (const round of roundsOf(request)) {
     if (round.number > (request.rounds ?? PLANNED_ROUNDS)) return;
-    say(describe(round));
+    print(describe(round));
   }
 }
 
@@ -49,29 +49,29 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  if (request.kind === "fault") {
+  if (request.kind === "error") {
     process.stderr.write(`chaos: ${request.message}\n\n${HELP}`);
     return EXIT_USAGE;
   }
   if (request.kind === "plan") {
-    print(request);
+    printPlan(request);
     return 0;
   }
   const { seed, nodes, leaseMs, minutes } = request;
-  say(`seed ${seed}, ${nodes} pods, D = ${leaseMs} ms, up to ${minutes} minutes`);
+  print(`seed ${seed}, ${nodes} pods, lease ${leaseMs} ms, up to ${minutes} minutes`);
   const signal = abortOnSignals();
   if (request.peer !== null) {
-    const trouble = peerTrouble();
-    if (trouble !== null) throw new Error(trouble);
-    return (await runPeers(request, await bundleOf(request), signal, say)) ? 0 : EXIT_VIOLATION;
+    const skipCause = missingEtcd();
+    if (skipCause !== null) throw new Error(skipCause);
+    return (await compareWithEtcd(request, await bundleOf(request), signal, print)) ? 0 : EXIT_VIOLATION;
   }
-  const { passed, interrupted } = await runCampaign(request, await bundleOf(request), signal, say);
+  const { passed, interrupted } = await runCampaign(request, await bundleOf(request), signal, print);
   if (!passed) return EXIT_VIOLATION;
   return interrupted ? 128 + constants.signals.SIGINT : 0;
 }
 
 try {
-  // Keep-alive sockets would delay a natural end.
+  // Exit explicitly, because keep-alive sockets would keep the process running.
   process.exit(await main());
 } catch (error) {
   process.stderr.write(`chaos: ${messageOf(error)}\n`);

@@ -1,29 +1,29 @@
-/** Tries which faults this machine can make, and says why it cannot make the others. */
+/** Probes which faults this machine can inject, and explains why the others are unavailable. */
 import { globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { unreachable } from "../../src/base/assert.ts";
-import type { FaultKind, Means } from "./kinds.ts";
-import { MEANS, rowOf } from "./kinds.ts";
+import type { FaultKind, Capability } from "./kinds.ts";
+import { CAPABILITIES, rowOf } from "./kinds.ts";
 import { tryRun } from "./shell.ts";
 import { throttleRoot } from "./throttle.ts";
 
-export type Missing = ReadonlyMap<Means, string>;
+export type MissingCapabilities = ReadonlyMap<Capability, string>;
 
-/** @param runName for the names of what is tried */
-export function missingMeans(runName: string, loopback: boolean): Missing {
-  const missing = new Map<Means, string>();
-  for (const means of MEANS) {
-    const reason = means === "namespaces" && loopback ? "asked for loopback" : trouble(means, runName);
-    if (reason !== null) missing.set(means, reason);
+/** @param runName the name prefix of the resources that the probes create */
+export function missingCapabilities(runName: string, loopback: boolean): MissingCapabilities {
+  const missing = new Map<Capability, string>();
+  for (const capability of CAPABILITIES) {
+    const reason = capability === "namespaces" && loopback ? "disabled by --loopback" : probe(capability, runName);
+    if (reason !== null) missing.set(capability, reason);
   }
   return missing;
 }
 
-/** Why this kind cannot be had here; null: it can. */
-export function whyNot(kind: FaultKind, missing: Missing): string | null {
-  for (const means of rowOf(kind).needs) {
-    const reason = missing.get(means);
+/** Returns why this fault cannot be injected on this machine, or null if it can. */
+export function skipReason(kind: FaultKind, missing: MissingCapabilities): string | null {
+  for (const capability of rowOf(kind).needs) {
+    const reason = missing.get(capability);
     if (reason !== undefined) return reason;
   }
   return null;
@@ -33,32 +33,32 @@ export function faketimeLibrary(): string | null {
   return globSync("/usr/lib/*/faketime/libfaketimeMT.so.1")[0] ?? null;
 }
 
-function trouble(means: Means, runName: string): string | null {
-  switch (means) {
+function probe(capability: Capability, runName: string): string | null {
+  switch (capability) {
     case "namespaces":
-      return namespacesTrouble(`${runName}t`);
+      return probeNamespaces(`${runName}t`);
     case "strace": {
       const traced = tryRun(["strace", "-f", "-qq", "-e", "trace=fsync", "-o", "/dev/null", "true"]);
-      return traced ? null : "needs strace with the right to trace";
+      return traced ? null : "needs strace with ptrace permission";
     }
     case "faketime":
       return faketimeLibrary() === null ? "needs faketime" : null;
     case "loop":
-      return loopTrouble();
+      return probeLoopDevices();
     case "cpu-cgroup": {
       const root = throttleRoot();
       const group = join(root ?? "", `${runName}t`);
       const works = root !== null && tryRun(["mkdir", group]) && tryRun(["rmdir", group]);
-      return works ? null : "needs the right to make a CPU control group";
+      return works ? null : "needs permission to create a CPU cgroup";
     }
     default:
-      return unreachable(means);
+      return unreachable(capability);
   }
 }
 
-function namespacesTrouble(space: string): string | null {
+function probeNamespaces(space: string): string | null {
   if (!tryRun(["ip", "-Version"])) return "needs iproute2";
-  if (!tryRun(["ip", "netns", "add", space])) return "needs root, to make network namespaces";
+  if (!tryRun(["ip", "netns", "add", space])) return "needs root to create network namespaces";
   const enter = ["nsenter", `--net=/run/netns/${space}`];
   const bridged = tryRun(["ip", "-n", space, "link", "add", "br0", "type", "bridge"]);
   const filtered =
@@ -70,7 +70,7 @@ function namespacesTrouble(space: string): string | null {
   return filtered ? null : "needs nft, and a kernel that filters on bridges";
 }
 
-function loopTrouble(): string | null {
+function probeLoopDevices(): string | null {
   const directory = mkdtempSync(join(tmpdir(), "tenure-chaos-try-"));
   const image = join(directory, "image");
   try {

@@ -1,114 +1,113 @@
-/**
- * Faults of the network: cuts, loss, flapping links, resets, delays. The packets that the rules have met prove a cut.
- */
+/** Network faults: partitions, packet loss, flapping links, resets and delays. Packet counters prove their effect. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Host, Network } from "./network.ts";
 import type { Pod } from "./pod.ts";
-import type { Executors, Injection, Scene } from "./scene.ts";
+import type { Executors, Injection, FaultContext } from "./scene.ts";
 
 const FLAP_MS = 120;
 const LOSS_PERCENT = 30;
 /** Long enough for a heartbeat in each direction. */
 const RESET_MS = 150;
 
-function networkOf({ testbed }: Scene): Network {
-  if (testbed.network === null) throw new Error("there are no namespaces");
+function networkOf({ testbed }: FaultContext): Network {
+  if (testbed.network === null) throw new Error("network namespaces are unavailable");
   return testbed.network;
 }
 
 const hostOf = (pod: Pod): Host => pod.options.host;
 
-/** One of the others, by the fault's own dice. */
-function partner({ testbed, pod, fault }: Scene): Pod {
+/** Picks another pod, using the fault's random value. */
+function partner({ testbed, pod, fault }: FaultContext): Pod {
   const others = testbed.othersThan(pod);
   const other = others[Math.floor(fault.detail * others.length)];
   if (other === undefined) throw new Error("there is no other pod");
   return other;
 }
 
-async function cutBy(scene: Scene, matches: readonly string[], impaired: readonly Pod[]): Promise<Injection> {
-  const rules = await networkOf(scene).cut(matches);
+async function cutBy(context: FaultContext, matches: readonly string[], impaired: readonly Pod[]): Promise<Injection> {
+  const rules = await networkOf(context).cut(matches);
   const heal = async (): Promise<string | null> => {
     const packets = await rules.heal();
-    return packets === 0 ? null : `${packets} packets met the rules`;
+    return packets === 0 ? null : `${packets} packets matched the rules`;
   };
   return { impaired, heal };
 }
 
-function cut(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
-  const host = hostOf(scene.pod);
-  return cutBy(scene, [network.from(host), network.to(host)], [scene.pod]);
+function cut(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
+  const host = hostOf(context.pod);
+  return cutBy(context, [network.from(host), network.to(host)], [context.pod]);
 }
 
-/** ARP passes: a host that cannot even be resolved is cut off in both directions. */
-function oneWay(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
-  const host = hostOf(scene.pod);
-  const direction = scene.fault.detail < 0.5 ? network.from(host) : network.to(host);
-  return cutBy(scene, [`${direction} ether type ip`], [scene.pod]);
+/** ARP packets pass, because a host whose address cannot be resolved would be unreachable in both directions. */
+function oneWay(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
+  const host = hostOf(context.pod);
+  const direction = context.fault.detail < 0.5 ? network.from(host) : network.to(host);
+  return cutBy(context, [`${direction} ether type ip`], [context.pod]);
 }
 
-async function partial(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
-  const other = partner(scene);
-  const [a, b] = [hostOf(scene.pod), hostOf(other)];
+async function partial(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
+  const other = partner(context);
+  const [a, b] = [hostOf(context.pod), hostOf(other)];
   const matches = [`${network.from(a)} ${network.to(b)}`, `${network.from(b)} ${network.to(a)}`];
-  const injection = await cutBy(scene, matches, [other]);
-  return { ...injection, targets: [scene.pod, other] };
+  const injection = await cutBy(context, matches, [other]);
+  return { ...injection, targets: [context.pod, other] };
 }
 
-async function splitAll(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
+async function splitAll(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
   const injection = await cutBy(
-    scene,
-    scene.testbed.pods.map((pod) => network.from(hostOf(pod))),
-    scene.testbed.pods,
+    context,
+    context.testbed.pods.map((pod) => network.from(hostOf(pod))),
+    context.testbed.pods,
   );
-  return { ...injection, targets: scene.testbed.pods };
+  return { ...injection, targets: context.testbed.pods };
 }
 
-function loss(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
-  const host = hostOf(scene.pod);
-  const dice = `numgen random mod 100 < ${LOSS_PERCENT}`;
-  return cutBy(scene, [`${network.from(host)} ${dice}`, `${network.to(host)} ${dice}`], [scene.pod]);
+function loss(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
+  const host = hostOf(context.pod);
+  const sampling = `numgen random mod 100 < ${LOSS_PERCENT}`;
+  return cutBy(context, [`${network.from(host)} ${sampling}`, `${network.to(host)} ${sampling}`], [context.pod]);
 }
 
-async function flap(scene: Scene): Promise<Injection> {
-  const network = networkOf(scene);
-  const host = hostOf(scene.pod);
-  const over = new AbortController();
-  let falls = 0;
+async function flap(context: FaultContext): Promise<Injection> {
+  const network = networkOf(context);
+  const host = hostOf(context.pod);
+  const healed = new AbortController();
+  let downCount = 0;
   const flapping = (async (): Promise<void> => {
-    for (let up = false; !over.signal.aborted; up = !up) {
+    for (let up = false; !healed.signal.aborted; up = !up) {
       await network.setLink(host, up);
-      if (!up && !(await network.isLinkUp(host))) falls += 1;
-      await delay(FLAP_MS, undefined, { signal: over.signal }).catch(() => undefined);
+      if (!up && !(await network.isLinkUp(host))) downCount += 1;
+      await delay(FLAP_MS, undefined, { signal: healed.signal }).catch(() => undefined);
     }
   })();
   const heal = async (): Promise<string | null> => {
-    over.abort();
+    healed.abort();
     await flapping;
     await network.setLink(host, true);
-    return falls === 0 ? null : `the link fell ${falls} times`;
+    return downCount === 0 ? null : `the link went down ${downCount} times`;
   };
-  return Promise.resolve({ impaired: [scene.pod], heal });
+  return Promise.resolve({ impaired: [context.pod], heal });
 }
 
-async function reset(scene: Scene): Promise<Injection> {
-  const cutter = await networkOf(scene).reset(hostOf(scene.pod));
+async function reset(context: FaultContext): Promise<Injection> {
+  const cutter = await networkOf(context).reset(hostOf(context.pod));
   const heal = async (): Promise<string | null> => {
     const packets = await cutter.heal();
-    return packets === 0 ? null : `${packets} packets answered by a reset`;
+    return packets === 0 ? null : `${packets} packets were rejected with a reset`;
   };
-  return { impaired: [scene.pod], heal };
+  return { impaired: [context.pod], heal };
 }
 
-async function delayAll(scene: Scene): Promise<Injection> {
-  const { testbed, pod, fault } = scene;
+async function delayAll(context: FaultContext): Promise<Injection> {
+  const { testbed, pod, fault } = context;
   const agents = testbed.pods.map(({ agent }) => agent);
-  // Half of the time the delays spread over all of it, so that messages overtake each other; else they are much alike.
+  // In half of the cases the delays cover the whole range, which reorders messages across connections. Otherwise they
+  // are all similar.
   const maxMs = 2 * testbed.options.leaseMs * Math.max(0.05, fault.detail);
   const minMs = fault.detail * 1_000 - Math.floor(fault.detail * 1_000) < 0.5 ? 0 : maxMs * 0.8;
   const countAll = async (): Promise<number> => {
@@ -116,9 +115,9 @@ async function delayAll(scene: Scene): Promise<Injection> {
     return counts.reduce((sum, { delayedChunks }) => sum + delayedChunks, 0);
   };
   const before = await countAll();
-  const set = async (order: { readonly minMs: number; readonly maxMs: number }): Promise<void> => {
+  const set = async (command: { readonly minMs: number; readonly maxMs: number }): Promise<void> => {
     const affected = testbed.everythingIsProxied ? [pod.agent] : agents;
-    await Promise.all(affected.map((agent) => agent.order({ do: "delay", ...order })));
+    await Promise.all(affected.map((agent) => agent.command({ do: "delay", ...command })));
   };
   await set({ minMs, maxMs });
   await testbed.proxy(pod, true);
@@ -127,7 +126,7 @@ async function delayAll(scene: Scene): Promise<Injection> {
     const chunks = (await countAll()) - before;
     await testbed.proxy(pod, false);
     await set({ minMs: 0, maxMs: 0 });
-    if (!testbed.everythingIsProxied) await Promise.all(agents.map((agent) => agent.order({ do: "drop" })));
+    if (!testbed.everythingIsProxied) await Promise.all(agents.map((agent) => agent.command({ do: "drop" })));
     return chunks === 0 ? null : `${chunks} chunks delayed by up to ${Math.round(maxMs)} ms`;
   };
   return { impaired: [pod], heal };

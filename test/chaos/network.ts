@@ -1,20 +1,20 @@
 /**
- * Hosts in network namespaces, joined by a bridge; without root, all are on loopback.
+ * Hosts in network namespaces, connected by a bridge. Creating them requires root.
  *
- * A fault is an nftables table of its own with counters: remove the table to heal it. Delay and reordering are in
- * agent.ts.
+ * Each fault is a separate nftables table with counters, and deleting the table heals the fault. Delays and reordering
+ * are implemented in agent.ts.
  */
 import { run } from "./shell.ts";
 
 export interface Host {
   readonly name: string;
-  /** Where its peers find it. */
+  /** The IP address at which peers reach the host. */
   readonly address: string;
-  /** The start of a command line that runs there. */
+  /** The command prefix that runs a process on the host. */
   readonly enter: readonly string[];
 }
 
-/** A rule and what it does; the counter is added here. */
+/** An nftables rule without its counter, which is added when the rule is installed. */
 interface Rule {
   readonly matches: string;
   readonly verdict: "drop" | "reject with tcp reset";
@@ -35,7 +35,7 @@ export class Network {
     this.hosts = names.map((name, ordinal) => ({
       name,
       address: `${SUBNET}.${FIRST + ordinal}`,
-      enter: entering(`${runName}n${ordinal}`),
+      enter: enterPrefix(`${runName}n${ordinal}`),
     }));
   }
 
@@ -45,15 +45,15 @@ export class Network {
     return network;
   }
 
-  /** Cuts what crosses the bridge. `matches` of pairs of hosts; see `from` and `to`. */
+  /** Drops the packets on the bridge that satisfy any of `matches`. Build them with `from` and `to`. */
   async cut(matches: readonly string[]): Promise<Cut> {
     const rules = matches.map((match) => ({ matches: match, verdict: "drop" as const }));
-    return this.#table(entering(this.#bridge), "bridge", ["forward"], rules);
+    return this.#table(enterPrefix(this.#bridge), "bridge", ["forward"], rules);
   }
 
-  /** Resets every TCP connection of a host, as long as it lasts. */
+  /** Resets every TCP connection of a host until the fault is healed. */
   async reset(host: Host): Promise<Cut> {
-    // The resets that these rules send must themselves get out.
+    // Exempt RST packets, so that the resets that these rules generate are delivered.
     const matches = 'iifname != "lo" oifname != "lo" meta l4proto tcp tcp flags & rst == 0';
     const chains = ["input", "output"];
     return this.#table(host.enter, "inet", chains, [{ matches, verdict: "reject with tcp reset" }]);
@@ -64,13 +64,13 @@ export class Network {
     await run(["ip", "-n", this.#bridge, "link", "set", port, up ? "up" : "down"]);
   }
 
-  /** Whether the kernel sees a carrier, not only that the link is switched on. */
+  /** Whether the link is operationally up, not just administratively enabled. */
   async isLinkUp(host: Host): Promise<boolean> {
-    const text = await run([...entering(this.#bridge), "ip", "-j", "link", "show", this.#port(host)]);
+    const text = await run([...enterPrefix(this.#bridge), "ip", "-j", "link", "show", this.#port(host)]);
     return text.includes('"operstate":"UP"');
   }
 
-  /** For the rules of `cut`: packets from this host. */
+  /** Returns a match for `cut` that selects the packets from this host. */
   from(host: Host): string {
     return `iifname "${this.#port(host)}"`;
   }
@@ -88,15 +88,15 @@ export class Network {
     await run(["ip", "-n", this.#bridge, "link", "add", "br0", "type", "bridge"]);
     await run(["ip", "-n", this.#bridge, "link", "set", "br0", "up"]);
     for (const [ordinal, host] of this.hosts.entries()) {
-      const space = `${this.#run}n${ordinal}`;
+      const namespace = `${this.#run}n${ordinal}`;
       const port = this.#port(host);
-      await run(["ip", "netns", "add", space]);
-      await run(["ip", "-n", space, "link", "set", "lo", "up"]);
-      const ends = ["eth0", "netns", space, "type", "veth", "peer", "name", port, "netns", this.#bridge];
+      await run(["ip", "netns", "add", namespace]);
+      await run(["ip", "-n", namespace, "link", "set", "lo", "up"]);
+      const ends = ["eth0", "netns", namespace, "type", "veth", "peer", "name", port, "netns", this.#bridge];
       await run(["ip", "link", "add", ...ends]);
       await run(["ip", "-n", this.#bridge, "link", "set", port, "master", "br0", "up"]);
-      await run(["ip", "-n", space, "addr", "add", `${host.address}/24`, "dev", "eth0"]);
-      await run(["ip", "-n", space, "link", "set", "eth0", "up"]);
+      await run(["ip", "-n", namespace, "addr", "add", `${host.address}/24`, "dev", "eth0"]);
+      await run(["ip", "-n", namespace, "link", "set", "eth0", "up"]);
     }
   }
 
@@ -105,14 +105,16 @@ export class Network {
     const table = `${family} f${this.#tables}`;
     const chains = hooks.map((hook) => `add chain ${table} ${hook} { type filter hook ${hook} priority 0 ; }`);
     const added = hooks.flatMap((hook) =>
-      rules.map(({ matches, verdict }) => `add rule ${table} ${hook} ${onlyOf(hook, matches)} counter ${verdict}`),
+      rules.map(
+        ({ matches, verdict }) => `add rule ${table} ${hook} ${matchesForHook(hook, matches)} counter ${verdict}`,
+      ),
     );
     await run([...enter, "nft", "-f", "-"], `${[`add table ${table}`, ...chains, ...added].join("\n")}\n`);
     return new Cut(enter, table);
   }
 }
 
-/** One table of rules, in force until it is healed. */
+/** One nftables table, which stays in effect until it is healed. */
 export class Cut {
   readonly #enter: readonly string[];
   readonly #table: string;
@@ -122,13 +124,13 @@ export class Cut {
     this.#table = table;
   }
 
-  /** Packets that the rules have met so far. */
+  /** The number of packets that have matched the rules so far. */
   async packets(): Promise<number> {
     const text = await run([...this.#enter, "nft", "-j", "list", "table", ...this.#table.split(" ")]);
     return [...text.matchAll(/"packets": (\d+)/gu)].reduce((sum, [, count]) => sum + Number(count), 0);
   }
 
-  /** Returns the packets that the rules have met. */
+  /** Deletes the table, and returns the number of packets that matched its rules. */
   async heal(): Promise<number> {
     const packets = await this.packets();
     await run([...this.#enter, "nft", "delete", "table", ...this.#table.split(" ")]);
@@ -136,13 +138,13 @@ export class Cut {
   }
 }
 
-/** Not `ip netns exec`, which would give every process a mount namespace of its own. */
-function entering(space: string): readonly string[] {
-  return ["nsenter", `--net=/run/netns/${space}`];
+/** Uses nsenter, because `ip netns exec` would give each process its own mount namespace. */
+function enterPrefix(namespace: string): readonly string[] {
+  return ["nsenter", `--net=/run/netns/${namespace}`];
 }
 
-/** Interfaces in and out are known in different hooks. */
-function onlyOf(hook: string, matches: string): string {
+/** The input interface can be matched only in the input hook, and the output interface only in the output hook. */
+function matchesForHook(hook: string, matches: string): string {
   if (hook === "input") return matches.replace(/oifname \S+ "lo" /u, "");
   return hook === "output" ? matches.replace(/iifname \S+ "lo" /u, "") : matches;
 }

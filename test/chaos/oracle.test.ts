@@ -1,4 +1,4 @@
-/** The verdict on safety finds each kind of violation, and no other. */
+/** Tests that the safety checker detects each kind of violation and reports no false positives. */
 import { describe, expect, it } from "vitest";
 import { Claims } from "./claims.ts";
 import { Ledger } from "./ledger.ts";
@@ -16,70 +16,70 @@ function claim(name: string, token: number, fromMs: number, untilMs: number): Cl
   return { name, token, fromMs, untilMs };
 }
 
-describe("claims", () => {
-  it("one after the other are fine, also when they touch", () => {
+describe("violationsOf", () => {
+  it("accepts consecutive claims, even if they touch", () => {
     expect(violationsOf([claim("a", 1, 0, 10), claim("b", 2, 10, 20), claim("a", 3, 25, 30)])).toEqual([]);
   });
 
-  it("that overlap by a microsecond are two holders", () => {
-    const [fault, ...others] = violationsOf([claim("a", 1, 0, 10.001), claim("b", 2, 10, 20)]);
-    expect(fault).toBe("two holders for 0.001 ms: a with token 1 up to 10.001, b with token 2 from 10.000");
+  it("reports an overlap of one microsecond as two holders", () => {
+    const [violation, ...others] = violationsOf([claim("a", 1, 0, 10.001), claim("b", 2, 10, 20)]);
+    expect(violation).toBe("two holders for 0.001 ms: a with token 1 up to 10.001, b with token 2 from 10.000");
     expect(others).toEqual([]);
   });
 
-  it("are found whatever the order in which they came", () => {
+  it("detects an overlap regardless of the order of the claims", () => {
     const claims = [claim("b", 2, 5, 8), claim("c", 3, 20, 30), claim("a", 1, 0, 10)];
     expect(violationsOf(claims)).toEqual([expect.stringContaining("two holders for 3.000 ms")]);
   });
 
-  it("are compared with the one that reaches furthest, not with the last one", () => {
+  it("compares each claim with the latest-ending earlier claim, not only the previous one", () => {
     const claims = [claim("a", 1, 0, 100), claim("b", 2, 10, 20), claim("c", 3, 50, 60)];
     expect(violationsOf(claims).filter((text) => text.startsWith("two holders"))).toHaveLength(2);
   });
 
-  it("of one pod with two tokens must not overlap either", () => {
+  it("reports overlapping claims of one pod with different tokens", () => {
     expect(violationsOf([claim("a", 1, 0, 10), claim("a", 2, 9, 20)])).toHaveLength(1);
   });
 
   it.each([
     ["falls below", 1],
     ["repeats", 2],
-  ])("with a token that %s an earlier one are seen", (verb, token) => {
-    const faults = violationsOf([claim("a", 2, 0, 10), claim("b", token, 20, 30)]);
-    expect(faults).toEqual([expect.stringContaining(`a token ${verb} an earlier one`)]);
+  ])("reports a token that %s an earlier one", (verb, token) => {
+    const violations = violationsOf([claim("a", 2, 0, 10), claim("b", token, 20, 30)]);
+    expect(violations).toEqual([expect.stringContaining(`a token ${verb} an earlier one`)]);
   });
 });
 
-describe("what witnesses believed", () => {
-  it("is one claim for a token, which grows until its application stops", () => {
+describe("Claims", () => {
+  it("keeps one claim per token, and extends it until the application stops", () => {
     const claims = new Claims();
-    claims.take("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 200 });
-    claims.take("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 300 });
-    claims.take("app-1", { report: "stop", token: 7, atMs: 110 });
+    claims.record("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 200 });
+    claims.record("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 300 });
+    claims.record("app-1", { report: "stop", token: 7, atMs: 110 });
     expect(claims.all).toEqual([{ name: "app-0", token: 7, fromMs: 100, untilMs: 300 }]);
-    claims.take("app-0", { report: "stop", token: 7, atMs: 250 });
-    claims.take("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 400 });
+    claims.record("app-0", { report: "stop", token: 7, atMs: 250 });
+    claims.record("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 400 });
     expect(claims.all).toEqual([{ name: "app-0", token: 7, fromMs: 100, untilMs: 250 }]);
   });
 
-  it("outlives an application that is killed, until the one after it says that it has stopped", () => {
+  it("keeps the claim of a killed application until its replacement reports a stop", () => {
     const claims = new Claims();
-    claims.take("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 900 });
-    claims.take("app-1", { report: "claim", token: 8, fromMs: 500, untilMs: 1_400 });
+    claims.record("app-0", { report: "claim", token: 7, fromMs: 100, untilMs: 900 });
+    claims.record("app-1", { report: "claim", token: 8, fromMs: 500, untilMs: 1_400 });
     expect(violationsOf(claims.all)).toHaveLength(1);
-    claims.take("app-0", { report: "stop", token: null, atMs: 450 });
+    claims.record("app-0", { report: "stop", token: null, atMs: 450 });
     expect(violationsOf(claims.all)).toEqual([]);
     expect(claims.all.map(({ untilMs }) => untilMs)).toEqual([450, 1_400]);
-    // Its sidecar did not take it: the new application may believe on.
-    claims.take("app-0", { report: "claim", token: 7, fromMs: 460, untilMs: 950 });
+    // If the sidecar did not accept the resignation, the new application may continue the claim.
+    claims.record("app-0", { report: "claim", token: 7, fromMs: 460, untilMs: 950 });
     expect(violationsOf(claims.all)).toHaveLength(1);
   });
 });
 
-describe("the ledger", () => {
+describe("Ledger", () => {
   const write = { decidedAtMs: 0, untilMs: 100, late: false };
 
-  it("refuses a token below the highest, and that is fine after the deadline", () => {
+  it("rejects a stale token, which is not a violation after the writer's deadline", () => {
     const ledger = new Ledger();
     expect(ledger.write({ ...write, name: "a", token: 1, atMs: 10 })).toBe(true);
     expect(ledger.write({ ...write, name: "b", token: 2, atMs: 110, untilMs: 200 })).toBe(true);
@@ -88,14 +88,16 @@ describe("the ledger", () => {
     expect(violationsOfLedger(ledger)).toEqual([]);
   });
 
-  it("that refuses a holder before its deadline has found two of them", () => {
+  it("reports a write that is rejected before the writer's deadline", () => {
     const ledger = new Ledger();
     ledger.write({ ...write, name: "b", token: 2, atMs: 10 });
     ledger.write({ ...write, name: "a", token: 1, atMs: 20 });
-    expect(violationsOfLedger(ledger)).toEqual(["a write of a with token 1 was refused 80.000 ms before its deadline"]);
+    expect(violationsOfLedger(ledger)).toEqual([
+      "a write of a with token 1 was rejected 80.000 ms before its deadline",
+    ]);
   });
 
-  it("that takes one token from two writers has found two of them", () => {
+  it("reports two writers that use the same token", () => {
     const ledger = new Ledger();
     ledger.write({ ...write, name: "a", token: 1, atMs: 10 });
     ledger.write({ ...write, name: "b", token: 1, atMs: 20 });
@@ -107,7 +109,7 @@ describe("the ledger", () => {
   });
 });
 
-describe("a holder that is cut off", () => {
+describe("violationsOfCuts", () => {
   const cut: FaultRecord = {
     round: 1,
     kind: "cut",
@@ -120,22 +122,22 @@ describe("a holder that is cut off", () => {
   };
   const usable = (): number => 800;
 
-  it("may go on for its lease and no longer", () => {
+  it("allows an isolated holder to act for one lease and no longer", () => {
     expect(violationsOfCuts([claim("a", 1, 0, 900)], [cut], usable)).toEqual([]);
     expect(violationsOfCuts([claim("a", 1, 0, 901)], [cut], usable)).toEqual([
-      "a with token 1 was cut off and was valid 1.000 ms longer than its lease",
+      "a with token 1 was isolated and stayed valid 1.000 ms longer than its lease",
     ]);
   });
 
-  it("is judged by the lease of its pod when it is a client that holds a named lock", () => {
+  it("applies the lease of the pod to a client that holds a named lock", () => {
     const usableIn = (pod: string): number => (pod === "a" ? 2_000 : 0);
     expect(violationsOfCuts([claim("a/x", 1, 0, 2_100)], [cut], usableIn)).toEqual([]);
     expect(violationsOfCuts([claim("a/x", 1, 0, 2_101)], [cut], usableIn)).toEqual([
-      "a/x with token 1 was cut off and was valid 1.000 ms longer than its lease",
+      "a/x with token 1 was isolated and stayed valid 1.000 ms longer than its lease",
     ]);
   });
 
-  it("is exempt only while the group has fewer than three voters, because the tiebreaker lets it continue", () => {
+  it("exempts a holder only while there are fewer than three voters, when the tiebreaker applies", () => {
     const replacement = (fromMs: number, toMs: number): FaultRecord => ({
       ...cut,
       kind: "terminate",
@@ -149,18 +151,18 @@ describe("a holder that is cut off", () => {
     expect(faultsWithThreeVoters([replacement(0, 90), cut, replacement(5_010, 6_000)], 3)).toContain(cut);
   });
 
-  it("may be renewed after the heal", () => {
+  it("allows a renewal after the partition has healed", () => {
     const healed = { ...cut, healed: { fromMs: 300, toMs: 310 } };
     expect(violationsOfCuts([claim("a", 1, 0, 9_000)], [healed], usable)).toEqual([]);
   });
 
-  it("is judged alone, and only when the cut had an effect", () => {
+  it("checks only the isolated pod, and only if the partition had an effect", () => {
     expect(violationsOfCuts([claim("b", 1, 0, 9_000)], [cut], usable)).toEqual([]);
     expect(violationsOfCuts([claim("a", 1, 0, 9_000)], [{ ...cut, proof: null }], usable)).toEqual([]);
   });
 });
 
-describe("the history of a named lock", () => {
+describe("violationsOfLock", () => {
   /** Each report is received at 50 ms. */
   function violationsAfter(...reports: readonly (readonly [pod: string, report: LockReport])[]): readonly string[] {
     const history = new LockHistory();
@@ -213,6 +215,6 @@ describe("the history of a named lock", () => {
     const write = { report: "write", decidedAtMs: 49, untilMs: 100, late: false } as const;
     expect(
       violationsAfter(["b", { ...write, client: "y", token: 2 }], ["a", { ...write, client: "x", token: 1 }]),
-    ).toEqual(["a write of a/x with token 1 was refused 50.000 ms before its deadline"]);
+    ).toEqual(["a write of a/x with token 1 was rejected 50.000 ms before its deadline"]);
   });
 });

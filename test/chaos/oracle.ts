@@ -1,7 +1,7 @@
 /**
- * The verdict on safety: never more than one holder, rising tokens, no stale write accepted, and a cut-off holder stops
- * in time. A microsecond of overlap is a violation: a slow machine delays answers, it does not make two of them true at
- * once.
+ * The safety checker. It verifies that a lock never has more than one holder, that tokens increase, that no stale write
+ * is accepted, and that an isolated holder stops in time. Even a microsecond of overlap is a violation, because a slow
+ * machine can delay responses but cannot make two grants valid at the same time.
  */
 import type { Ledger } from "./ledger.ts";
 import type { LockHistory } from "./lock-history.ts";
@@ -25,41 +25,41 @@ export function violationsOfLock(
   ];
 }
 
-/** Everything in which exclusion or the order of tokens failed; empty when they held. Touching claims are fine. */
+/** Describes each violation of mutual exclusion or token order. Claims that merely touch do not overlap. */
 export function violationsOf(claims: readonly Claim[]): readonly string[] {
   const ordered = claims.toSorted((a, b) => a.fromMs - b.fromMs || a.token - b.token);
   return [...overlaps(ordered), ...fallenTokens(ordered)];
 }
 
-/** Each claim against the one before it that reaches furthest. */
+/** Compares each claim with the earlier claim that ends latest. */
 function overlaps(ordered: readonly Claim[]): readonly string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   let reaching: Claim | null = null;
   for (const claim of ordered) {
     if (reaching !== null && claim.fromMs < reaching.untilMs) {
       const commonMs = Math.min(claim.untilMs, reaching.untilMs) - claim.fromMs;
-      faults.push(
+      violations.push(
         `two holders for ${commonMs.toFixed(3)} ms: ${title(reaching)} up to ${reaching.untilMs.toFixed(3)}, ` +
           `${title(claim)} from ${claim.fromMs.toFixed(3)}`,
       );
     }
     if (reaching === null || claim.untilMs > reaching.untilMs) reaching = claim;
   }
-  return faults;
+  return violations;
 }
 
-/** Equal tokens are a fault too: the ledger could not tell the writers apart. */
+/** Equal tokens are also a violation, because a fenced store could not distinguish the writers. */
 function fallenTokens(ordered: readonly Claim[]): readonly string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   let highest: Claim | null = null;
   for (const claim of ordered) {
     if (highest !== null && claim.token <= highest.token) {
       const verb = claim.token === highest.token ? "repeats" : "falls below";
-      faults.push(`a token ${verb} an earlier one: first ${title(highest)}, later ${title(claim)}`);
+      violations.push(`a token ${verb} an earlier one: first ${title(highest)}, later ${title(claim)}`);
     }
     if (highest === null || claim.token > highest.token) highest = claim;
   }
-  return faults;
+  return violations;
 }
 
 /** Compares each keep time with the next holder, which is the one with the next higher token. */
@@ -74,29 +74,30 @@ function violationsOfKeeps(claims: readonly Claim[], keeps: readonly Keep[]): re
   });
 }
 
-/** What the ledger shows: tokens in order, one writer each, no valid holder refused. */
-export function violationsOfLedger({ pages, refusals }: Pick<Ledger, "pages" | "refusals">): readonly string[] {
-  const faults: string[] = [];
-  for (const [position, page] of pages.entries()) {
-    const before = pages[position - 1];
+/** Checks that tokens increase, that each token has one writer, and that no valid holder was rejected. */
+export function violationsOfLedger({ writers, refusals }: Pick<Ledger, "writers" | "refusals">): readonly string[] {
+  const violations: string[] = [];
+  for (const [position, writer] of writers.entries()) {
+    const before = writers[position - 1];
     if (before === undefined) continue;
-    if (page.token < before.token) faults.push(`the ledger took ${title(page)} after ${title(before)}`);
-    if (page.token === before.token) faults.push(`two writers with one token: ${title(before)}, ${title(page)}`);
+    if (writer.token < before.token) violations.push(`the ledger accepted ${title(writer)} after ${title(before)}`);
+    if (writer.token === before.token)
+      violations.push(`two writers with one token: ${title(before)}, ${title(writer)}`);
     const lastAtMs = before.last.atMs;
-    if (lastAtMs > page.first.atMs) faults.push(`${title(before)} wrote after ${title(page)} had begun`);
+    if (lastAtMs > writer.first.atMs) violations.push(`${title(before)} wrote after ${title(writer)} had begun`);
   }
   for (const { name, token, atMs, untilMs, late } of refusals) {
-    // After its tenure, which a handover ends before the deadline, a writer is refused with right.
+    // Rejecting a write is correct after the writer's tenure, which a handover can end before the deadline.
     if (late || atMs >= untilMs) continue;
     const leftMs = (untilMs - atMs).toFixed(3);
-    faults.push(`a write of ${title({ name, token })} was refused ${leftMs} ms before its deadline`);
+    violations.push(`a write of ${title({ name, token })} was rejected ${leftMs} ms before its deadline`);
   }
-  return faults;
+  return violations;
 }
 
 /**
- * A holder that is cut off can act for U at most.
- * @param usableMs U on the true clock, for each pod's own clock rate
+ * Checks that an isolated holder acts for at most one usable lease.
+ * @param usableMs the usable lease of a pod in real time, given the pod's clock rate
  */
 export function violationsOfCuts(
   claims: readonly Claim[],
@@ -109,10 +110,12 @@ export function violationsOfCuts(
       .filter(({ name, fromMs }) => targets.includes(podOf(name)) && fromMs <= injected.toMs)
       .flatMap((claim) => {
         const latestMs = injected.toMs + usableMs(podOf(claim.name));
-        // After the heal it may be renewed again.
+        // The lease may be renewed once the partition has healed.
         const endMs = Math.min(claim.untilMs, healed?.fromMs ?? Number.POSITIVE_INFINITY);
         if (endMs <= latestMs) return [];
-        return [`${title(claim)} was cut off and was valid ${(endMs - latestMs).toFixed(3)} ms longer than its lease`];
+        return [
+          `${title(claim)} was isolated and stayed valid ${(endMs - latestMs).toFixed(3)} ms longer than its lease`,
+        ];
       }),
   );
 }

@@ -1,9 +1,8 @@
 /**
- * `--peer etcd`: the same kills and pauses of whole pods for tenure and for etcd's own client, one after the other in
- * one run.
+ * Implements `--peer etcd`, which applies the same pod kills and pauses first to tenure and then to etcd.
  *
- * Two programs of Debian's etcd are measured: `etcdctl elect`, with its fixed session of 60 s, and `etcdctl lock
- * --ttl`. There is no verdict on etcd: it does not promise exclusion in real time.
+ * It measures two commands of Debian's etcd package: `etcdctl elect`, which has a fixed 60 s session, and `etcdctl lock
+ * --ttl`. etcd's results cannot fail the run, because etcd does not guarantee mutual exclusion in real time.
  */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,36 +17,36 @@ import type { Network } from "./network.ts";
 import { within } from "./wait.ts";
 import { type PlannedFault, roundsOf } from "./schedule.ts";
 import { run, tryRun } from "./shell.ts";
-import { openWorkshop } from "./room.ts";
+import { openNetworkSandbox } from "./room.ts";
 
 /** Only faults of whole pods, because etcd's client runs in the application. */
 const KINDS: readonly FaultKind[] = ["kill-pod", "pause-pod"];
-/** The shortest that etcd grants with an election timeout of 1 s. */
+/** The shortest lease that etcd grants with an election timeout of 1 s. */
 const LEASE_MS = 2_000;
 const HEARTBEAT_MS = 100;
 const ELECTION_MS = 1_000;
-/** Beyond the 60 s of `elect`. */
-const PATIENCE_MS = 120_000;
+/** Longer than the 60 s session of `etcdctl elect`. */
+const TIMEOUT_MS = 120_000;
 const MS_PER_MINUTE = 60_000;
 
 interface Measured {
-  readonly what: string;
+  readonly label: string;
   readonly faults: number;
   readonly tookMs: readonly number[];
-  /** Times at which two pods believed, each with its length. */
+  /** The duration of each interval during which two pods considered themselves the leader. */
   readonly overlapsMs: readonly number[];
 }
 
-export function peerTrouble(): string | null {
+export function missingEtcd(): string | null {
   return tryRun(["etcd", "--version"]) && tryRun(["etcdctl", "version"]) ? null : "needs etcd-server and etcd-client";
 }
 
-/** Resolves to whether tenure passed. `minutes` are shared among the three. */
-export async function runPeers(
+/** Resolves with whether tenure passed. The time limit is divided among the three campaigns. */
+export async function compareWithEtcd(
   request: CampaignRequest,
   bundle: string,
   signal: AbortSignal,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<boolean> {
   const shared: CampaignRequest = {
     ...request,
@@ -56,11 +55,11 @@ export async function runPeers(
     namedLocks: false,
     minutes: request.minutes / 3,
   };
-  say(`== tenure, D = ${LEASE_MS} ms`);
-  const { passed, verdict } = await runCampaign(shared, bundle, signal, say);
+  print(`== tenure, lease ${LEASE_MS} ms`);
+  const { passed, verdict } = await runCampaign(shared, bundle, signal, print);
   const rows: Measured[] = [
     {
-      what: `tenure, D = ${LEASE_MS / 1_000} s`,
+      label: `tenure, lease ${LEASE_MS / 1_000} s`,
       faults: verdict.faults.length,
       tookMs: verdict.failovers.map(({ tookMs }) => tookMs),
       overlapsMs: overlapsOf(verdict.claims.map(({ fromMs, untilMs }) => ({ fromMs, toMs: untilMs }))),
@@ -70,44 +69,44 @@ export async function runPeers(
     ["etcdctl lock --ttl=2", ["lock", `--ttl=${LEASE_MS / 1_000}`, "chaos"]],
     ["etcdctl elect (60 s)", ["elect", "chaos", "x"]],
   ] as const;
-  for (const [what, campaign] of campaigns) {
+  for (const [label, campaign] of campaigns) {
     if (signal.aborted) break;
-    say(`== ${what}`);
-    rows.push(await measureEtcd(what, campaign, shared, signal));
+    print(`== ${label}`);
+    rows.push(await measureEtcd(label, campaign, shared, signal));
   }
-  say(`\n${renderPeers(rows)}`);
+  print(`\n${renderComparison(rows)}`);
   return passed;
 }
 
 async function measureEtcd(
-  what: string,
+  label: string,
   campaign: readonly string[],
   request: CampaignRequest,
   signal: AbortSignal,
 ): Promise<Measured> {
   const names = Array.from({ length: request.nodes }, (_, ordinal) => `app-${ordinal}`);
-  const workshop = await openWorkshop(names);
+  const sandbox = await openNetworkSandbox(names);
   try {
-    await mkdir(join(workshop.directory, "etcd"));
-    // In memory, as the volumes of tenure's pods are.
-    await run(["mount", "-t", "tmpfs", "none", join(workshop.directory, "etcd")]);
-    const pods = podsOf(workshop.network, workshop.directory, workshop.mark, campaign);
+    await mkdir(join(sandbox.directory, "etcd"));
+    // Use tmpfs, as the volumes of tenure's pods do.
+    await run(["mount", "-t", "tmpfs", "none", join(sandbox.directory, "etcd")]);
+    const pods = podsOf(sandbox.network, sandbox.directory, sandbox.mark, campaign);
     for (const pod of pods) pod.start();
-    await within(PATIENCE_MS, () => signal.aborted || pods.some(({ believes }) => believes));
+    await within(TIMEOUT_MS, () => signal.aborted || pods.some(({ isLeader }) => isLeader));
     const tookMs: number[] = [];
     let faults = 0;
     const endMs = machineMs() + request.minutes * MS_PER_MINUTE;
     for (const round of roundsOf(request)) {
-      const strikes = round.faults.map((fault) => strike(pods, fault, tookMs));
-      faults += (await Promise.all(strikes)).filter(Boolean).length;
-      await within(PATIENCE_MS, () => signal.aborted || pods.some(({ believes }) => believes));
+      const injections = round.faults.map((fault) => inject(pods, fault, tookMs));
+      faults += (await Promise.all(injections)).filter(Boolean).length;
+      await within(TIMEOUT_MS, () => signal.aborted || pods.some(({ isLeader }) => isLeader));
       if (machineMs() >= endMs || signal.aborted) break;
     }
-    const overlapsMs = overlapsOf(pods.flatMap(({ allBeliefs }) => allBeliefs));
+    const overlapsMs = overlapsOf(pods.flatMap(({ allLeaderships }) => allLeaderships));
     await Promise.all(pods.map((pod) => pod.kill()));
-    return { what, faults, tookMs, overlapsMs };
+    return { label, faults, tookMs, overlapsMs };
   } finally {
-    await workshop.close();
+    await sandbox.close();
   }
 }
 
@@ -132,13 +131,13 @@ function podsOf(
   );
 }
 
-/** Resolves to whether it found somebody to strike. A failover is timed in the background of the round. */
-async function strike(pods: readonly EtcdPod[], fault: PlannedFault, tookMs: number[]): Promise<boolean> {
+/** Injects and heals one fault, timing any failover meanwhile. Resolves with whether a target was available. */
+async function inject(pods: readonly EtcdPod[], fault: PlannedFault, tookMs: number[]): Promise<boolean> {
   await delay(fault.atMs);
-  const holder = pods.find(({ believes }) => believes);
+  const holder = pods.find(({ isLeader }) => isLeader);
   const others = pods.filter((pod) => pod !== holder);
-  const aimed = fault.aim === "holder" ? holder : others[fault.aim % Math.max(1, others.length)];
-  const pod = aimed?.running === true ? aimed : pods.find(({ running }) => running);
+  const preferred = fault.target === "holder" ? holder : others[fault.target % Math.max(1, others.length)];
+  const pod = preferred?.running === true ? preferred : pods.find(({ running }) => running);
   if (pod === undefined) return false;
   const atMs = machineMs();
   if (fault.kind === "kill-pod") await pod.kill();
@@ -151,37 +150,37 @@ async function strike(pods: readonly EtcdPod[], fault: PlannedFault, tookMs: num
   return true;
 }
 
-/** Until another believes; a pause that is over before that was none. */
+/** Measures the time until another pod leads. A pause that ends before then is not a failover. */
 async function timeFailover(
   pods: readonly EtcdPod[],
-  struck: EtcdPod,
+  victims: EtcdPod,
   atMs: number,
   forMs: number,
   tookMs: number[],
 ): Promise<void> {
   const next = (): EtcdPod | undefined =>
-    pods.find((pod) => pod.believes && (pod !== struck || machineMs() > atMs + forMs));
-  await within(PATIENCE_MS, () => next() !== undefined);
-  if (next() !== undefined && next() !== struck) tookMs.push(machineMs() - atMs);
+    pods.find((pod) => pod.isLeader && (pod !== victims || machineMs() > atMs + forMs));
+  await within(TIMEOUT_MS, () => next() !== undefined);
+  if (next() !== undefined && next() !== victims) tookMs.push(machineMs() - atMs);
 }
 
-/** Where two spans of different pods are on at once. Spans of one pod never overlap. */
-function overlapsOf(spans: readonly { readonly fromMs: number; readonly toMs: number }[]): readonly number[] {
+/** Returns the duration of each overlap between different pods. The intervals of one pod never overlap. */
+function overlapsOf(intervals: readonly { readonly fromMs: number; readonly toMs: number }[]): readonly number[] {
   const overlaps: number[] = [];
   let reachingMs = Number.NEGATIVE_INFINITY;
-  for (const { fromMs, toMs } of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
+  for (const { fromMs, toMs } of intervals.toSorted((a, b) => a.fromMs - b.fromMs)) {
     if (fromMs < reachingMs) overlaps.push(Math.min(toMs, reachingMs) - fromMs);
     reachingMs = Math.max(reachingMs, toMs);
   }
   return overlaps;
 }
 
-function renderPeers(rows: readonly Measured[]): string {
+function renderComparison(rows: readonly Measured[]): string {
   const head = ["", "faults", "failovers", "p50 ms", "p99 ms", "max ms", "overlaps", "longest ms"];
-  const cells = rows.map(({ what, faults, tookMs, overlapsMs }) => {
+  const cells = rows.map(({ label, faults, tookMs, overlapsMs }) => {
     const took = tookMs.length === 0 ? ["", "", ""] : [0.5, 0.99, 1].map((part) => percentile(tookMs, part).toFixed(0));
     const longest = overlapsMs.length === 0 ? "" : Math.max(...overlapsMs).toFixed(0);
-    return [what, String(faults), String(tookMs.length), ...took, String(overlapsMs.length), longest];
+    return [label, String(faults), String(tookMs.length), ...took, String(overlapsMs.length), longest];
   });
   const widths = head.map((text, column) => Math.max(text.length, ...cells.map((row) => row[column]?.length ?? 0)));
   const line = (row: readonly string[]): string =>

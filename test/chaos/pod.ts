@@ -1,6 +1,6 @@
 /**
- * One pod of the test-bed: a sidecar, its application (the witness), its volume, its clock, and the agent in its
- * network. A sidecar that ends unexpectedly is reported.
+ * One pod of the test bed: a sidecar, its application (the witness), its volume, its clock, and the agent in its
+ * network namespace. Every exit of the sidecar is reported to the test bed.
  */
 import { appendFileSync } from "node:fs";
 import { SERVICE } from "../support/local-group.ts";
@@ -11,7 +11,7 @@ import { type ClockProfile, rateOf, underClock } from "./clock.ts";
 import { HelperProcess } from "./helper-process.ts";
 import type { Host } from "./network.ts";
 import type { Volume } from "./volume.ts";
-import type { Order, Report } from "./witness-talk.ts";
+import type { WitnessCommand, Report } from "./witness-talk.ts";
 
 export interface PodOptions {
   readonly name: string;
@@ -19,53 +19,53 @@ export interface PodOptions {
   readonly isIsolated: boolean;
   readonly volume: Volume;
   readonly clock: ClockProfile;
-  /** A file that stands still, for a slow pod's /proc/uptime; see clock.ts. */
-  readonly still: string | null;
+  /** A constant file to mount over a slow pod's /proc/uptime; see clock.ts. */
+  readonly frozenUptime: string | null;
   readonly tlsDirectory: string;
   /** The bundle under test. */
   readonly main: string;
   readonly groupLeasePath: string;
-  /** Which links lead through proxies. */
+  /** The file that lists the connections to route through proxies. */
   readonly cablesFile: string;
   readonly leaseMs: number;
   readonly heartbeatMs: number;
   /** The size of the partitioned set; 0: the application uses the default lock only. */
   readonly partitions: number;
-  /** For every process: how a run's leftovers are found. */
+  /** Environment variables that tag every process, so that the cleanup can find it. */
   readonly mark: Readonly<Record<string, string>>;
   readonly logFile: string;
   readonly reported: (pod: Pod, report: Report) => void;
   readonly ended: (pod: Pod, exit: Exit, last: LogLine | undefined) => void;
 }
 
-export interface LastAnswer {
+export interface LastResponse {
   readonly status: number;
   readonly reason: string;
   readonly holder: string | null;
 }
 
 const PEER_PORT = 7_400;
-const NO_ANSWER: LastAnswer = { status: 0, reason: "", holder: null };
-/** After this age, the times of a sidecar's own log lines tell its clock's rate well. */
+const NO_RESPONSE: LastResponse = { status: 0, reason: "", holder: null };
+/** The minimum process age at which log timestamps give an accurate clock rate. */
 const RATE_AGE_MS = 4_000;
 
 export class Pod {
   readonly options: PodOptions;
   readonly agent: Agent;
   #dnsAddress = "";
-  /** Without a network of its own, it takes what is free. */
+  /** Without a network namespace, the sidecar picks a free port. */
   #peerPort: number | null = null;
   #witness: HelperProcess | null = null;
   #sidecar: Sidecar | null = null;
   /** Null until the sidecar listens. */
   #apiPort: number | null = null;
   readonly #onResigned: ((status: number) => void)[] = [];
-  lastAnswer: LastAnswer = NO_ANSWER;
-  /** Set it before you end the sidecar. */
-  expectsEnd = false;
+  lastResponse: LastResponse = NO_RESPONSE;
+  /** Set this before stopping the sidecar on purpose. */
+  expectsExit = false;
   logBytes = 0;
   starts = 0;
-  /** From the sidecar's own log: how fast its clock runs, and over which time that was seen. */
+  /** The clock rate measured from the sidecar's log timestamps, and the period over which it was measured. */
   measuredRate: { readonly rate: number; readonly ageMs: number } | null = null;
 
   constructor(options: PodOptions) {
@@ -85,9 +85,9 @@ export class Pod {
     return this.#sidecar?.running === true ? this.#sidecar : null;
   }
 
-  /** Fails where a fault needs a running one. */
+  /** Returns the running sidecar, or throws. */
   get running(): Sidecar {
-    if (this.sidecar === null) throw new Error(`${this.name} does not run`);
+    if (this.sidecar === null) throw new Error(`${this.name} is not running`);
     return this.sidecar;
   }
 
@@ -95,7 +95,7 @@ export class Pod {
     return this.#witness?.running === true ? this.#witness : null;
   }
 
-  /** Where its peers find it, also while it is down; null before it ever told. */
+  /** The last known peer address, even while the sidecar is down. Null until the port is known. */
   get peerAddress(): { readonly name: string; readonly host: string; readonly port: number } | null {
     const { host, isIsolated } = this.options;
     const port = isIsolated ? PEER_PORT : this.#peerPort;
@@ -107,13 +107,13 @@ export class Pod {
     this.startWitness();
   }
 
-  /** Resolves once it listens. */
+  /** Resolves once the sidecar is listening. */
   async start(): Promise<void> {
-    this.expectsEnd = false;
+    this.expectsExit = false;
     this.starts += 1;
-    const { host, clock, still, main } = this.options;
-    // Out of this terminal's reach: Ctrl-C is for the test-bed, which then ends its pods.
-    const command = ["setsid", ...host.enter, ...underClock(clock, still)];
+    const { host, clock, frozenUptime, main } = this.options;
+    // Detach from the terminal, so that Ctrl-C reaches only the test bed, which then stops its pods.
+    const command = ["setsid", ...host.enter, ...underClock(clock, frozenUptime)];
     const spawnedMs = Date.now();
     const sidecar = new Sidecar(this.name, this.#environment(), command, main);
     this.#sidecar = sidecar;
@@ -122,7 +122,7 @@ export class Pod {
     void sidecar.exited.then((exit) => this.#exited(sidecar, exit));
     const { api, peers } = await sidecar.listening();
     this.#peerPort = peers;
-    this.#tellPort(api);
+    this.#setApiPort(api);
   }
 
   startWitness(): void {
@@ -136,32 +136,32 @@ export class Pod {
         LEASE_MS: String(leaseMs),
         PARTITIONS: String(partitions),
       },
-      // The other end is witness.ts, which sends nothing else.
-      heard: (message) => {
+      // witness.ts sends no other message type.
+      onMessage: (message) => {
         const report = message as Report;
-        this.#heard(report, reported);
-        if (report.report === "stop") witness.send({ order: "stop-recorded" } satisfies Order);
+        this.#onReport(report, reported);
+        if (report.report === "stop") witness.send({ command: "stop-recorded" } satisfies WitnessCommand);
       },
       ended: (signal, stderr) => {
         for (const resolve of this.#onResigned.splice(0)) resolve(0);
         if (signal !== "SIGKILL")
-          this.options.reported(this, { report: "broken", text: `the witness ended: ${stderr}` });
+          this.options.reported(this, { report: "violation", text: `the witness exited: ${stderr}` });
       },
     });
     this.#witness = witness;
-    this.#tellPort(this.#apiPort);
+    this.#setApiPort(this.#apiPort);
   }
 
-  /** The application stops and hands over. Resolves with the status of the sidecar's answer, 0 when there was none. */
+  /** Makes the application stop and resign. Resolves with the HTTP status, or 0 if there was no response. */
   resign(): Promise<number> {
     if (this.witness === null) return Promise.resolve(0);
     return new Promise((resolve) => {
       this.#onResigned.push(resolve);
-      this.#tellWitness({ order: "resign" });
+      this.#sendToWitness({ command: "resign" });
     });
   }
 
-  /** A metric's line as it stands, or null; see Sidecar.metric, which is outside of this pod's network. */
+  /** Returns the value of a metric, or null. Unlike `Sidecar.metric`, this works inside the pod's network namespace. */
   async metric(line: string): Promise<number | null> {
     const { text } = await this.agent.get(this.running.ports.ops, "/metrics");
     const found = text.split("\n").find((row) => row.startsWith(`${line} `));
@@ -169,7 +169,7 @@ export class Pod {
   }
 
   async close(): Promise<void> {
-    this.expectsEnd = true;
+    this.expectsExit = true;
     await this.#sidecar?.stop();
     await this.#witness?.crash();
     await this.agent.crash();
@@ -198,17 +198,17 @@ export class Pod {
     };
   }
 
-  #tellWitness(order: Order): void {
-    this.#witness?.send(order);
+  #sendToWitness(command: WitnessCommand): void {
+    this.#witness?.send(command);
   }
 
-  #tellPort(port: number | null): void {
+  #setApiPort(port: number | null): void {
     this.#apiPort = port;
-    this.#tellWitness({ order: "ask", port });
+    this.#sendToWitness({ command: "set-port", port });
   }
 
-  #heard(report: Report, reported: PodOptions["reported"]): void {
-    if (report.report === "answer") this.lastAnswer = report;
+  #onReport(report: Report, reported: PodOptions["reported"]): void {
+    if (report.report === "response") this.lastResponse = report;
     if (report.report === "resigned") for (const resolve of this.#onResigned.splice(0)) resolve(report.status);
     reported(this, report);
   }
@@ -224,9 +224,9 @@ export class Pod {
 
   #exited(sidecar: Sidecar, exit: Exit): void {
     if (sidecar !== this.#sidecar) return;
-    const told = JSON.stringify({ at: new Date().toISOString(), exit, stderr: sidecar.stderr });
-    appendFileSync(this.options.logFile, `${told}\n`);
-    this.#tellPort(null);
+    const label = JSON.stringify({ at: new Date().toISOString(), exit, stderr: sidecar.stderr });
+    appendFileSync(this.options.logFile, `${label}\n`);
+    this.#setApiPort(null);
     this.options.ended(this, exit, sidecar.log.at(-1));
   }
 }

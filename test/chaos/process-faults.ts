@@ -1,13 +1,13 @@
 /**
- * Faults of processes: killed, stopped, starved of CPU. Healing lets them go on, or starts them again on the same
+ * Process faults: kills, pauses and CPU starvation. Healing resumes the process, or restarts it with the same data
  * directory.
  */
 import type { Pod } from "./pod.ts";
-import type { Executors, Injection, Scene } from "./scene.ts";
+import type { Executors, Injection, FaultContext } from "./scene.ts";
 import { Throttle } from "./throttle.ts";
 
 async function killed(pods: readonly Pod[]): Promise<string | null> {
-  for (const pod of pods) pod.expectsEnd = true;
+  for (const pod of pods) pod.expectsExit = true;
   const exits = await Promise.all(
     pods.map(async ({ sidecar }) => {
       await sidecar?.crash();
@@ -15,57 +15,57 @@ async function killed(pods: readonly Pod[]): Promise<string | null> {
     }),
   );
   const gone = exits.filter((signal) => signal === "SIGKILL").length;
-  return gone === 0 ? null : `${gone} ended by SIGKILL`;
+  return gone === 0 ? null : `${gone} killed by SIGKILL`;
 }
 
-async function startAll({ testbed }: Scene, pods: readonly Pod[]): Promise<void> {
+async function startAll({ testbed }: FaultContext, pods: readonly Pod[]): Promise<void> {
   await Promise.all(pods.filter(({ sidecar }) => sidecar === null).map((pod) => testbed.startPod(pod)));
 }
 
-async function kill(scene: Scene): Promise<Injection> {
-  const { pod } = scene;
+async function kill(context: FaultContext): Promise<Injection> {
+  const { pod } = context;
   const proof = await killed([pod]);
   const heal = async (): Promise<string | null> => {
-    await startAll(scene, [pod]);
+    await startAll(context, [pod]);
     return proof;
   };
   return { impaired: [pod], heal };
 }
 
-async function killPod(scene: Scene): Promise<Injection> {
-  const { pod } = scene;
+async function killPod(context: FaultContext): Promise<Injection> {
+  const { pod } = context;
   const [proof] = await Promise.all([killed([pod]), pod.witness?.crash()]);
   const heal = async (): Promise<string | null> => {
-    await startAll(scene, [pod]);
+    await startAll(context, [pod]);
     pod.startWitness();
     return proof;
   };
   return { impaired: [pod], heal };
 }
 
-async function killAll(scene: Scene): Promise<Injection> {
-  const { all } = scene;
+async function killAll(context: FaultContext): Promise<Injection> {
+  const { all } = context;
   const proof = await killed(all);
   const heal = async (): Promise<string | null> => {
-    await startAll(scene, all);
+    await startAll(context, all);
     return proof;
   };
   return { targets: all, impaired: all, heal };
 }
 
-async function killApplication({ pod }: Scene): Promise<Injection> {
+async function killApplication({ pod }: FaultContext): Promise<Injection> {
   const { witness } = pod;
-  if (witness === null) throw new Error("its application does not run");
+  if (witness === null) throw new Error("the application is not running");
   await witness.crash();
   const signal = await witness.ended;
   const heal = (): Promise<string | null> => {
     pod.startWitness();
-    return Promise.resolve(signal === null ? null : `ended by ${signal}`);
+    return Promise.resolve(signal === null ? null : `killed by ${signal}`);
   };
   return { blind: true, heal };
 }
 
-async function pause({ pod }: Scene): Promise<Injection> {
+async function pause({ pod }: FaultContext): Promise<Injection> {
   const sidecar = pod.running;
   await sidecar.pause();
   const heal = (): Promise<string | null> => {
@@ -75,45 +75,45 @@ async function pause({ pod }: Scene): Promise<Injection> {
   return { impaired: [pod], heal };
 }
 
-async function pauseApplication({ pod }: Scene): Promise<Injection> {
+async function pauseApplication({ pod }: FaultContext): Promise<Injection> {
   const { witness } = pod;
-  if (witness === null) throw new Error("its application does not run");
+  if (witness === null) throw new Error("the application is not running");
   witness.kill("SIGSTOP");
   const heal = (): Promise<string | null> => {
     witness.kill("SIGCONT");
-    return Promise.resolve("SIGSTOP taken");
+    return Promise.resolve("SIGSTOP sent");
   };
   return Promise.resolve({ blind: true, heal });
 }
 
-async function pausePod(scene: Scene): Promise<Injection> {
-  const [sidecar, application] = await Promise.all([pause(scene), pauseApplication(scene)]);
+async function pausePod(context: FaultContext): Promise<Injection> {
+  const [sidecar, application] = await Promise.all([pause(context), pauseApplication(context)]);
   const heal = async (): Promise<string | null> => {
-    // The application first: it is the one that may act on what it heard before.
+    // Resume the application first, so that it has the chance to act on a stale response.
     await application.heal();
     return sidecar.heal();
   };
-  return { impaired: [scene.pod], heal };
+  return { impaired: [context.pod], heal };
 }
 
-/** For a moment without work there is nothing to wait for, so what counts is that it had to wait at least once. */
-function starve({ testbed, pod, fault }: Scene): Promise<Injection> {
+/** The fault has had an effect if the sidecar was throttled at least once. An idle sidecar may not be. */
+function starve({ testbed, pod, fault }: FaultContext): Promise<Injection> {
   const { pid } = pod.running.child;
   const throttle = new Throttle(`${testbed.runName}-${pod.name}`, MIN_SHARE + SHARE_SPREAD * fault.detail);
-  const before = throttle.waits;
+  const before = throttle.throttledPeriods;
   throttle.starve(pid ?? 0);
   const heal = (): Promise<string | null> => {
-    const waits = throttle.waits - before;
-    throttle.feed(pid ?? 0);
+    const throttledPeriods = throttle.throttledPeriods - before;
+    throttle.release(pid ?? 0);
     throttle.remove();
-    return Promise.resolve(waits === 0 ? null : `${waits} waits for the CPU`);
+    return Promise.resolve(throttledPeriods === 0 ? null : `throttled ${throttledPeriods} times`);
   };
   return Promise.resolve({ impaired: [pod], heal });
 }
 
-async function resign({ testbed }: Scene): Promise<Injection> {
+async function resign({ testbed }: FaultContext): Promise<Injection> {
   const { holder } = testbed;
-  if (holder === null) throw new Error("nobody holds");
+  if (holder === null) throw new Error("there is no holder");
   const status = await holder.resign();
   return {
     targets: [holder],
@@ -121,7 +121,7 @@ async function resign({ testbed }: Scene): Promise<Injection> {
   };
 }
 
-/** Parts of one core. An idle sidecar that is asked 80 times a second takes about 0.04. */
+/** Fractions of one core. A sidecar that only serves 80 requests per second uses about 0.04. */
 const MIN_SHARE = 0.01;
 const SHARE_SPREAD = 0.015;
 

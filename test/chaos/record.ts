@@ -1,10 +1,10 @@
 /**
- * What a campaign leaves behind for the verdicts: claims, writes and faults, as plain values. Times are ms on the
- * machine's true CLOCK_MONOTONIC.
+ * The history that a campaign records for the checkers: claims, writes and faults. Times are in ms on the machine's
+ * real CLOCK_MONOTONIC.
  */
 import type { FaultKind } from "./kinds.ts";
 
-/** From when to when one application believed that it held one token. A stop that it announced ends it earlier. */
+/** The interval during which one application considered itself the holder of one token. A stop report shortens it. */
 export interface Claim {
   /** See `holderName`. */
   readonly name: string;
@@ -13,7 +13,7 @@ export interface Claim {
   readonly untilMs: number;
 }
 
-/** After a release with a keep time, nobody may acquire the lock before `untilMs`. */
+/** After a release with a keep time, no client may acquire the lock before `untilMs`. */
 export interface Keep {
   readonly name: string;
   readonly token: number;
@@ -29,20 +29,20 @@ export function podOf(holder: string): string {
   return holder.split("/", 1)[0] ?? holder;
 }
 
-/** A try to write, as the ledger saw it, in its order. */
+/** An attempted write, as the ledger received it. */
 export interface Write {
   readonly name: string;
   readonly token: number;
   readonly atMs: number;
   readonly decidedAtMs: number;
-  /** The deadline that the writer went by. */
+  /** The deadline that the writer relied on. */
   readonly untilMs: number;
-  /** Sent on purpose after the end of its tenure. */
+  /** Whether the write was deliberately sent after the end of the tenure. */
   readonly late: boolean;
 }
 
-/** From before the first step until after the last one. */
-export interface Span {
+/** A time interval. For an operation, it starts before the first step and ends after the last. */
+export interface Interval {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -51,13 +51,13 @@ export interface FaultRecord {
   readonly round: number;
   readonly kind: FaultKind;
   readonly targets: readonly string[];
-  /** The pods that do not work meanwhile. */
+  /** The pods that cannot operate during the fault. */
   readonly impaired: readonly string[];
-  /** Whether the witnesses may miss a holder meanwhile. */
+  /** Whether a holder may exist during the fault without a witness reporting it. */
   readonly blind: boolean;
-  readonly injected: Span;
-  /** Null while it lasts. */
-  readonly healed: Span | null;
-  /** What shows that it happened, or null. */
+  readonly injected: Interval;
+  /** Null while the fault is active. */
+  readonly healed: Interval | null;
+  /** Evidence that the fault had an effect, or null if there is none. */
   readonly proof: string | null;
 }

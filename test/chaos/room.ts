@@ -1,6 +1,6 @@
 /**
- * What every run begins with: a name, a directory, a network if asked for, and a process that removes everything when
- * this one dies.
+ * The resources of one run: a unique name, a directory, an optional network, and a cleanup process that removes them
+ * all when this process exits.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
@@ -8,51 +8,51 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Network } from "./network.ts";
 
-export class Room {
+export class Sandbox {
   readonly runName: string;
-  /** Removed at the end; what is to be kept is copied out before. */
+  /** Deleted at the end of the run, so artifacts must be copied out first. */
   readonly directory: string;
-  readonly #undertaker: ChildProcess;
+  readonly #cleaner: ChildProcess;
 
   constructor() {
     this.runName = `tc${process.pid.toString(36)}${Math.floor(Math.random() * 1_296).toString(36)}`;
     this.directory = mkdtempSync(join(tmpdir(), `tenure-chaos-${this.runName}-`));
-    const script = join(import.meta.dirname, "leftovers.ts");
-    // Not a child like others: it must outlive this process, whatever ends it.
-    this.#undertaker = spawn(process.execPath, [script, this.runName, this.directory], {
+    const script = join(import.meta.dirname, "cleanup.ts");
+    // Detached, because the cleanup must outlive this process even if it is killed.
+    this.#cleaner = spawn(process.execPath, [script, this.runName, this.directory], {
       stdio: ["pipe", "ignore", "inherit"],
       detached: true,
     });
   }
 
-  /** The environment of every process: how leftovers.ts finds it. */
+  /** Environment variables that tag every process of the run, so that cleanup.ts can find it. */
   get mark(): Readonly<Record<string, string>> {
     return { CHAOS_RUN: this.runName };
   }
 
-  /** Removes everything. */
+  /** Runs the cleanup and waits for it to finish. */
   async clear(): Promise<void> {
-    const gone = new Promise((resolve) => void this.#undertaker.once("exit", resolve));
-    this.#undertaker.stdin?.end();
+    const gone = new Promise((resolve) => void this.#cleaner.once("exit", resolve));
+    this.#cleaner.stdin?.end();
     await gone;
   }
 }
 
-export interface Workshop {
+export interface NetworkSandbox {
   readonly network: Network;
   readonly directory: string;
   readonly mark: Readonly<Record<string, string>>;
   close(): Promise<void>;
 }
 
-/** A room with a host for each of these names. */
-export async function openWorkshop(names: readonly string[]): Promise<Workshop> {
-  const room = new Room();
+/** Creates a sandbox with one network host per name. */
+export async function openNetworkSandbox(names: readonly string[]): Promise<NetworkSandbox> {
+  const sandbox = new Sandbox();
   try {
-    const network = await Network.create(room.runName, names);
-    return { network, directory: room.directory, mark: room.mark, close: () => room.clear() };
+    const network = await Network.create(sandbox.runName, names);
+    return { network, directory: sandbox.directory, mark: sandbox.mark, close: () => sandbox.clear() };
   } catch (error) {
-    await room.clear();
+    await sandbox.clear();
     throw error;
   }
 }

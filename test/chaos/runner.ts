@@ -1,19 +1,19 @@
 /**
- * Carries out the rounds of a schedule on a test-bed.
+ * Runs the rounds of a schedule on a test bed.
  *
- * Every planned fault ends as done (with or without proof), missed (could not be made at that moment) or skipped (this
- * machine cannot). A round ends when its faults are healed and there is a holder; if none comes in PATIENCE_MS, the
- * campaign fails with a timeout.
+ * Each planned fault is injected (with or without a proven effect), missed (impossible at that moment) or skipped
+ * (impossible on this machine). A round ends when its faults are healed and a holder exists. If no holder appears
+ * within TIMEOUT_MS, the campaign fails with a timeout.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
 import { messageOf } from "../../src/base/errors.ts";
 import { DISK_FAULTS } from "./disk-faults.ts";
 import { type FaultKind, rowOf } from "./kinds.ts";
-import { whyNot } from "./means.ts";
+import { skipReason } from "./means.ts";
 import { MEMBER_FAULTS } from "./member-faults.ts";
 import { NETWORK_FAULTS } from "./network-faults.ts";
-import { PEER_FAULTS } from "./peer-faults.ts";
+import { CERTIFICATE_FAULTS } from "./peer-faults.ts";
 import type { Pod } from "./pod.ts";
 import { PROCESS_FAULTS } from "./process-faults.ts";
 import type { FaultRecord } from "./record.ts";
@@ -22,11 +22,17 @@ import { within } from "./wait.ts";
 import type { PlannedFault, Round } from "./schedule.ts";
 import type { Testbed } from "./testbed.ts";
 
-const EXECUTORS: Executors = { ...PROCESS_FAULTS, ...NETWORK_FAULTS, ...DISK_FAULTS, ...PEER_FAULTS, ...MEMBER_FAULTS };
-/** Much longer than any bound of liveness. */
-const PATIENCE_MS = 30_000;
+const EXECUTORS: Executors = {
+  ...PROCESS_FAULTS,
+  ...NETWORK_FAULTS,
+  ...DISK_FAULTS,
+  ...CERTIFICATE_FAULTS,
+  ...MEMBER_FAULTS,
+};
+/** Much longer than any liveness bound. */
+const TIMEOUT_MS = 30_000;
 
-const ALONE: ReadonlySet<FaultKind> = new Set(["delay", "wall-step", "directory-emptied"]);
+const EXCLUSIVE_KINDS: ReadonlySet<FaultKind> = new Set(["delay", "wall-step", "directory-emptied"]);
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 
@@ -36,15 +42,15 @@ export class Runner {
   readonly records: Mutable<FaultRecord>[] = [];
   readonly missed = new Map<FaultKind, string[]>();
   readonly skipped = new Map<FaultKind, string[]>();
-  /** Facets of pods that a fault uses now. */
-  readonly #taken = new Set<string>();
+  /** The pod facets that active faults have reserved. */
+  readonly #reserved = new Set<string>();
 
   constructor(testbed: Testbed, note: (text: string) => void) {
     this.#testbed = testbed;
     this.#note = note;
   }
 
-  /** Kinds that were to be made here and have not had an effect yet. */
+  /** Returns the fault kinds that were attempted but have had no effect yet. */
   unproven(): readonly FaultKind[] {
     const proven = new Set(this.records.filter(({ proof }) => proof !== null).map(({ kind }) => kind));
     const tried = new Set([...this.records.map(({ kind }) => kind), ...this.missed.keys()]);
@@ -53,46 +59,46 @@ export class Runner {
 
   async run(round: Round, signal: AbortSignal): Promise<void> {
     const started = machineMs();
-    await Promise.all(round.faults.map((fault) => this.#strike(round.number, fault, signal)));
+    await Promise.all(round.faults.map((fault) => this.#inject(round.number, fault, signal)));
     if (signal.aborted) return;
     await this.#recover(round.settles);
     const tookMs = Math.round(machineMs() - started);
-    this.#note(`round ${round.number}: over after ${tookMs} ms, holder ${this.#testbed.holder?.name ?? "none"}`);
+    this.#note(`round ${round.number}: finished after ${tookMs} ms, holder ${this.#testbed.holder?.name ?? "none"}`);
   }
 
-  /** Waits for a holder: at least one; everyone's, when the round settles. */
+  /** Waits for a holder. If `settles` is set, also waits until all pods report that holder. */
   async #recover(settles: boolean): Promise<void> {
     const { pods, timeouts } = this.#testbed;
-    const isThere = await within(PATIENCE_MS, () => {
+    const hasRecovered = await within(TIMEOUT_MS, () => {
       if (this.#testbed.hasFailed) return true;
       const { holder } = this.#testbed;
       if (holder === null) return false;
-      return !settles || pods.every(({ lastAnswer }) => lastAnswer.holder === holder.name);
+      return !settles || pods.every(({ lastResponse }) => lastResponse.holder === holder.name);
     });
-    if (isThere) return;
-    const answers = pods.map(({ name, lastAnswer }) => `${name}: ${JSON.stringify(lastAnswer)}`);
+    if (hasRecovered) return;
+    const responses = pods.map(({ name, lastResponse }) => `${name}: ${JSON.stringify(lastResponse)}`);
     timeouts.push(
-      `${PATIENCE_MS} ms after the last fault was healed: no holder that all agree on; ${answers.join("; ")}`,
+      `${TIMEOUT_MS} ms after the last fault was healed: the pods do not agree on a holder; ${responses.join("; ")}`,
     );
   }
 
-  async #strike(round: number, fault: PlannedFault, signal: AbortSignal): Promise<void> {
+  async #inject(round: number, fault: PlannedFault, signal: AbortSignal): Promise<void> {
     const { kind } = fault;
-    const reason = whyNot(kind, this.#testbed.missing);
+    const reason = skipReason(kind, this.#testbed.missing);
     if (reason !== null) return put(this.skipped, kind, reason);
     await delay(fault.atMs, undefined, { signal }).catch(() => undefined);
-    const pods = this.#take(fault);
+    const pods = this.#reserve(fault);
     const [pod] = pods;
-    if (signal.aborted) return this.#give(kind, pods);
-    if (pod === undefined) return put(this.missed, kind, "everyone is in the hands of another fault");
+    if (signal.aborted) return this.#release(kind, pods);
+    if (pod === undefined) return put(this.missed, kind, "every pod is reserved by another fault");
     try {
-      await this.#carryOut(round, fault, pod, pods, signal);
+      await this.#execute(round, fault, pod, pods, signal);
     } finally {
-      this.#give(kind, pods);
+      this.#release(kind, pods);
     }
   }
 
-  async #carryOut(
+  async #execute(
     round: number,
     fault: PlannedFault,
     pod: Pod,
@@ -101,9 +107,9 @@ export class Runner {
   ): Promise<void> {
     const { kind } = fault;
     const execute = EXECUTORS[kind];
-    if (execute === undefined) throw new Error(`nobody knows how to make ${kind}`);
+    if (execute === undefined) throw new Error(`no executor for the fault ${kind}`);
     const fromMs = machineMs();
-    // Recorded while it is under way, because it explains what happens meanwhile.
+    // Record the fault before injecting it, because it explains anything that happens during the injection.
     const record: Mutable<FaultRecord> = {
       round,
       kind,
@@ -132,7 +138,7 @@ export class Runner {
     try {
       record.proof = await injection.heal();
     } catch (error) {
-      this.#testbed.broken.push(`${record.targets.join(", ")} did not come back from ${kind}: ${messageOf(error)}`);
+      this.#testbed.violations.push(`${record.targets.join(", ")} did not recover from ${kind}: ${messageOf(error)}`);
     }
     record.healed = { fromMs: healFromMs, toMs: machineMs() };
     const beganMs = Math.round(fromMs - this.#testbed.startedMs);
@@ -141,28 +147,28 @@ export class Runner {
     this.#note(`  ${beganMs} ms: ${kind} of ${record.targets.join(", ")} for ${lastedMs} ms: ${proof}`);
   }
 
-  /** The pods that the fault hits, the aimed one first. No other fault may use their facet meanwhile. */
-  #take({ kind, aim }: PlannedFault): readonly Pod[] {
+  /** Reserves the fault's facet on its target pods, and returns them with the preferred target first. */
+  #reserve({ kind, target }: PlannedFault): readonly Pod[] {
     const { pods, holder } = this.#testbed;
     const others = pods.filter((pod) => pod !== holder);
-    const first = aim === "holder" ? holder : others[aim % Math.max(1, others.length)];
-    const inOrder = first === null || first === undefined ? pods : [first, ...pods.filter((pod) => pod !== first)];
-    const free = inOrder.filter(({ name }) => !keysOf(kind, name).some((key) => this.#taken.has(key)));
-    const struck = kind.endsWith("-all") ? free : free.slice(0, 1);
-    for (const { name } of struck) for (const key of keysOf(kind, name)) this.#taken.add(key);
-    return struck;
+    const first = target === "holder" ? holder : others[target % Math.max(1, others.length)];
+    const candidates = first === null || first === undefined ? pods : [first, ...pods.filter((pod) => pod !== first)];
+    const free = candidates.filter(({ name }) => !keysOf(kind, name).some((key) => this.#reserved.has(key)));
+    const victims = kind.endsWith("-all") ? free : free.slice(0, 1);
+    for (const { name } of victims) for (const key of keysOf(kind, name)) this.#reserved.add(key);
+    return victims;
   }
 
-  #give(kind: FaultKind, pods: readonly Pod[]): void {
-    for (const { name } of pods) for (const key of keysOf(kind, name)) this.#taken.delete(key);
+  #release(kind: FaultKind, pods: readonly Pod[]): void {
+    for (const { name } of pods) for (const key of keysOf(kind, name)) this.#reserved.delete(key);
   }
 }
 
-/** What a fault uses: one facet of a pod, or, for a few kinds, the whole test-bed. */
+/** Returns the resources that a fault reserves: one facet of a pod and, for exclusive kinds, the kind itself. */
 function keysOf(kind: FaultKind, name: string): readonly string[] {
   const { facet } = rowOf(kind);
   const own = facet === null ? [] : [`${facet} ${name}`];
-  return ALONE.has(kind) ? [...own, kind] : own;
+  return EXCLUSIVE_KINDS.has(kind) ? [...own, kind] : own;
 }
 
 function put(map: Map<FaultKind, string[]>, kind: FaultKind, reason: string): void {

@@ -1,8 +1,9 @@
 /**
- * A sample of the chaos campaigns, with every kind of fault at least once; and tests of the test-bed, which must notice
- * faults and leave nothing behind.
+ * Runs a sample campaign that injects every kind of fault at least once, and checks that the test bed itself detects
+ * violations and cleans up.
  *
- * As root, with network namespaces, it takes about three minutes; elsewhere it runs the part on loopback.
+ * As root, with network namespaces, this takes about three minutes. Otherwise it runs the subset that works on
+ * loopback.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -18,7 +19,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { Timeout, waitFor } from "../support/timeout.ts";
 import { FAULT_KINDS, type FaultKind } from "./kinds.ts";
 import { processesOf } from "./leftovers.ts";
-import { missingMeans, whyNot } from "./means.ts";
+import { missingCapabilities, skipReason } from "./means.ts";
 import { podOf } from "./record.ts";
 import { Runner } from "./runner.ts";
 import { roundsForAll } from "./schedule.ts";
@@ -26,24 +27,24 @@ import { Testbed } from "./testbed.ts";
 import { safetyOf } from "./verdict.ts";
 import { within } from "./wait.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import type { WorkloadFigures } from "./workload-history.ts";
+import type { WorkloadStats } from "./workload-history.ts";
 import { partitionNames } from "./workload-plan.ts";
 
 retryTimeouts();
 
 const MAIN = join(import.meta.dirname, "main.ts");
 const SEED = 7;
-/** Every kind once, and then some more. */
+/** Enough rounds to inject every kind once, plus ten. */
 const ROUNDS = roundsForAll({ seed: SEED, nodes: 3, leaseMs: 1_000, kinds: FAULT_KINDS }) + 10;
-/** Three minutes, and as much again for a slow machine. */
-const PATIENCE_MS = 400_000;
+/** About twice the normal duration, to allow for a slow machine. */
+const TIMEOUT_MS = 400_000;
 
 interface Records {
   readonly violations: { readonly safety: readonly string[]; readonly other: readonly string[] };
   readonly timeouts: readonly string[];
   readonly kinds: Readonly<Record<FaultKind, { readonly proven: number; readonly skipped: number }>>;
   readonly ledger: { readonly accepted: number; readonly refused: number };
-  readonly workload: WorkloadFigures;
+  readonly workload: WorkloadStats;
 }
 
 interface Run {
@@ -92,7 +93,7 @@ function expectProgress(what: string, count: number, minimum: number, output: st
   if (count < minimum) throw new Timeout(`${what}: ${count}, expected at least ${minimum}\n${output}`);
 }
 
-/** Directories of test-beds; each bears the name of its run. */
+/** Lists the test bed directories. Each contains the name of its run. */
 function leftDirectories(): readonly string[] {
   return readdirSync(tmpdir()).filter((name) => name.startsWith("tenure-chaos-tc"));
 }
@@ -101,12 +102,12 @@ function loops(): string {
   return spawnSync("losetup", ["--list", "--noheadings"], { encoding: "utf8" }).stdout ?? "";
 }
 
-const missing = missingMeans("tcprobe", false);
+const missing = missingCapabilities("tcprobe", false);
 const noNetwork = missing.get("namespaces") ?? null;
 
-describe("a campaign", () => {
+describe("a chaos campaign", () => {
   it(
-    `of every kind of fault has no violation (${ROUNDS} rounds)`,
+    `finds no violation with every kind of fault (${ROUNDS} rounds)`,
     async () => {
       const loopback = noNetwork === null ? [] : ["--loopback"];
       const before = leftDirectories();
@@ -123,15 +124,15 @@ describe("a campaign", () => {
       }
       for (const kind of FAULT_KINDS) {
         const { proven, skipped } = records.kinds[kind];
-        if (whyNot(kind, missing) === null) expectProgress(`effective ${kind} faults`, proven, 1, output);
+        if (skipReason(kind, missing) === null) expectProgress(`effective ${kind} faults`, proven, 1, output);
         else if (kind !== "clock-rate") expectProgress(`skipped ${kind} faults`, skipped, 1, output);
       }
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 
   it(
-    "on loopback skips what needs a network, and says so",
+    "skips and reports the faults that need network namespaces when it runs on loopback",
     async () => {
       const args = ["--loopback", "--seed", "1", "--fault", "kill,delay,cut", "--rounds", "4"];
       const run = await chaos(args);
@@ -139,21 +140,21 @@ describe("a campaign", () => {
       expectPassed(run);
       expect(records.kinds.cut).toMatchObject({ proven: 0 });
       expect(records.kinds.cut.skipped).toBeGreaterThan(0);
-      expect(output).toContain("skipped cut: asked for loopback");
+      expect(output).toContain("skipped cut: disabled by --loopback");
       for (const kind of ["kill", "delay"] as const) {
         expectProgress(`effective ${kind} faults`, records.kinds[kind].proven, 1, output);
       }
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 });
 
-describe("the test-bed", () => {
+describe("the test bed", () => {
   it(
-    "sees a lease that outlasts its time where exclusion is not promised: a clock far beyond the drift bound",
+    "detects a lease violation when a clock is far beyond the drift bound",
     async (context) => {
-      const trouble = noNetwork ?? missing.get("faketime") ?? null;
-      context.skip(trouble !== null, trouble ?? "");
+      const skipCause = noNetwork ?? missing.get("faketime") ?? null;
+      context.skip(skipCause !== null, skipCause ?? "");
       const args = ["--slow", "0.4", "--seed", "3", "--fault", "cut,clock-rate", "--minutes", "3", "--no-named-locks"];
       const run = await chaos(args, { isUnsafe: true });
       const { status, output, records } = run;
@@ -163,14 +164,14 @@ describe("the test-bed", () => {
       expect(records.violations.safety.join("\n")).toMatch(/two holders for \d+|longer than its lease/u);
       expect(output).toContain("replay: npm run verify -- chaos --seed 3");
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 
   it(
     "detects two holders of a partition when a clock is far beyond the drift bound",
     async (context) => {
-      const trouble = missing.get("faketime") ?? null;
-      context.skip(trouble !== null, trouble ?? "");
+      const skipCause = missing.get("faketime") ?? null;
+      context.skip(skipCause !== null, skipCause ?? "");
       const testbed = await Testbed.create({
         seed: 3,
         nodes: 3,
@@ -181,10 +182,10 @@ describe("the test-bed", () => {
         namedLocks: true,
         slowRate: 0.4,
         bundle: BUNDLE,
-        say: () => undefined,
+        print: () => undefined,
       });
       onTestFinished(() => testbed.close());
-      checkSafetyAtEnd(() => testbed.broken);
+      checkSafetyAtEnd(() => testbed.violations);
       const slow = testbed.pods.find(({ rate }) => rate < 1);
       if (slow === undefined) throw new Error("no pod has a slow clock");
       const runner = new Runner(testbed, () => undefined);
@@ -204,7 +205,7 @@ describe("the test-bed", () => {
       }
       expect(violations()).toMatch(overlap);
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 
   it.each(["SIGINT", "SIGKILL"] as const)("leaves nothing behind after %s", async (signal) => {
@@ -223,7 +224,7 @@ describe("the test-bed", () => {
     const ended = once(child, "exit");
     child.kill(signal);
     await ended;
-    // The undertaker of a killed test-bed takes a moment.
+    // After SIGKILL, the cleanup process needs some time to finish.
     await waitFor(() => expect(leftDirectories()).not.toContain(directory), 30_000);
     expect(processesOf(runName)).toEqual([]);
     expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(directory);

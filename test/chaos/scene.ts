@@ -1,6 +1,6 @@
 /**
- * What the code of a fault gets and returns. After `heal` the pods are as before. `proof` comes from a counter, a
- * status or a trace, never from the fact that a command was given.
+ * The interface between the runner and the executors that inject faults. `heal` restores the pods to their previous
+ * state. The proof of an effect should come from a counter, a status or a trace, not from having issued a command.
  */
 import type { FaultKind } from "./kinds.ts";
 import type { Pod } from "./pod.ts";
@@ -8,34 +8,34 @@ import type { PlannedFault } from "./schedule.ts";
 import type { Testbed } from "./testbed.ts";
 import { within } from "./wait.ts";
 
-export interface Scene {
+export interface FaultContext {
   readonly testbed: Testbed;
   readonly fault: PlannedFault;
-  /** Whom it is aimed at; for faults of the whole group one of them. */
+  /** The target pod. For a group-wide fault, this is one of the targets. */
   readonly pod: Pod;
-  /** Everyone who may be struck, for faults of the whole group. */
+  /** All target pods of a group-wide fault. */
   readonly all: readonly Pod[];
 }
 
 export interface Injection {
-  /** More than the pod that it was aimed at. */
+  /** The affected pods. Defaults to the target pod. */
   readonly targets?: readonly Pod[];
-  /** The pods that do not work meanwhile; none by default. */
+  /** The pods that cannot operate during the fault. Defaults to none. */
   readonly impaired?: readonly Pod[];
   readonly blind?: boolean;
-  /** Resolves to the proof, or to null when nothing shows that it happened. */
+  /** Resolves with evidence that the fault had an effect, or with null if there is none. */
   heal(): Promise<string | null>;
 }
 
-/** Rejects when the fault cannot be made now: it is then counted as missed. */
-export type Executor = (scene: Scene) => Promise<Injection>;
+/** Rejects if the fault cannot be injected at this moment, in which case it counts as missed. */
+export type Executor = (context: FaultContext) => Promise<Injection>;
 export type Executors = Partial<Record<FaultKind, Executor>>;
 
-/** Every tenure writes to every disk: hands over until the condition holds. */
-export async function provokeWrites(testbed: Testbed, patienceMs: number, done: () => boolean): Promise<boolean> {
+/** Forces handovers until `done` returns true. Each new tenure causes a disk write on every member. */
+export async function provokeWrites(testbed: Testbed, timeoutMs: number, done: () => boolean): Promise<boolean> {
   let handOver = Promise.resolve(0);
   let next = 0;
-  return within(patienceMs, () => {
+  return within(timeoutMs, () => {
     if (done()) return true;
     const { holder } = testbed;
     if (performance.now() < next || holder === null) return false;

@@ -1,8 +1,8 @@
-/** The same plan gives the same schedule. */
+/** Tests the fault schedule, the command line and the timeline. */
 import { describe, expect, it } from "vitest";
 import { readArguments, replayOf } from "./arguments.ts";
 import { FAULT_KINDS, type FaultKind, rowOf } from "./kinds.ts";
-import { describe as told, type Plan, type Round, roundsForAll, roundsOf } from "./schedule.ts";
+import { describe as describeRound, type Plan, type Round, roundsForAll, roundsOf } from "./schedule.ts";
 import { renderTimeline } from "./timeline.ts";
 
 const PLAN: Plan = { seed: 7, nodes: 3, leaseMs: 1_000, kinds: FAULT_KINDS };
@@ -13,44 +13,45 @@ function first(count: number, plan: Plan = PLAN): readonly Round[] {
   return rounds;
 }
 
-describe("a schedule", () => {
-  it("is the same for the same seed, and another for another", () => {
+describe("roundsOf", () => {
+  it("is determined by the seed", () => {
     expect(first(200)).toEqual(first(200));
     expect(first(20, { ...PLAN, seed: 8 })).not.toEqual(first(20));
   });
 
-  it.each([1, 2, 3, 99])("has every kind once in its first rounds, with seed %i", (seed) => {
+  it.each([1, 2, 3, 99])("includes every fault kind in the first rounds with seed %i", (seed) => {
     const plan = { ...PLAN, seed };
     const seen = new Set(first(roundsForAll(plan), plan).flatMap(({ faults }) => faults.map(({ kind }) => kind)));
     expect([...seen].toSorted()).toEqual(FAULT_KINDS.filter((kind) => kind !== "clock-rate").toSorted());
     expect(roundsForAll(plan)).toBeLessThan(FAULT_KINDS.length);
   });
 
-  it("draws every kind again, lasting as long as its row says, half of the time at the holder", () => {
+  it("repeats every kind, respects its duration range, and targets the holder half of the time", () => {
     const faults = first(2_000).flatMap((round) => round.faults);
     const counts = new Map<FaultKind, number>();
     for (const { kind, forMs, detail } of faults) {
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
-      const [low, high] = rowOf(kind).lasts;
+      const [low, high] = rowOf(kind).durationRange;
       expect(forMs).toBeGreaterThanOrEqual(Math.floor(low * PLAN.leaseMs));
       expect(forMs).toBeLessThanOrEqual(Math.ceil(high * PLAN.leaseMs));
       expect(detail).toBeLessThan(1);
     }
     for (const kind of FAULT_KINDS.filter((one) => one !== "clock-rate")) expect(counts.get(kind)).toBeGreaterThan(10);
-    const atHolder = faults.filter(({ aim }) => aim === "holder").length / faults.length;
+    const atHolder = faults.filter(({ target }) => target === "holder").length / faults.length;
     expect(atHolder).toBeGreaterThan(0.4);
     expect(atHolder).toBeLessThan(0.6);
   });
 
-  it("of few kinds has no others, and can be told in words", () => {
+  it("uses only the selected kinds, and describes each round", () => {
     const rounds = first(50, { ...PLAN, kinds: ["kill", "cut"] });
     expect(new Set(rounds.flatMap(({ faults }) => faults.map(({ kind }) => kind)))).toEqual(new Set(["kill", "cut"]));
-    for (const round of rounds) expect(told(round)).toMatch(/^round \d+: 0 ms: (?:kill|cut) of .* for \d+ ms/u);
+    for (const round of rounds)
+      expect(describeRound(round)).toMatch(/^round \d+: 0 ms: (?:kill|cut) of .* for \d+ ms/u);
   });
 });
 
 describe("the command line", () => {
-  it("of a replay gives the same plan", () => {
+  it("parses the replay command into the same plan", () => {
     const request = readArguments([
       "--seed",
       "12",
@@ -63,26 +64,26 @@ describe("the command line", () => {
       "--lease",
       "2000",
     ]);
-    if (request.kind !== "run") throw new Error("it was understood");
+    if (request.kind !== "run") throw new Error("expected a run request");
     const again = readArguments(replayOf(request, 42).split(" -- chaos ")[1]?.split(" ") ?? []);
     expect(again).toEqual({ ...request, rounds: 42, minutes: 10_000 });
   });
 
   it.each([
-    [["--fault", "fire"], "there is no such fault"],
-    [["--nodes", "0"], "--nodes takes a whole number from 1 to 9, not 0"],
-    [["--seed", "x"], "--seed takes"],
-    [["--minutes", ""], "--minutes takes"],
-    [["--peer", "consul"], "--peer knows etcd only"],
+    [["--fault", "fire"], "unknown fault"],
+    [["--nodes", "0"], "--nodes must be an integer from 1 to 9, got 0"],
+    [["--seed", "x"], "--seed must be"],
+    [["--minutes", ""], "--minutes must be"],
+    [["--peer", "consul"], "--peer supports only etcd"],
     [["--wrong"], "Unknown option"],
     [["stray"], "Unexpected argument"],
-  ])("says what is wrong with %j", (args, expected) => {
-    expect(readArguments(args)).toEqual({ kind: "fault", message: expect.stringContaining(expected) as string });
+  ])("rejects %j with an explanation", (args, expected) => {
+    expect(readArguments(args)).toEqual({ kind: "error", message: expect.stringContaining(expected) as string });
   });
 });
 
-describe("the timeline", () => {
-  it("shows every claim, fault and gap, in as many rows as there are minutes", () => {
+describe("renderTimeline", () => {
+  it("draws every claim, fault and gap, with one row per minute", () => {
     const text = renderTimeline({
       title: "a <b> & c",
       names: ["app-0", "app-1"],
@@ -102,7 +103,7 @@ describe("the timeline", () => {
           healed: { fromMs: 72_000, toMs: 72_100 },
         },
       ],
-      whole: { fromMs: 0, toMs: 90_000 },
+      runInterval: { fromMs: 0, toMs: 90_000 },
       marks: [{ atMs: 80_000, text: "here" }],
     });
     expect(text).toContain("a &lt;b&gt; &amp; c");

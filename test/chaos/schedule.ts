@@ -1,32 +1,32 @@
 /**
- * The schedule of a campaign: rounds of faults, drawn from a seed. The first rounds have every kind once; then kinds
- * are drawn by weight, half of them aimed at the holder. Faults of a round overlap, and all are healed before the next
- * round.
+ * Generates the fault schedule of a campaign from a seed. The first rounds include every kind once. After that, kinds
+ * are chosen by weight. Half of the faults target the holder. The faults of a round may overlap, and all are healed
+ * before the next round.
  *
- * The same plan gives the same rounds on every machine. Which pod holds when a fault begins is in the log.
+ * A plan produces the same rounds on every machine, but which pod is the holder varies and is only logged.
  */
 import { Chance } from "../simulation/prng.ts";
 import { type FaultKind, rowOf, SLOW_KINDS } from "./kinds.ts";
 
-/** The holder of that moment, or the nth of the others. */
-export type Aim = "holder" | number;
+/** The current holder, or the index of one of the other pods. */
+export type Target = "holder" | number;
 
 export interface PlannedFault {
   readonly kind: FaultKind;
-  /** From the beginning of its round. */
+  /** The injection time, relative to the start of the round. */
   readonly atMs: number;
-  /** Between injection and heal. */
+  /** The time between injection and healing. */
   readonly forMs: number;
-  readonly aim: Aim;
-  /** In [0, 1): what an executor takes its details from. */
+  readonly target: Target;
+  /** A random value in [0, 1) from which the executor derives its parameters. */
   readonly detail: number;
 }
 
 export interface Round {
   readonly number: number;
-  /** By `atMs`. */
+  /** Sorted by `atMs`. */
   readonly faults: readonly PlannedFault[];
-  /** Wait until everyone names one holder; else the next round begins as soon as there is a holder. */
+  /** Whether to wait until all pods agree on the holder. Otherwise the next round starts as soon as a holder exists. */
   readonly settles: boolean;
 }
 
@@ -34,43 +34,43 @@ export interface Plan {
   readonly seed: number;
   readonly nodes: number;
   readonly leaseMs: number;
-  /** At least one. */
+  /** Must not be empty. */
   readonly kinds: readonly FaultKind[];
 }
 
 const HOLDER_SHARE = 0.5;
 const SETTLING_SHARE = 0.6;
-/** Faults of a round: one is as likely as two or three together. */
-const COMPANY = [1, 1, 1, 2, 2, 3] as const;
-/** Beside a slow fault, which takes more than ten seconds. */
-const COMPANY_OF_SLOW = 7;
-/** Within so many lease durations all faults of a round have begun. */
+/** The distribution of the number of faults per round. */
+const FAULTS_PER_ROUND = [1, 1, 1, 2, 2, 3] as const;
+/** The number of faults in a round with a slow fault, which takes more than ten seconds. */
+const FAULTS_PER_SLOW_ROUND = 7;
+/** All faults of a round start within this many lease durations. */
 const SPREAD = 1.2;
 const SPREAD_BESIDE_SLOW = 9;
 
-/** The rounds; they never end. */
+/** Yields an infinite sequence of rounds. */
 export function* roundsOf(plan: Plan): Generator<Round, never> {
-  const chance = new Chance(plan.seed);
-  const owed: FaultKind[] = shuffled(
+  const prng = new Chance(plan.seed);
+  const pending: FaultKind[] = shuffled(
     plan.kinds.filter((kind) => kind !== "clock-rate"),
-    chance,
+    prng,
   );
   for (let number = 1; ; number += 1) {
-    const kinds = kindsOfRound(plan, owed, chance);
+    const kinds = kindsOfRound(plan, pending, prng);
     const isSlow = kinds.some((kind) => SLOW_KINDS.includes(kind));
     const spreadMs = plan.leaseMs * (isSlow ? SPREAD_BESIDE_SLOW : SPREAD);
     const faults = kinds.map((kind, position) => ({
       kind,
-      atMs: position === 0 ? 0 : Math.round(chance.between(0, spreadMs)),
-      forMs: Math.round(durationOf(kind, plan.leaseMs, chance)),
-      aim: chance.happens(HOLDER_SHARE) ? ("holder" as const) : chance.below(Math.max(1, plan.nodes - 1)),
-      detail: chance.next(),
+      atMs: position === 0 ? 0 : Math.round(prng.between(0, spreadMs)),
+      forMs: Math.round(durationOf(kind, plan.leaseMs, prng)),
+      target: prng.happens(HOLDER_SHARE) ? ("holder" as const) : prng.below(Math.max(1, plan.nodes - 1)),
+      detail: prng.next(),
     }));
-    yield { number, faults: faults.toSorted((a, b) => a.atMs - b.atMs), settles: chance.happens(SETTLING_SHARE) };
+    yield { number, faults: faults.toSorted((a, b) => a.atMs - b.atMs), settles: prng.happens(SETTLING_SHARE) };
   }
 }
 
-/** How many rounds it takes until every kind was there once. */
+/** Returns the number of rounds after which every kind has occurred. */
 export function roundsForAll(plan: Plan): number {
   const missing = new Set<FaultKind>(plan.kinds.filter((kind) => kind !== "clock-rate"));
   for (const { number, faults } of roundsOf(plan)) {
@@ -81,50 +81,55 @@ export function roundsForAll(plan: Plan): number {
 }
 
 export function describe({ number, faults, settles }: Round): string {
-  const parts = faults.map(({ kind, atMs, forMs, aim, detail }) => {
-    const whom = aim === "holder" ? "the holder" : `other ${aim}`;
-    return `${atMs} ms: ${kind} of ${whom} for ${forMs} ms (${detail.toFixed(3)})`;
+  const parts = faults.map(({ kind, atMs, forMs, target, detail }) => {
+    const label = target === "holder" ? "the holder" : `other ${target}`;
+    return `${atMs} ms: ${kind} of ${label} for ${forMs} ms (${detail.toFixed(3)})`;
   });
-  return `round ${number}: ${parts.join("; ")}${settles ? "" : "; goes on at once"}`;
+  return `round ${number}: ${parts.join("; ")}${settles ? "" : "; does not wait for agreement"}`;
 }
 
-function kindsOfRound(plan: Plan, owed: FaultKind[], chance: Chance): readonly FaultKind[] {
+function kindsOfRound(plan: Plan, pending: FaultKind[], prng: Chance): readonly FaultKind[] {
   const drawable = plan.kinds.filter((kind) => rowOf(kind).weight > 0);
   if (drawable.length === 0) return [];
-  const first = owed.pop() ?? drawn(drawable, chance);
+  const first = pending.pop() ?? pickWeighted(drawable, prng);
   const isSlow = SLOW_KINDS.includes(first);
-  const company = (isSlow ? COMPANY_OF_SLOW : chance.pick(COMPANY)) - 1;
+  const extraFaults = (isSlow ? FAULTS_PER_SLOW_ROUND : prng.pick(FAULTS_PER_ROUND)) - 1;
   const quick = drawable.filter((kind) => !SLOW_KINDS.includes(kind));
-  const others = Array.from({ length: quick.length === 0 ? 0 : company }, () => drawnOrOwed(quick, owed, chance));
+  const others = Array.from({ length: quick.length === 0 ? 0 : extraFaults }, () =>
+    pickPendingOrWeighted(quick, pending, prng),
+  );
   return [first, ...others];
 }
 
-/** Kinds that are due go first, but slow ones only one at a time. */
-function drawnOrOwed(quick: readonly FaultKind[], owed: FaultKind[], chance: Chance): FaultKind {
-  const position = owed.findLastIndex((kind) => quick.includes(kind));
-  const [kind] = position < 0 ? [] : owed.splice(position, 1);
-  return kind ?? drawn(quick, chance);
+/** Prefers a kind that has not occurred yet. Slow kinds are excluded, so that a round has at most one. */
+function pickPendingOrWeighted(quick: readonly FaultKind[], pending: FaultKind[], prng: Chance): FaultKind {
+  const position = pending.findLastIndex((kind) => quick.includes(kind));
+  const [kind] = position < 0 ? [] : pending.splice(position, 1);
+  return kind ?? pickWeighted(quick, prng);
 }
 
-function drawn(kinds: readonly FaultKind[], chance: Chance): FaultKind {
+function pickWeighted(kinds: readonly FaultKind[], prng: Chance): FaultKind {
   const total = kinds.reduce((sum, kind) => sum + rowOf(kind).weight, 0);
-  let rest = chance.next() * total;
+  let rest = prng.next() * total;
   for (const kind of kinds) {
     rest -= rowOf(kind).weight;
     if (rest < 0) return kind;
   }
-  return chance.pick(kinds);
+  return prng.pick(kinds);
 }
 
-/** Short ones are as likely as long ones: a pause of a tenth of the lease hurts in other ways than one of five. */
-function durationOf(kind: FaultKind, leaseMs: number, chance: Chance): number {
-  const [low, high] = rowOf(kind).lasts;
-  return low > 0 ? chance.magnitude(low * leaseMs, high * leaseMs) : chance.between(low * leaseMs, high * leaseMs);
+/**
+ * The distribution is log-uniform, because a pause of a tenth of a lease exposes different bugs than one of five
+ * leases.
+ */
+function durationOf(kind: FaultKind, leaseMs: number, prng: Chance): number {
+  const [low, high] = rowOf(kind).durationRange;
+  return low > 0 ? prng.magnitude(low * leaseMs, high * leaseMs) : prng.between(low * leaseMs, high * leaseMs);
 }
 
-function shuffled<T>(items: readonly T[], chance: Chance): T[] {
+function shuffled<T>(items: readonly T[], prng: Chance): T[] {
   return items
-    .map((item) => ({ item, place: chance.next() }))
-    .toSorted((a, b) => a.place - b.place)
+    .map((item) => ({ item, sortKey: prng.next() }))
+    .toSorted((a, b) => a.sortKey - b.sortKey)
     .map(({ item }) => item);
 }

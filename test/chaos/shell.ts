@@ -1,10 +1,10 @@
-/** Runs the tools of the system, without a shell. A tool that fails rejects with its command and its output. */
+/** Runs system tools without a shell. A failure rejects with the command and its error output. */
 import { execFile, spawnSync } from "node:child_process";
 
-/** Far above what any of these tools takes; a hanging one must not hold up a campaign for ever. */
+/** Far longer than any of these tools needs. It keeps a hung tool from blocking the campaign. */
 const TIMEOUT_MS = 20_000;
 
-/** Resolves with what it wrote to standard output. */
+/** Resolves with the standard output. */
 export function run(command: readonly string[], input = ""): Promise<string> {
   const [program = "", ...args] = command;
   return new Promise((resolve, reject) => {
@@ -12,12 +12,12 @@ export function run(command: readonly string[], input = ""): Promise<string> {
       if (error === null) resolve(stdout);
       else reject(new Error(`${command.join(" ")}: ${stderr.trim() || error.message}`));
     });
-    child.stdin?.on("error", () => undefined); // it has ended before it read everything: the status tells
+    child.stdin?.on("error", () => undefined); // the exit status reports an early exit
     child.stdin?.end(input);
   });
 }
 
-/** For clean-ups and probes: whether it worked. Never throws. */
+/** Returns whether the command succeeded, and never throws. Used for cleanup and probes. */
 export function tryRun(command: readonly string[]): boolean {
   const [program = "", ...args] = command;
   return spawnSync(program, args, { stdio: "ignore", timeout: TIMEOUT_MS }).status === 0;

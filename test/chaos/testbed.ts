@@ -1,6 +1,6 @@
 /**
- * The test-bed: pods in their network, the ledger, and the records of claims and faults. `close` removes all of it; if
- * this process dies, leftovers.ts does.
+ * The test bed: the pods, their network, and the history of each lock. `close` removes everything. If this process is
+ * killed, cleanup.ts does so instead.
  */
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,11 +11,11 @@ import { clocksOf, stepWallClock, TRUE_CLOCK } from "./clock.ts";
 import type { FaultKind } from "./kinds.ts";
 import type { Ledger } from "./ledger.ts";
 import { LockHistory } from "./lock-history.ts";
-import { type Missing, missingMeans } from "./means.ts";
+import { type MissingCapabilities, missingCapabilities } from "./means.ts";
 import { type Host, Network } from "./network.ts";
 import { Pod } from "./pod.ts";
 import type { Claim } from "./record.ts";
-import { Room } from "./room.ts";
+import { Sandbox } from "./room.ts";
 import { run, tryRun } from "./shell.ts";
 import { within } from "./wait.ts";
 import { Volume } from "./volume.ts";
@@ -23,8 +23,8 @@ import type { Report } from "./witness-talk.ts";
 import { WorkloadHistory } from "./workload-history.ts";
 import { partitionNames } from "./workload-plan.ts";
 
-/** A pod with connections says something in this time; one without has nothing to break. */
-const BREAK_PATIENCE_MS = 1_000;
+/** A connected pod sends a packet within this time. A pod that sends none has no connection to reset. */
+const BREAK_TIMEOUT_MS = 1_000;
 
 export interface TestbedOptions {
   readonly seed: number;
@@ -37,15 +37,15 @@ export interface TestbedOptions {
   readonly namedLocks: boolean;
   /** The rate of the slow pod's clock. */
   readonly slowRate: number;
-  /** The bundle under test; a private copy of it is what runs. */
+  /** The bundle under test. The pods run a private copy. */
   readonly bundle: string;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 export class Testbed {
   readonly options: TestbedOptions;
-  readonly #room = new Room();
-  readonly missing: Missing;
+  readonly #sandbox = new Sandbox();
+  readonly missing: MissingCapabilities;
   readonly startedMs = machineMs();
   readonly defaultLock = new LockHistory();
   /** Null if the applications use the default lock only. */
@@ -53,22 +53,22 @@ export class Testbed {
   readonly certificates: Certificates;
   network: Network | null = null;
   pods: readonly Pod[] = [];
-  /** Violations that were noticed at once. */
-  readonly broken: string[] = [];
+  /** Violations that were detected directly, rather than by checking the history. */
+  readonly violations: string[] = [];
   /** Waits that timed out. They end a campaign as violations do, but an overloaded machine can cause them. */
   readonly timeouts: string[] = [];
-  /** Pods whose links go through proxies now; without namespaces it is all of them, always. */
+  /** The pods whose connections are currently proxied. Without network namespaces, all pods always are. */
   readonly #proxied = new Set<string>();
   #closed: Promise<void> | null = null;
 
   private constructor(options: TestbedOptions) {
     this.options = options;
     this.workload = options.namedLocks ? new WorkloadHistory(this.names) : null;
-    this.missing = missingMeans(this.runName, options.loopback);
+    this.missing = missingCapabilities(this.runName, options.loopback);
     this.certificates = new Certificates(join(this.directory, "tls"));
   }
 
-  /** All processes are there. */
+  /** Resolves once all processes have started. */
   static async create(options: TestbedOptions): Promise<Testbed> {
     const testbed = new Testbed(options);
     try {
@@ -81,15 +81,15 @@ export class Testbed {
   }
 
   get hasFailed(): boolean {
-    return this.broken.length > 0 || this.timeouts.length > 0;
+    return this.violations.length > 0 || this.timeouts.length > 0;
   }
 
   get runName(): string {
-    return this.#room.runName;
+    return this.#sandbox.runName;
   }
 
   get directory(): string {
-    return this.#room.directory;
+    return this.#sandbox.directory;
   }
 
   get names(): readonly string[] {
@@ -100,7 +100,7 @@ export class Testbed {
     return join(this.directory, "logs");
   }
 
-  /** In the order of their first claim. */
+  /** The claims on the default lock, in the order in which they were first reported. */
   get claims(): readonly Claim[] {
     return this.defaultLock.claims.all;
   }
@@ -120,7 +120,7 @@ export class Testbed {
     return this.pods.filter((other) => other !== pod);
   }
 
-  /** Tells every agent where everyone listens. */
+  /** Sends the current peer addresses to every agent. */
   async publish(): Promise<void> {
     await Promise.all(this.pods.map((pod) => this.#publishTo(pod)));
   }
@@ -130,7 +130,7 @@ export class Testbed {
     const proxied = this.names.filter(
       (name) => name !== pod.name && (this.#proxied.has(name) || this.#proxied.has(pod.name)),
     );
-    await pod.agent.order({
+    await pod.agent.command({
       do: "peers",
       peers,
       proxied,
@@ -139,7 +139,7 @@ export class Testbed {
     });
   }
 
-  /** Leads the links of a pod, in both directions, through proxies. Connections stay until they break. */
+  /** Turns proxying of a pod's connections on or off, in both directions. Existing connections are unaffected. */
   async proxy(pod: Pod, proxied: boolean): Promise<void> {
     if (this.network === null) return;
     if (proxied) this.#proxied.add(pod.name);
@@ -151,15 +151,15 @@ export class Testbed {
     return this.network === null;
   }
 
-  /** Breaks the connections of a pod, so that it must find its peers again. */
+  /** Resets the connections of a pod, which forces it to reconnect to its peers. */
   async breakConnections(pod: Pod, forMs: number): Promise<number> {
     if (this.network === null) {
-      await Promise.all(this.pods.map((other) => other.agent.order({ do: "drop" })));
+      await Promise.all(this.pods.map((other) => other.agent.command({ do: "drop" })));
       return 1;
     }
     const cut = await this.network.reset(pod.options.host);
     await delay(forMs);
-    await within(BREAK_PATIENCE_MS, async () => (await cut.packets()) > 0);
+    await within(BREAK_TIMEOUT_MS, async () => (await cut.packets()) > 0);
     return cut.heal();
   }
 
@@ -174,7 +174,7 @@ export class Testbed {
   }
 
   get mark(): Readonly<Record<string, string>> {
-    return this.#room.mark;
+    return this.#sandbox.mark;
   }
 
   async #build(): Promise<void> {
@@ -182,9 +182,9 @@ export class Testbed {
     for (const folder of ["logs", "clocks", "cables"]) mkdirSync(join(this.directory, folder));
     const main = join(this.directory, "main.js");
     copyFileSync(bundle, main);
-    const stillFile = join(this.directory, "clocks", "still");
-    writeFileSync(stillFile, "1.00 1.00\n");
-    const still = tryRun(["unshare", "--mount", "true"]) ? stillFile : null;
+    const frozenUptimeFile = join(this.directory, "clocks", "still");
+    writeFileSync(frozenUptimeFile, "1.00 1.00\n");
+    const frozenUptime = tryRun(["unshare", "--mount", "true"]) ? frozenUptimeFile : null;
     const hosts = await this.#hosts();
     const fileOf = (name: string): string => join(this.directory, "clocks", name);
     const clocks = clocksOf(this.names, seed, kinds, this.missing, fileOf, this.options.slowRate);
@@ -200,7 +200,7 @@ export class Testbed {
         isIsolated: this.network !== null,
         volume,
         clock: clocks.get(name) ?? TRUE_CLOCK,
-        still,
+        frozenUptime,
         tlsDirectory: this.certificates.directoryOf(name),
         main,
         groupLeasePath: join(this.directory, "group"),
@@ -210,16 +210,16 @@ export class Testbed {
         partitions: this.workload === null ? 0 : partitionNames(this.names.length).length,
         mark: this.mark,
         logFile: join(this.logDirectory, `${name}.log`),
-        reported: (pod, report) => this.#take(pod, report),
+        reported: (pod, report) => this.#onReport(pod, report),
         ended: (pod, exit, last) => {
-          if (pod.expectsEnd || this.#closed !== null) return;
-          this.broken.push(`${pod.name} ended by itself: ${JSON.stringify(exit)} ${JSON.stringify(last)}`);
+          if (pod.expectsExit || this.#closed !== null) return;
+          this.violations.push(`${pod.name} exited unexpectedly: ${JSON.stringify(exit)} ${JSON.stringify(last)}`);
         },
       });
     });
     if (this.network === null) for (const name of this.names) this.#proxied.add(name);
     await Promise.all(this.pods.map((pod) => pod.open()));
-    // Peers look each other up while they start.
+    // Publish the addresses first, because sidecars resolve their peers during startup.
     await this.publish();
     await Promise.all(this.pods.map((pod) => this.startPod(pod)));
     await this.publish();
@@ -237,28 +237,29 @@ export class Testbed {
     const below = join(this.directory, "volumes");
     mkdirSync(below);
     if (this.missing.has("loop")) return Promise.all(this.names.map((name) => Volume.plain(join(below, name))));
-    // In memory: the machine's own disk, which others use as well, is not what is tested. Shared, so that a volume that
-    // is unmounted here is unmounted in the mount namespaces of slow pods as well.
+    // Use tmpfs, because the machine's shared disk is not under test. The mount is shared, so that unmounting a volume
+    // propagates to the mount namespaces of slow pods.
     await run(["mount", "-t", "tmpfs", "none", below]);
     await run(["mount", "--make-shared", below]);
     return Promise.all(this.names.map((name) => Volume.loop(join(below, name), join(below, `${name}.image`))));
   }
 
-  #take(pod: Pod, report: Report): void {
+  #onReport(pod: Pod, report: Report): void {
     const { name } = pod;
     if (report.report === "claim" || report.report === "stop" || report.report === "write") {
       const history = report.lock === undefined ? this.defaultLock : this.workload?.locks.get(report.lock);
-      if (history === undefined) this.broken.push(`${name} was granted "${report.lock}", which nobody requested`);
+      if (history === undefined)
+        this.violations.push(`${name} was granted "${report.lock}", which was never requested`);
       else history.record(name, report, machineMs());
     } else if (report.report === "outcome") {
       this.workload?.count(report.outcome);
-    } else if (report.report === "broken") {
-      if (this.#closed === null) this.broken.push(`${name}: ${report.text}`);
+    } else if (report.report === "violation") {
+      if (this.#closed === null) this.violations.push(`${name}: ${report.text}`);
     }
   }
 
   async #close(): Promise<void> {
     await Promise.allSettled(this.pods.map((pod) => pod.close()));
-    await this.#room.clear();
+    await this.#sandbox.clear();
   }
 }

@@ -1,12 +1,12 @@
-/** CPU limits, as Kubernetes sets them. A machine has control groups of version 1 or 2: the other test is skipped. */
+/** Tests CPU throttling as Kubernetes applies it. A machine has either cgroup v1 or v2, so one case is skipped. */
 import { spawn } from "node:child_process";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Throttle, throttleRoot } from "./throttle.ts";
 
-it.for([1, 2])("starves a process with control groups of version %i", async (version, context) => {
+it.for([1, 2])("throttles a process with cgroup v%i", async (version, context) => {
   const root = throttleRoot();
   const own = root?.endsWith("/cpu") === true ? 1 : 2;
-  context.skip(process.getuid?.() !== 0 || root === null || own !== version, `needs root, and version ${version}`);
+  context.skip(process.getuid?.() !== 0 || root === null || own !== version, `needs root and cgroup v${version}`);
   const throttle = new Throttle(`tenure-throttle-${process.pid}`, 0.1);
   const busy = spawn(process.execPath, ["-e", "for (;;);"]);
   onTestFinished(async () => {
@@ -14,7 +14,7 @@ it.for([1, 2])("starves a process with control groups of version %i", async (ver
     await vi.waitFor(() => expect(busy.signalCode).toBe("SIGKILL"));
     throttle.remove();
   });
-  expect(throttle.waits).toBe(0);
+  expect(throttle.throttledPeriods).toBe(0);
   throttle.starve(busy.pid ?? 0);
-  await vi.waitFor(() => expect(throttle.waits).toBeGreaterThan(3), 20_000);
+  await vi.waitFor(() => expect(throttle.throttledPeriods).toBeGreaterThan(3), 20_000);
 });

@@ -1,11 +1,11 @@
-/** Starves a process of CPU with a control group, of version 1 or 2. */
+/** Limits the CPU time of a process with cgroup v1 or v2. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const VERSION_1 = "/sys/fs/cgroup/cpu";
 const VERSION_2 = "/sys/fs/cgroup";
 const PERIOD_US = 100_000;
-/** The smallest that the kernel takes is 1 ms. */
+/** The kernel's minimum quota is 1 ms. */
 const MIN_QUOTA_US = 1_000;
 
 export function throttleRoot(): string | null {
@@ -19,13 +19,13 @@ export class Throttle {
   readonly #home: string;
 
   /**
-   * @param name of the group: begins with the run's name, for the clean-up
-   * @param share of one core, at least 0.01
+   * @param name the name of the cgroup, which must start with the run's name so that the cleanup finds it
+   * @param share the fraction of one core, at least 0.01
    */
   constructor(name: string, share: number) {
     const quotaUs = Math.max(MIN_QUOTA_US, Math.round(share * PERIOD_US));
     const root = throttleRoot();
-    if (root === null) throw new Error("there is no CPU control group here");
+    if (root === null) throw new Error("no CPU cgroup is available");
     this.#home = join(root, "cgroup.procs");
     this.#path = join(root, name);
     mkdirSync(this.#path, { recursive: true });
@@ -41,17 +41,17 @@ export class Throttle {
     writeFileSync(join(this.#path, "cgroup.procs"), String(pid));
   }
 
-  /** Back to the rest; nothing when the process is gone. */
-  feed(pid: number): void {
+  /** Moves the process to the root cgroup. Does nothing if the process has exited. */
+  release(pid: number): void {
     try {
       writeFileSync(this.#home, String(pid));
     } catch {
-      // It has ended, and with it its place in the group.
+      // The process has exited, which also removed it from the cgroup.
     }
   }
 
-  /** How often processes of the group had to wait for their next share. */
-  get waits(): number {
+  /** The number of periods in which the cgroup was throttled. */
+  get throttledPeriods(): number {
     return Number(/^nr_throttled (\d+)$/mu.exec(readFileSync(join(this.#path, "cpu.stat"), "utf8"))?.[1] ?? 0);
   }
 
@@ -59,7 +59,7 @@ export class Throttle {
     try {
       rmdirSync(this.#path);
     } catch {
-      // Somebody is still in it: leftovers.ts takes it once they are gone.
+      // The cgroup still contains a process. cleanup.ts removes it later.
     }
   }
 }

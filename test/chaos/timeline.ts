@@ -1,18 +1,18 @@
 /**
- * The timeline of a campaign as an SVG: a lane for each pod with its claims and faults, and the gaps without a holder
- * below. Each row is ROW_MS long, so a long campaign grows downwards.
+ * Renders the timeline of a campaign as SVG, with one lane per pod for its claims and faults, and one lane for the gaps
+ * without a holder. Each row covers ROW_MS, so a long campaign grows downward.
  */
 import { gapsOf } from "./failovers.ts";
 import { type FaultKind, rowOf } from "./kinds.ts";
-import type { Claim, FaultRecord, Span } from "./record.ts";
+import type { Claim, FaultRecord, Interval } from "./record.ts";
 
 export interface TimelineInput {
   readonly title: string;
   readonly names: readonly string[];
   readonly claims: readonly Claim[];
   readonly faults: readonly FaultRecord[];
-  readonly whole: Span;
-  /** Instants of violations, where they are known. */
+  readonly runInterval: Interval;
+  /** The times of violations, where known. */
   readonly marks: readonly { readonly atMs: number; readonly text: string }[];
 }
 
@@ -51,8 +51,8 @@ const DISK_KINDS: ReadonlySet<FaultKind> = new Set([
 ]);
 
 export function renderTimeline(input: TimelineInput): string {
-  const { names, whole } = input;
-  const rows = Math.max(1, Math.ceil((whole.toMs - whole.fromMs) / ROW_MS));
+  const { names, runInterval } = input;
+  const rows = Math.max(1, Math.ceil((runInterval.toMs - runInterval.fromMs) / ROW_MS));
   const rowHeight = (names.length + 1) * LANE + ROW_GAP;
   const width = LEFT + (ROW_MS / 1_000) * PX_PER_S + 20;
   const height = TOP + rows * rowHeight;
@@ -63,70 +63,81 @@ export function renderTimeline(input: TimelineInput): string {
     legend(names),
   ];
   for (let row = 0; row < rows; row += 1) {
-    const fromMs = whole.fromMs + row * ROW_MS;
-    const span = { fromMs, toMs: Math.min(whole.toMs, fromMs + ROW_MS) };
-    parts.push(...renderRow(input, span, TOP + row * rowHeight));
+    const fromMs = runInterval.fromMs + row * ROW_MS;
+    const interval = { fromMs, toMs: Math.min(runInterval.toMs, fromMs + ROW_MS) };
+    parts.push(...renderRow(input, interval, TOP + row * rowHeight));
   }
   return `${[...parts, "</svg>"].join("\n")}\n`;
 }
 
-function renderRow({ names, claims, faults, whole, marks }: TimelineInput, span: Span, top: number): readonly string[] {
+function renderRow(
+  { names, claims, faults, runInterval, marks }: TimelineInput,
+  interval: Interval,
+  top: number,
+): readonly string[] {
   const parts: string[] = [];
-  const right = x(span.toMs, span);
+  const right = x(interval.toMs, interval);
   const bottom = top + (names.length + 1) * LANE;
-  const toldS = (span.fromMs - whole.fromMs) / 1_000;
-  for (let second = 0; second * 1_000 <= span.toMs - span.fromMs; second += 5) {
+  const offsetS = (interval.fromMs - runInterval.fromMs) / 1_000;
+  for (let second = 0; second * 1_000 <= interval.toMs - interval.fromMs; second += 5) {
     const place = LEFT + second * PX_PER_S;
     parts.push(`<line x1="${place}" y1="${top}" x2="${place}" y2="${bottom}" stroke="#e2e8f0"/>`);
-    parts.push(`<text x="${place}" y="${bottom + 11}" fill="#718096" text-anchor="middle">${toldS + second} s</text>`);
+    parts.push(
+      `<text x="${place}" y="${bottom + 11}" fill="#718096" text-anchor="middle">${offsetS + second} s</text>`,
+    );
   }
   for (const [lane, name] of names.entries()) {
     const y = top + lane * LANE;
     parts.push(`<text x="6" y="${y + 17}">${escape(name)}</text>`);
     parts.push(`<line x1="${LEFT}" y1="${y + LANE - 1}" x2="${right}" y2="${y + LANE - 1}" stroke="#edf2f7"/>`);
-    for (const fault of faults) if (fault.targets.includes(name)) parts.push(...faultBox(fault, span, y + 2));
+    for (const fault of faults) if (fault.targets.includes(name)) parts.push(...faultBox(fault, interval, y + 2));
     for (const claim of claims) {
-      if (claim.name === name) parts.push(...claimBar(claim, span, y + 3 + FAULT, colourOf(lane)));
+      if (claim.name === name) parts.push(...claimBar(claim, interval, y + 3 + FAULT, colourOf(lane)));
     }
   }
   const y = top + names.length * LANE + 4;
   parts.push(`<text x="6" y="${y + 10}" fill="#718096">no holder</text>`);
-  for (const gap of gapsOf(claims, whole)) parts.push(...gapBar(gap, span, y));
+  for (const gap of gapsOf(claims, runInterval)) parts.push(...gapBar(gap, interval, y));
   for (const { atMs, text } of marks) {
-    if (atMs < span.fromMs || atMs >= span.toMs) continue;
-    const place = x(atMs, span);
+    if (atMs < interval.fromMs || atMs >= interval.toMs) continue;
+    const place = x(atMs, interval);
     const line = `x1="${place}" y1="${top - 4}" x2="${place}" y2="${bottom}" stroke="#e53e3e" stroke-width="2"`;
     parts.push(`<line ${line}><title>${escape(text)}</title></line>`);
   }
   return parts;
 }
 
-function faultBox(fault: FaultRecord, span: Span, y: number): readonly string[] {
+function faultBox(fault: FaultRecord, interval: Interval, y: number): readonly string[] {
   if (fault.kind === "clock-rate") return [];
-  const endMs = fault.healed?.toMs ?? span.toMs;
-  const clipped = clip({ fromMs: fault.injected.fromMs, toMs: endMs }, span);
+  const endMs = fault.healed?.toMs ?? interval.toMs;
+  const clipped = clip({ fromMs: fault.injected.fromMs, toMs: endMs }, interval);
   if (clipped === null) return [];
   const [left, width] = clipped;
   const colour = FAMILY_COLOURS[familyOf(fault.kind)];
-  const told = `round ${fault.round}: ${fault.kind} of ${fault.targets.join(", ")}; ${fault.proof ?? "no effect seen"}`;
-  const look = fault.proof === null ? `fill="none" stroke="${colour}"` : `fill="${colour}" fill-opacity="0.28"`;
+  const label = `round ${fault.round}: ${fault.kind} of ${fault.targets.join(", ")}; ${fault.proof ?? "no effect seen"}`;
+  const style = fault.proof === null ? `fill="none" stroke="${colour}"` : `fill="${colour}" fill-opacity="0.28"`;
   const place = `x="${left}" y="${y}" width="${width}" height="${FAULT}"`;
-  const box = `<rect ${place} ${look}><title>${escape(told)}</title></rect>`;
+  const box = `<rect ${place} ${style}><title>${escape(label)}</title></rect>`;
   const shown = fault.kind.slice(0, Math.floor(width / 5));
   if (shown.length < 3) return [box];
   return [box, `<text x="${left + 1}" y="${y + 9}" font-size="9" fill="${colour}">${shown}</text>`];
 }
 
-function claimBar({ name, token, fromMs, untilMs }: Claim, span: Span, y: number, colour: string): readonly string[] {
-  const clipped = clip({ fromMs, toMs: untilMs }, span);
+function claimBar(
+  { name, token, fromMs, untilMs }: Claim,
+  interval: Interval,
+  y: number,
+  colour: string,
+): readonly string[] {
+  const clipped = clip({ fromMs, toMs: untilMs }, interval);
   if (clipped === null) return [];
-  const told = `${name} holds with token ${token} for ${Math.round(untilMs - fromMs)} ms`;
+  const label = `${name} holds with token ${token} for ${Math.round(untilMs - fromMs)} ms`;
   const place = `x="${clipped[0]}" y="${y}" width="${clipped[1]}" height="${BAR}"`;
-  return [`<rect ${place} fill="${colour}"><title>${told}</title></rect>`];
+  return [`<rect ${place} fill="${colour}"><title>${label}</title></rect>`];
 }
 
-function gapBar(gap: Span, span: Span, y: number): readonly string[] {
-  const clipped = clip(gap, span);
+function gapBar(gap: Interval, interval: Interval, y: number): readonly string[] {
+  const clipped = clip(gap, interval);
   if (clipped === null) return [];
   const [left, width] = clipped;
   const tookMs = Math.round(gap.toMs - gap.fromMs);
@@ -165,15 +176,17 @@ function colourOf(lane: number): string {
   return HOLDER_COLOURS[lane % HOLDER_COLOURS.length] ?? "#2b6cb0";
 }
 
-function x(atMs: number, span: Span): number {
-  return round(LEFT + ((atMs - span.fromMs) / 1_000) * PX_PER_S);
+function x(atMs: number, interval: Interval): number {
+  return round(LEFT + ((atMs - interval.fromMs) / 1_000) * PX_PER_S);
 }
 
-/** Left edge and width; null when it is not in the span. Never thinner than a pixel, so that nothing goes unseen. */
-function clip({ fromMs, toMs }: Span, span: Span): readonly [number, number] | null {
-  if (toMs <= span.fromMs || fromMs >= span.toMs) return null;
-  const left = x(Math.max(fromMs, span.fromMs), span);
-  return [left, Math.max(1, round(x(Math.min(toMs, span.toMs), span) - left))];
+/**
+ * Returns the left edge and the width, or null outside the interval. The width is at least one pixel, to stay visible.
+ */
+function clip({ fromMs, toMs }: Interval, interval: Interval): readonly [number, number] | null {
+  if (toMs <= interval.fromMs || fromMs >= interval.toMs) return null;
+  const left = x(Math.max(fromMs, interval.fromMs), interval);
+  return [left, Math.max(1, round(x(Math.min(toMs, interval.toMs), interval) - left))];
 }
 
 function round(value: number): number {

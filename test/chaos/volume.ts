@@ -1,8 +1,8 @@
 /**
- * Where a pod keeps its data: an ext4 file system on a loop device, or a plain directory.
+ * A pod's data volume: an ext4 file system on a loop device, or a plain directory.
  *
- * A power loss shuts ext4 down without a flush of its journal. Two notes prove it each time: the synced one must be
- * there after the next mount, the other one must not. End the process that uses the volume first.
+ * A power loss is simulated by shutting down ext4 without flushing its journal. Two marker files prove the effect:
+ * after the next mount, the synced marker must be present and the unsynced marker must be gone.
  */
 import { closeSync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync, writeSync } from "node:fs";
 import { mkdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
@@ -10,20 +10,20 @@ import { join } from "node:path";
 import { run } from "./shell.ts";
 
 const IMAGE_BYTES = 8 * 1_048_576;
-/** Outside of the data directory, where an unknown file would be refused. */
+/** These files are outside the data directory, because the sidecar rejects unknown files there. */
 const BALLAST = "ballast";
 const SYNCED = "synced";
 const UNSYNCED = "unsynced";
-/** _IOR('X', 125, __u32) with EXT4_GOING_FLAGS_NOLOGFLUSH; perl is in every Debian. */
+/** The ioctl is _IOR('X', 125, __u32) with EXT4_GOING_FLAGS_NOLOGFLUSH. Perl is used because Debian always has it. */
 const SHUTDOWN =
   "use Fcntl; sysopen(my $file, $ARGV[0], O_RDONLY) or die $!; " +
   "my $how = pack('L', 2); ioctl($file, 0x8004587d, $how) or die $!";
 
 export class Volume {
   readonly #mountPoint: string;
-  /** Null: a plain directory. */
+  /** Null for a plain directory. */
   readonly #device: string | null;
-  #note = 0;
+  #marker = 0;
 
   private constructor(mountPoint: string, device: string | null) {
     this.#mountPoint = mountPoint;
@@ -46,7 +46,7 @@ export class Volume {
     return volume;
   }
 
-  /** The data directory proper. */
+  /** The sidecar's data directory. */
   get directory(): string {
     return join(this.#mountPoint, "data");
   }
@@ -55,28 +55,30 @@ export class Volume {
     return this.#device !== null;
   }
 
-  /** Cuts the power; the process that uses the volume is to be killed right after it, and then `powerOn` called. */
+  /** Simulates a power loss. The caller must then kill the process that uses the volume, and call `powerOn`. */
   async powerOff(): Promise<void> {
-    this.#note += 1;
+    this.#marker += 1;
     const synced = openSync(join(this.#mountPoint, SYNCED), "w");
-    writeSync(synced, String(this.#note));
+    writeSync(synced, String(this.#marker));
     fsyncSync(synced);
     closeSync(synced);
-    writeFileSync(join(this.#mountPoint, UNSYNCED), String(this.#note));
+    writeFileSync(join(this.#mountPoint, UNSYNCED), String(this.#marker));
     await run(["perl", "-e", SHUTDOWN, this.#mountPoint]);
   }
 
-  /** Resolves to whether the unsynced note is gone. Rejects when the synced one is: then the test-bed is broken. */
+  /**
+   * Remounts the volume, and resolves with whether the unsynced marker was lost. Rejects if the synced marker was lost.
+   */
   async powerOn(): Promise<boolean> {
     await run(["umount", this.#mountPoint]);
     await this.#mount();
     const kept = await readFile(join(this.#mountPoint, SYNCED), "utf8");
-    if (kept !== String(this.#note)) throw new Error(`${this.#mountPoint}: a synced note is gone`);
+    if (kept !== String(this.#marker)) throw new Error(`${this.#mountPoint}: the synced marker was lost`);
     const lost = await readFile(join(this.#mountPoint, UNSYNCED), "utf8").catch(() => "");
-    return lost !== String(this.#note);
+    return lost !== String(this.#marker);
   }
 
-  /** Leaves no block free. */
+  /** Fills the file system completely. */
   fill(): void {
     const { bavail, bsize } = statfsSync(this.#mountPoint);
     const file = openSync(join(this.#mountPoint, BALLAST), "w");
@@ -85,7 +87,7 @@ export class Volume {
       writeSync(file, Buffer.alloc(Math.max(0, bavail - 16) * bsize));
       for (;;) writeSync(file, Buffer.alloc(bsize));
     } catch {
-      // ENOSPC: that is what it is for.
+      // ENOSPC is the intended outcome.
     } finally {
       closeSync(file);
     }
@@ -95,7 +97,7 @@ export class Volume {
     rmSync(join(this.#mountPoint, BALLAST), { force: true });
   }
 
-  /** What a pod finds that comes back without its volume. */
+  /** Deletes the data directory, as if the pod had lost its volume. */
   async empty(): Promise<void> {
     await rm(this.directory, { recursive: true, force: true });
   }

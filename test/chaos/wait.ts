@@ -1,18 +1,18 @@
-/** Waits for a condition, and returns whether it held in time. */
+/** Polling with a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
 
 const POLL_MS = 20;
 
-/** Whether `look` returned true within `patienceMs`. */
+/** Polls `condition`, and resolves with whether it became true within `timeoutMs`. */
 export async function within(
-  patienceMs: number,
-  look: () => boolean | Promise<boolean>,
+  timeoutMs: number,
+  condition: () => boolean | Promise<boolean>,
   pollMs = POLL_MS,
 ): Promise<boolean> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   while (performance.now() < end) {
-    if (await look()) return true;
+    if (await condition()) return true;
     await delay(pollMs);
   }
-  return look();
+  return condition();
 }

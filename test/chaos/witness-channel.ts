@@ -1,6 +1,6 @@
 /** The witness's end of the IPC channel to the test bed, and its writes to the fenced store. */
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { Order, Report } from "./witness-talk.ts";
+import type { WitnessCommand, Report } from "./witness-talk.ts";
 
 /** A short delay tests the fence while the successor is starting, a long one when it is well under way. */
 const MAX_LATENESS_MS = 2_500;
@@ -11,8 +11,8 @@ type Write = Omit<Extract<Report, { readonly report: "write" }>, "report" | "dec
 /** The channel is ordered, so acknowledgements arrive in the order of the stop reports. */
 const pendingStops: (() => void)[] = [];
 
-process.on("message", ({ order }: Order) => {
-  if (order === "stop-recorded") pendingStops.shift()?.();
+process.on("message", ({ command }: WitnessCommand) => {
+  if (command === "stop-recorded") pendingStops.shift()?.();
 });
 
 export function sendReport(report: Report): void {

@@ -1,13 +1,13 @@
-/** The messages between a witness and the test-bed. Times are ms on the machine's true CLOCK_MONOTONIC. */
+/** The IPC messages between a witness and the test bed. Times are in ms on the machine's real CLOCK_MONOTONIC. */
 import type { Outcome } from "./workload-plan.ts";
 
-export type Order =
-  /** Where the sidecar answers; null: it is not there. */
-  | { readonly order: "ask"; readonly port: number | null }
-  /** Stop, then say so to the sidecar. */
-  | { readonly order: "resign" }
+export type WitnessCommand =
+  /** Sets the port of the sidecar's lock API. Null means that the sidecar is down. */
+  | { readonly command: "set-port"; readonly port: number | null }
+  /** Stop working, then resign. */
+  | { readonly command: "resign" }
   /** Acknowledges one stop report. */
-  | { readonly order: "stop-recorded" };
+  | { readonly command: "stop-recorded" };
 
 /** Both fields are absent in reports about the default lock. */
 interface Subject {
@@ -18,11 +18,11 @@ interface Subject {
 }
 
 export type Report =
-  /** "I may act from … to …", grown with each renewal; `untilMs` as an application on this pod's clock believes. */
+  /** The interval in which the application may act, sent at each renewal. `untilMs` reflects the pod's clock rate. */
   | (Subject & { readonly report: "claim"; readonly token: number; readonly fromMs: number; readonly untilMs: number })
   /**
-   * The application has stopped for good with this token, before its deadline. Null: with whatever token it had before
-   * it was killed; the one that says so has just been started in its place, and knows none.
+   * The application has permanently stopped using this token, before its deadline. A null token comes from a restarted
+   * application, and refers to any token that its killed predecessor held.
    */
   | (Subject & {
       readonly report: "stop";
@@ -31,15 +31,15 @@ export type Report =
       /** The release carries a keep time that lasts at least until then. */
       readonly keptUntilMs?: number;
     })
-  /** At each change of what the sidecar says; `status` 0: no answer. */
+  /** Sent whenever the sidecar's response changes. A `status` of 0 means that there was no response. */
   | {
-      readonly report: "answer";
+      readonly report: "response";
       readonly atMs: number;
       readonly status: number;
       readonly reason: string;
       readonly holder: string | null;
     }
-  /** A write to the ledger. `late`: sent on purpose after the end of the tenure, for the fence to catch. */
+  /** A write to the ledger. A `late` write is deliberately sent after the tenure, to test the fence. */
   | (Subject & {
       readonly report: "write";
       readonly token: number;
@@ -49,5 +49,5 @@ export type Report =
     })
   | { readonly report: "outcome"; readonly outcome: Outcome }
   | { readonly report: "resigned"; readonly status: number }
-  /** An answer that breaks the contract by itself. */
-  | { readonly report: "broken"; readonly text: string };
+  /** A single response violated the API contract, or the witness crashed. */
+  | { readonly report: "violation"; readonly text: string };

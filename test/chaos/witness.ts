@@ -1,13 +1,13 @@
 /**
- * A witness: the application beside a sidecar, written as the docs advise. One process runs in each pod.
+ * The witness: the application that runs beside each sidecar and follows the documented client protocol.
  *
- * It asks `/leader` all the time and believes the answer up to `deadlineMonotonicNs`. On a pod with a faked clock it
- * uses `remainingMs` from the start of the question instead, at the rate of that clock (RATE). While it believes, it
- * writes to the ledger, and reports a claim no later than its first write. After each tenure it sends one more write
- * with the old token, which must be refused once a newer one was used.
+ * It polls `/leader` and treats a grant as valid until `deadlineMonotonicNs`. On a pod with a faked clock, it instead
+ * counts `remainingMs` from the start of the request, at that clock's rate (RATE). While its claim is valid, it writes
+ * to the ledger, and it reports the claim no later than the first write. After each tenure it sends one more write with
+ * the old token, which the ledger must reject if it has seen a newer token.
  *
- * Unless PARTITIONS is 0, the same process also runs the named-lock workload (workload.ts), so that every fault of the
- * application affects both.
+ * Unless PARTITIONS is 0, the same process also runs the named-lock workload (workload.ts), so that every application
+ * fault affects both.
  */
 import { Agent, request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
@@ -15,46 +15,46 @@ import { machineMs } from "../../demo/machine-clock.ts";
 import { Link } from "../support/link.ts";
 import type { Leader } from "../support/sidecar.ts";
 import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./witness-channel.ts";
-import type { Order } from "./witness-talk.ts";
+import type { WitnessCommand } from "./witness-talk.ts";
 import { Workload } from "./workload.ts";
 
 const POLL_MS = 12;
 const WRITE_MS = 30;
 const NS_PER_MS = 1_000_000;
-/** Deadlines come in whole ns and go through a double of ms: less than this is rounding. */
+/** Converting a deadline from integer ns to floating-point ms introduces an error smaller than this. */
 const ROUNDING_MS = 0.001;
 
-interface Belief {
+interface ActiveClaim {
   readonly token: number;
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
 const { RATE = "", LEASE_MS = "", PARTITIONS = "0" } = process.env;
-/** Empty: the sidecar's clock is the machine's. */
+/** Null if the sidecar uses the machine's real clock. */
 const rate = RATE === "" ? null : Number(RATE);
 const agent = new Agent({ keepAlive: true, maxSockets: 2 });
 /** The TypeScript client needs a fixed address, but the sidecar listens on a new port after each restart. */
 const relay = await Link.open();
 
 let port: number | null = null;
-let belief: Belief | null = null;
+let claim: ActiveClaim | null = null;
 let last = "";
-/** Answers to questions asked before this instant are out of date. */
+/** Responses to requests that were sent before this time are stale. */
 let ignoreBeforeMs = 0;
-/** The newest token that was believed, that was stopped, and that the sidecar has taken back with a 200. */
+/** The highest token that the witness has held, has stopped using, and has released with status 200, respectively. */
 let heldToken = 0;
 let stoppedToken = 0;
 let releasedToken = 0;
 
-interface Answer {
+interface HttpResult {
   readonly status: number;
   readonly text: string;
 }
 
-function http(method: string, path: string): Promise<Answer> {
+function http(method: string, path: string): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
-    if (port === null) return reject(new Error("the sidecar is not there"));
+    if (port === null) return reject(new Error("the sidecar is down"));
     const sent = request({ host: "127.0.0.1", port, method, path, agent }, (response) => {
       let text = "";
       response.setEncoding("utf8").on("data", (chunk: string) => (text += chunk));
@@ -68,111 +68,111 @@ function http(method: string, path: string): Promise<Answer> {
 
 async function poll(): Promise<void> {
   for (;;) {
-    const askedAtMs = machineMs();
+    const sentAtMs = machineMs();
     try {
       const { status, text } = await http("GET", "/leader");
-      // The lock API's contract; a field that is missing compares as "not the leader".
-      obey(status, JSON.parse(text) as Leader, askedAtMs);
+      // The lock API guarantees this shape. A missing field is treated as "not the leader".
+      onResponse(status, JSON.parse(text) as Leader, sentAtMs);
     } catch {
-      unbelieve();
-      note(0, "", null);
+      endClaim();
+      reportResponse(0, "", null);
     }
     await delay(POLL_MS);
   }
 }
 
-function obey(status: number, answer: Leader, askedAtMs: number): void {
-  const { isLeader, token, remainingMs, reason, name } = answer;
-  note(status, reason, name);
+function onResponse(status: number, response: Leader, sentAtMs: number): void {
+  const { isLeader, token, remainingMs, reason, name } = response;
+  reportResponse(status, reason, name);
   if ((status === 200) !== isLeader)
-    sendReport({ report: "broken", text: `status ${status} with isLeader ${isLeader}` });
-  if (askedAtMs < ignoreBeforeMs) return;
+    sendReport({ report: "violation", text: `status ${status} with isLeader ${isLeader}` });
+  if (sentAtMs < ignoreBeforeMs) return;
   if (status !== 200 || token === null) {
-    unbelieve();
+    endClaim();
     if (reason === "draining" && heldToken > stoppedToken) void resign(heldToken);
     return;
   }
   if (token <= releasedToken)
-    sendReport({ report: "broken", text: `token ${token} was released and is claimed again` });
+    sendReport({ report: "violation", text: `token ${token} was released and is claimed again` });
   if (token <= stoppedToken) return;
-  const untilMs = deadlineOf(answer, askedAtMs);
-  // The sidecar looked at its clock after it was asked.
-  if (rate === null && untilMs < askedAtMs - ROUNDING_MS) {
-    const overMs = (askedAtMs - untilMs).toFixed(3);
+  const untilMs = deadlineOf(response, sentAtMs);
+  // The sidecar reads its clock after the request was sent, so a valid deadline cannot precede the request.
+  if (rate === null && untilMs < sentAtMs - ROUNDING_MS) {
+    const overMs = (sentAtMs - untilMs).toFixed(3);
     sendReport({
-      report: "broken",
-      text: `200 to a question asked ${overMs} ms after its own deadline (token ${token})`,
+      report: "violation",
+      text: `status 200 for a request sent ${overMs} ms after the returned deadline (token ${token})`,
     });
   }
-  if (remainingMs < 0) sendReport({ report: "broken", text: `200 with ${remainingMs} ms remaining` });
+  if (remainingMs < 0) sendReport({ report: "violation", text: `200 with ${remainingMs} ms remaining` });
   const nowMs = machineMs();
   if (nowMs >= untilMs) return;
-  const renewed = belief !== null && belief.token === token ? belief : null;
+  const renewed = claim !== null && claim.token === token ? claim : null;
   if (renewed !== null && untilMs <= renewed.untilMs) return;
-  if (renewed === null) unbelieve();
-  belief = { token, fromMs: renewed?.fromMs ?? nowMs, untilMs };
+  if (renewed === null) endClaim();
+  claim = { token, fromMs: renewed?.fromMs ?? nowMs, untilMs };
   heldToken = token;
-  sendReport({ report: "claim", ...belief });
+  sendReport({ report: "claim", ...claim });
 }
 
-/** The deadline that the application of this pod believes, on the true clock. */
+/** Converts the deadline that this pod's application would compute to the real clock. */
 function deadlineOf(
   { deadlineMonotonicNs, remainingMs }: Pick<Leader, "deadlineMonotonicNs" | "remainingMs">,
-  askedAtMs: number,
+  sentAtMs: number,
 ): number {
   if (rate === null && deadlineMonotonicNs !== null) return Number(deadlineMonotonicNs) / NS_PER_MS;
-  return askedAtMs + remainingMs / (rate ?? 1);
+  return sentAtMs + remainingMs / (rate ?? 1);
 }
 
-function note(status: number, reason: string, holder: string | null): void {
+function reportResponse(status: number, reason: string, holder: string | null): void {
   const text = `${status} ${reason} ${holder}`;
   if (text === last) return;
   last = text;
-  sendReport({ report: "answer", atMs: machineMs(), status, reason, holder });
+  sendReport({ report: "response", atMs: machineMs(), status, reason, holder });
 }
 
-function unbelieve(): void {
-  if (belief === null) return;
-  scheduleStaleWrite({ token: belief.token, untilMs: belief.untilMs });
-  belief = null;
+function endClaim(): void {
+  if (claim === null) return;
+  scheduleStaleWrite({ token: claim.token, untilMs: claim.untilMs });
+  claim = null;
 }
 
-/** The lease is looked at right before every write. */
+/** Writes periodically, checking the deadline immediately before each write. */
 async function act(): Promise<void> {
   for (;;) {
-    if (belief !== null && machineMs() >= belief.untilMs) unbelieve();
-    if (belief !== null) sendWrite({ token: belief.token, untilMs: belief.untilMs });
+    if (claim !== null && machineMs() >= claim.untilMs) endClaim();
+    if (claim !== null) sendWrite({ token: claim.token, untilMs: claim.untilMs });
     await delay(WRITE_MS);
   }
 }
 
-/** The order matters: the belief ends, the end is on record, and only then the sidecar hears of it. */
+/** The order matters: end the claim, wait until the test bed has recorded that, and only then resign. */
 async function resign(token: number): Promise<void> {
   ignoreBeforeMs = Number.POSITIVE_INFINITY;
   if (token === 0) await recordStop({ token: null, atMs: machineMs() });
   if (token > stoppedToken) {
     stoppedToken = token;
-    unbelieve();
+    endClaim();
     await recordStop({ token, atMs: machineMs() });
   }
   let status = 0;
   try {
     ({ status } = await http("POST", "/resign"));
   } catch {
-    // Status 0 says it: the sidecar is gone, and with it the lock.
+    // The sidecar is down, which is reported as status 0.
   }
   ignoreBeforeMs = machineMs();
   if (status === 200) releasedToken = stoppedToken;
   sendReport({ report: "resigned", status });
 }
 
-process.on("message", (order: Order) => {
-  if (order.order === "resign") void resign(belief?.token ?? 0);
-  if (order.order !== "ask") return;
-  ({ port } = order);
+process.on("message", (command: WitnessCommand) => {
+  if (command.command === "resign") void resign(claim?.token ?? 0);
+  if (command.command !== "set-port") return;
+  ({ port } = command);
   relay.target = port === null ? null : { host: "127.0.0.1", port };
 });
-// Without the test-bed there is nobody to tell.
+// Exit when the test bed is gone.
 process.on("disconnect", () => process.exit(0));
 
 const partitions = Number(PARTITIONS);

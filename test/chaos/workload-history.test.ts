@@ -15,7 +15,7 @@ function faultAt(fromMs: number, toMs: number): FaultRecord {
   return { round: 1, kind: "kill", targets: ["a"], impaired: ["a"], blind: false, proof: "killed", injected, healed };
 }
 
-/** The start of a claim serves as its token. */
+/** The start time of a claim serves as its token. */
 function hold(history: WorkloadHistory, lock: string, pod: string, fromMs: number, untilMs: number): void {
   history.locks.get(lock)?.record(pod, { report: "claim", lock, client: "c", token: fromMs, fromMs, untilMs }, fromMs);
 }

@@ -1,9 +1,9 @@
-/** The evidence about all named locks and partitions of a run, and the checks of progress and coverage on it. */
+/** The histories of all named locks and partitions of a run, with the progress and coverage checks. */
 import { LockHistory } from "./lock-history.ts";
 import { type Claim, type FaultRecord, podOf } from "./record.ts";
 import { NAMED_LOCKS, type Outcome, partitionNames, REQUIRED_OUTCOMES } from "./workload-plan.ts";
 
-export interface LockFigures {
+export interface LockStats {
   readonly acquisitions: number;
   /** Acquisitions that were held while a fault was active. */
   readonly duringFaults: number;
@@ -12,9 +12,9 @@ export interface LockFigures {
   readonly refused: number;
 }
 
-export interface WorkloadFigures {
-  readonly namedLocks: Readonly<Record<string, LockFigures>>;
-  readonly partitions: Readonly<Record<string, LockFigures>>;
+export interface WorkloadStats {
+  readonly namedLocks: Readonly<Record<string, LockStats>>;
+  readonly partitions: Readonly<Record<string, LockStats>>;
   readonly outcomes: Readonly<Partial<Record<Outcome, number>>>;
 }
 
@@ -39,7 +39,7 @@ export class WorkloadHistory {
   }
 
   /**
-   * The named locks that nobody has acquired since `sinceMs`, and the partitions that have no holder at `nowMs`.
+   * The named locks that were not acquired since `sinceMs`, and the partitions that have no holder at `nowMs`.
    * @param usableMs the longest lease of a pod. A partition's holder counts only if its deadline is too late to stem
    * from a response sent before `sinceMs`.
    */
@@ -57,7 +57,7 @@ export class WorkloadHistory {
 
   /** The parts of the workload that have not happened. A run in which they never do has proved nothing about them. */
   unexercised(faults: readonly FaultRecord[]): readonly string[] {
-    const { namedLocks, partitions } = this.figures(faults);
+    const { namedLocks, partitions } = this.stats(faults);
     const gaps = REQUIRED_OUTCOMES.filter((outcome) => this.#outcomes[outcome] === undefined).map(
       (outcome) => `no request ended as "${outcome}"`,
     );
@@ -70,27 +70,27 @@ export class WorkloadHistory {
       ["named lock", namedLocks],
       ["partition", partitions],
     ] as const) {
-      const figures = Object.values(byLock);
-      if (figures.every(({ refused }) => refused === 0)) gaps.push(`no stale write under a ${kind} was rejected`);
-      if (faults.length > 0 && figures.every(({ duringFaults }) => duringFaults === 0)) {
+      const stats = Object.values(byLock);
+      if (stats.every(({ refused }) => refused === 0)) gaps.push(`no stale write under a ${kind} was rejected`);
+      if (faults.length > 0 && stats.every(({ duringFaults }) => duringFaults === 0)) {
         gaps.push(`no ${kind} was held during a fault`);
       }
     }
     return gaps;
   }
 
-  figures(faults: readonly FaultRecord[]): WorkloadFigures {
-    const figuresOf = (histories: Histories): Record<string, LockFigures> =>
-      Object.fromEntries([...histories].map(([lock, history]) => [lock, lockFigures(history, faults)]));
+  stats(faults: readonly FaultRecord[]): WorkloadStats {
+    const statsOf = (histories: Histories): Record<string, LockStats> =>
+      Object.fromEntries([...histories].map(([lock, history]) => [lock, lockStats(history, faults)]));
     return {
-      namedLocks: figuresOf(this.#namedLocks),
-      partitions: figuresOf(this.#partitions),
+      namedLocks: statsOf(this.#namedLocks),
+      partitions: statsOf(this.#partitions),
       outcomes: { ...this.#outcomes },
     };
   }
 }
 
-function lockFigures({ claims: { all }, ledger }: LockHistory, faults: readonly FaultRecord[]): LockFigures {
+function lockStats({ claims: { all }, ledger }: LockHistory, faults: readonly FaultRecord[]): LockStats {
   const meetsFault = ({ fromMs, untilMs }: Claim): boolean =>
     faults.some(({ injected, healed }) => injected.fromMs < untilMs && (healed?.toMs ?? untilMs) > fromMs);
   return {

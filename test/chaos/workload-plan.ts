@@ -5,7 +5,7 @@ export const NAMED_LOCKS = {
   queue: "queue",
   /** Holds that outlast a lease, so that they must be renewed across failovers. */
   long: "long",
-  /** Beside its patient waiters, it has waiters that time out or disconnect. */
+  /** Has both waiters that wait indefinitely and waiters that time out or disconnect. */
   impatient: "impatient",
   /** Try-locks with a keep time, as a scheduled job uses them. */
   job: "job",
@@ -18,7 +18,7 @@ export function partitionNames(pods: number): readonly string[] {
   return Array.from({ length: 2 * pods + 1 }, (_, number) => `${SHARED_SET}/${number}`);
 }
 
-/** What became of a request, besides the claims that it produced. */
+/** The outcome of a request, apart from the claims that it produced. */
 export type Outcome = "released" | "lost" | "kept" | "try-refused" | "timed-out" | "disconnected" | "requested-back";
 
 /** A run in which one of these never happened has not exercised the workload. The others depend on the faults. */

@@ -1,42 +1,42 @@
 /**
- * Nodes fail, and the API server: under a group of three pods, and at the same time under one of two, which do without
- * each other. An application in each pod polls its sidecar.
+ * Node and API server failures, applied simultaneously to a group of three pods and a group of two, which relies on the
+ * tiebreaker. An application in each pod polls its sidecar.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Claim } from "../chaos/record.ts";
 import { Group } from "./support/group.ts";
-import { machine, unbreakable } from "./support/kubernetes.ts";
+import { machine, faultSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const reason = unbreakable();
-/** Far below the group lease. The machine may be busy: with time to spare it takes 2 s. */
-const SOON_MS = 20_000;
-const AWAY_MS = 15_000;
+const reason = faultSkipReason();
+/** Far shorter than the group lease. A failover takes 2 s on an idle machine. */
+const TIMEOUT_MS = 20_000;
+const OUTAGE_MS = 15_000;
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** The first node has the journal, and stays whole. The two pods are there and on the second one. */
-const [WHOLE, SECOND, THIRD] = ["node-1", "node-2", "node-3"] as const;
+/** The first node hosts the journal and never fails. The group of two runs on the first and second nodes. */
+const [STABLE, SECOND, THIRD] = ["node-1", "node-2", "node-3"] as const;
 const TWO_NODES = {
   nodeAffinity: {
     requiredDuringSchedulingIgnoredDuringExecution: {
       nodeSelectorTerms: [
-        { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: [WHOLE, SECOND] }] },
+        { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: [STABLE, SECOND] }] },
       ],
     },
   },
 };
 
-describe.skipIf(reason !== null)(`groups whose nodes fail${reason === null ? "" : ` (${reason})`}`, () => {
+describe.skipIf(reason !== null)(`node and API server failures${reason === null ? "" : ` (${reason})`}`, () => {
   let three: Group;
   let two: Group;
 
   beforeAll(async () => {
-    [three, two] = await Promise.all([Group.prepare("tenure-three", WHOLE), Group.prepare("tenure-two", WHOLE)]);
+    [three, two] = await Promise.all([Group.prepare("tenure-three", STABLE), Group.prepare("tenure-two", STABLE)]);
     const apart = ["--wait", "--set=workload.whenUnsatisfiable=DoNotSchedule"];
     const affinity = `--set-json=workload.affinity=${JSON.stringify(TWO_NODES)}`;
     await Promise.all([
@@ -50,7 +50,9 @@ describe.skipIf(reason !== null)(`groups whose nodes fail${reason === null ? "" 
     await Promise.all([three.checkAndRemove(), two.checkAndRemove()]);
   });
 
-  /** All pods run, both of the two vote, and their Lease says that either may go on without the other. */
+  /**
+   * Waits until all pods are running, and the Lease of the two-pod group lists both voters with no tiebreaker holder.
+   */
   async function healthy(): Promise<void> {
     for (const { namespace } of [three, two]) {
       await namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=3m");
@@ -77,46 +79,46 @@ describe.skipIf(reason !== null)(`groups whose nodes fail${reason === null ? "" 
         if (holder.name === pod) return holder;
         const transfer = ["node", "dist/main.js", "transfer", "--to", pod];
         await namespace.kubectl("exec", holder.name, "-c", "tenure", "--", ...transfer);
-        throw new Error(`${holder.name} held, not ${pod}`);
+        throw new Error(`the leader was ${holder.name}, not ${pod}`);
       },
       120_000,
       1_000,
     );
   }
 
-  /** The time in which none of the two applications could act. */
+  /** Checks the time during which neither application of the two-pod group could act. */
   async function expectSuccessor(before: Claim): Promise<void> {
-    const next = await two.nextHolder(before, SOON_MS);
+    const next = await two.nextHolder(before, TIMEOUT_MS);
     const last = (await two.claims()).find(({ token }) => token === before.token);
     const ms = next.fromMs - (last?.untilMs ?? 0);
-    console.log(`${next.name} holds ${Math.round(ms)} ms after the last deadline of ${before.name}`);
+    console.log(`${next.name} became the leader ${Math.round(ms)} ms after the last deadline of ${before.name}`);
     expectWithin("the failover", ms, 10_000);
   }
 
-  it("the holder's node is powered off: another pod holds soon, and the node comes back", async () => {
+  it("fails over promptly when the leader's node is powered off, and recovers when it returns", async () => {
     await healthy();
     const [ofThree, ofTwo] = await Promise.all([holdOn(SECOND, three), holdOn(SECOND, two)]);
     await machine("halt", SECOND);
-    await Promise.all([three.nextHolder(ofThree, SOON_MS), expectSuccessor(ofTwo)]);
+    await Promise.all([three.nextHolder(ofThree, TIMEOUT_MS), expectSuccessor(ofTwo)]);
     await machine("up");
     await healthy();
   });
 
-  it("the holder of two is deleted by force: the other one holds soon, or its next pod", async () => {
+  it("fails over promptly when the leader of a two-pod group is force-deleted", async () => {
     const holder = await two.nextHolder(null);
     await two.namespace.kubectl("delete", "pod", holder.name, "--force", "--grace-period=0");
     await expectSuccessor(holder);
     await healthy();
   });
 
-  it("the API server is away: holders keep the lock, and three pods pass it on when a node is lost then", async () => {
+  it("keeps the leader during an API server outage, and three pods still fail over if a node is lost", async () => {
     const holder = await holdOn(THIRD, three);
     const ofTwo = await two.nextHolder(null);
     await machine("stop", "control", "apiserver");
-    await delay(AWAY_MS);
+    await delay(OUTAGE_MS);
     const lostMs = nowMs();
     await machine("halt", THIRD);
-    await delay(AWAY_MS);
+    await delay(OUTAGE_MS);
     const backMs = nowMs();
     await machine("start", "control", "apiserver");
     await machine("up");
@@ -130,7 +132,7 @@ describe.skipIf(reason !== null)(`groups whose nodes fail${reason === null ? "" 
     expect((await two.claims()).find(({ token }) => token === ofTwo.token)?.untilMs).toBeGreaterThan(backMs);
   });
 
-  it("never had two holders", async () => {
+  it("never has two holders", async () => {
     for (const group of [three, two]) {
       expect((await group.claims()).length).toBeGreaterThan(2);
       expectNoViolation(await group.violations());

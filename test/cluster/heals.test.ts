@@ -1,19 +1,19 @@
-/** Groups that lose pods without a farewell, change their size, or lose their Lease, and go on by themselves. */
+/** Groups recover automatically from force-deleted pods, scaling, and deletion of their Lease. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Group } from "./support/group.ts";
-import { unusable } from "./support/kubernetes.ts";
+import { clusterSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const reason = unusable();
-/** A group that nobody has released is replaced after this. */
+const reason = clusterSkipReason();
+/** A group that was not released is replaced after this duration. */
 const GROUP_LEASE = [{ name: "TENURE_GROUP_LEASE_DURATION", value: "15s" }];
 const PODS = ["pod", "--selector=tenure/group=app"];
 
-describe.skipIf(reason !== null)(`a group${reason === null ? "" : ` (${reason})`}`, () => {
+describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : ` (${reason})`}`, () => {
   let group: Group;
   const kubectl = (...args: readonly string[]): Promise<string> => group.namespace.kubectl(...args);
 
@@ -32,27 +32,27 @@ describe.skipIf(reason !== null)(`a group${reason === null ? "" : ` (${reason})`
     else await kubectl("wait", "--for=delete", ...PODS, "--timeout=1m");
   };
 
-  it("goes on when its holder is deleted by force", async () => {
+  it("fails over when the leader is force-deleted", async () => {
     const holder = await group.nextHolder(null);
     await kubectl("delete", "pod", holder.name, "--force", "--grace-period=0");
     await group.nextHolder(holder, 15_000);
   });
 
-  it("goes on when all of its pods are deleted by force", async () => {
+  it("recovers when all pods are force-deleted", async () => {
     const holder = await group.nextHolder(null);
     await kubectl("delete", ...PODS, "--force", "--grace-period=0");
     expect((await group.currentHolder(180_000)).token).toBeGreaterThan(holder.token);
     await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
   });
 
-  it("writes its Lease again when that is deleted, and keeps the lock", async () => {
+  it("recreates a deleted Lease without losing leadership", async () => {
     const holder = await group.nextHolder(null);
     await kubectl("delete", "lease", "app-peers");
     await waitFor(() => kubectl("get", "lease", "app-peers"), 15_000);
     expect((await group.nextHolder(null)).token).toBe(holder.token);
   });
 
-  it("may be scaled to nothing and back: the last pod releases the group", async () => {
+  it("scales to zero and back, because the last pod releases the group lease", async () => {
     const holder = await group.nextHolder(null);
     await scale(0);
     expect(await kubectl("get", "lease", "app-peers", "-o", "yaml")).toContain('tenure/released: "true"');
@@ -60,13 +60,13 @@ describe.skipIf(reason !== null)(`a group${reason === null ? "" : ` (${reason})`
     await group.nextHolder(holder, 15_000);
   });
 
-  it("may be scaled to one, and from there to five", async () => {
+  it("scales down to one pod and then up to five", async () => {
     await scale(1);
     await scale(5);
     expect(await group.namespace.helm("test", "app", "--logs")).toContain("1 of 5 pods that answered hold the lock");
   });
 
-  it("never had two holders", async () => {
+  it("never has two holders", async () => {
     const claims = await group.claims();
     expect(claims.length).toBeGreaterThan(3);
     expectNoViolation(await group.violations());

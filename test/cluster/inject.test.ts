@@ -1,92 +1,95 @@
 /**
- * docs/install/sidecar-injection.md: a chart that knows nothing of tenure, as `helm create` makes it, gets a leader by
- * labels. Its program knows nothing either.
+ * Tests docs/install/sidecar-injection.md: labels add leader election to an unmodified chart from `helm create`, whose
+ * program is also unaware of tenure.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART, ROOT } from "../chart/support/helm.ts";
-import { Beats } from "./support/beats.ts";
-import { before, CODE, IMAGE, Namespace, unbreakable } from "./support/kubernetes.ts";
+import { HeartbeatJournal } from "./support/beats.ts";
+import { before, CODE, IMAGE, Namespace, faultSkipReason } from "./support/kubernetes.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const reason = unbreakable() ?? before(34);
+const reason = faultSkipReason() ?? before(34);
 const INJECT = join(ROOT, "charts", "tenure-inject");
 
-describe.skipIf(reason !== null)(`a chart of somebody else's${reason === null ? "" : ` (${reason})`}`, () => {
-  const directory = mkdtempSync(join(tmpdir(), "tenure-vendor-"));
-  const vendor = join(directory, "shop");
-  let namespace: Namespace;
-  let beats: Beats;
+describe.skipIf(reason !== null)(
+  `sidecar injection into a third-party chart${reason === null ? "" : ` (${reason})`}`,
+  () => {
+    const directory = mkdtempSync(join(tmpdir(), "tenure-vendor-"));
+    const vendor = join(directory, "shop");
+    let namespace: Namespace;
+    let heartbeats: HeartbeatJournal;
 
-  const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
-  const group = (name: string, ...values: readonly string[]): Promise<string> =>
-    namespace.helm(
-      "install",
-      name,
-      CHART,
-      `--set=inject=true,image.repository=${repository},image.tag=${tag}`,
-      ...values,
-    );
-  const release = (name: string, ...values: readonly string[]): Promise<string> =>
-    namespace.helm("upgrade", "--install", name, vendor, "--set=replicaCount=3", ...values);
+    const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
+    const group = (name: string, ...values: readonly string[]): Promise<string> =>
+      namespace.helm(
+        "install",
+        name,
+        CHART,
+        `--set=inject=true,image.repository=${repository},image.tag=${tag}`,
+        ...values,
+      );
+    const release = (name: string, ...values: readonly string[]): Promise<string> =>
+      namespace.helm("upgrade", "--install", name, vendor, "--set=replicaCount=3", ...values);
 
-  beforeAll(async () => {
-    namespace = await Namespace.create("tenure-inject");
-    await namespace.helm("create", vendor);
-    await namespace.helm("install", "tenure-inject", INJECT);
-    beats = await Beats.prepare(namespace);
-  });
+    beforeAll(async () => {
+      namespace = await Namespace.create("tenure-inject");
+      await namespace.helm("create", vendor);
+      await namespace.helm("install", "tenure-inject", INJECT);
+      heartbeats = await HeartbeatJournal.prepare(namespace);
+    });
 
-  afterAll(async () => {
-    await beats.checkAndRemove();
-    await namespace.helm("uninstall", "tenure-inject");
-    await namespace.remove();
-    rmSync(directory, { recursive: true });
-  });
+    afterAll(async () => {
+      await heartbeats.checkAndRemove();
+      await namespace.helm("uninstall", "tenure-inject");
+      await namespace.remove();
+      rmSync(directory, { recursive: true });
+    });
 
-  it("runs its program in one pod at a time by a second label", async () => {
-    await group("lock", "--set=serviceAccount.name=web-shop,lease.duration=10s");
-    await release(
-      "web",
-      `--set=image.repository=${repository},image.tag=${tag}`,
-      "--set=podLabels.tenure/inject=lock,podLabels.tenure/singleton=yes",
-      `--set=podAnnotations.tenure/command=node ${CODE}/stubborn.mjs`,
-      `--set-json=volumes=${JSON.stringify([{ name: "code", configMap: { name: "code" } }, Beats.volume])}`,
-      `--set-json=volumeMounts=${JSON.stringify([{ name: "code", mountPath: CODE }, Beats.mount])}`,
-    );
-    await namespace.kubectl("rollout", "status", "deployment/web-shop", "--timeout=3m");
-    const { pod } = await beats.next();
-    // The program takes all of it.
-    await namespace.kubectl("delete", "pod", pod, "--wait=false", "--grace-period=5");
-    expect((await beats.next()).pod).not.toBe(pod);
-  });
+    it("runs the program in one pod at a time when the singleton label is set", async () => {
+      await group("lock", "--set=serviceAccount.name=web-shop,lease.duration=10s");
+      await release(
+        "web",
+        `--set=image.repository=${repository},image.tag=${tag}`,
+        "--set=podLabels.tenure/inject=lock,podLabels.tenure/singleton=yes",
+        `--set=podAnnotations.tenure/command=node ${CODE}/stubborn.mjs`,
+        `--set-json=volumes=${JSON.stringify([{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume])}`,
+        `--set-json=volumeMounts=${JSON.stringify([{ name: "code", mountPath: CODE }, HeartbeatJournal.mount])}`,
+      );
+      await namespace.kubectl("rollout", "status", "deployment/web-shop", "--timeout=3m");
+      const { pod } = await heartbeats.next();
+      // The program ignores SIGTERM, so it uses the whole grace period.
+      await namespace.kubectl("delete", "pod", pod, "--wait=false", "--grace-period=5");
+      expect((await heartbeats.next()).pod).not.toBe(pod);
+    });
 
-  it("has a sidecar with the settings of its group by one label", async () => {
-    await group("slow", "--set=serviceAccount.name=other-shop,lease.duration=9s");
-    const image = "image.repository=pause,image.tag=1,livenessProbe=null,readinessProbe=null";
-    await release("other", `--set=${image},podLabels.tenure/inject=slow`, "--wait", "--timeout=3m");
-    const holder = await waitFor(async () => {
-      const name = await namespace.kubectl("get", "lease/slow-peers", "-o", "jsonpath={.spec.holderIdentity}");
-      expect(name).toContain("other-shop-");
-      return name;
-    }, 60_000);
-    const status = await namespace.kubectl("exec", holder, "-c", "tenure", "--", "node", "dist/main.js", "status");
-    expect(status).toContain("group     slow");
-    const settings = await namespace.kubectl("get", "pod", holder, "-o", "jsonpath={.spec.initContainers[0].env}");
-    expect(settings).toContain('{"name":"TENURE_LEASE_DURATION","value":"9s"}');
-  });
+    it("injects a sidecar with the settings of the group that the label names", async () => {
+      await group("slow", "--set=serviceAccount.name=other-shop,lease.duration=9s");
+      const image = "image.repository=pause,image.tag=1,livenessProbe=null,readinessProbe=null";
+      await release("other", `--set=${image},podLabels.tenure/inject=slow`, "--wait", "--timeout=3m");
+      const holder = await waitFor(async () => {
+        const name = await namespace.kubectl("get", "lease/slow-peers", "-o", "jsonpath={.spec.holderIdentity}");
+        expect(name).toContain("other-shop-");
+        return name;
+      }, 60_000);
+      const status = await namespace.kubectl("exec", holder, "-c", "tenure", "--", "node", "dist/main.js", "status");
+      expect(status).toContain("group     slow");
+      const settings = await namespace.kubectl("get", "pod", holder, "-o", "jsonpath={.spec.initContainers[0].env}");
+      expect(settings).toContain('{"name":"TENURE_LEASE_DURATION","value":"9s"}');
+    });
 
-  it("is refused at once when no group has that name, or none for its account", async () => {
-    const wrong = release("web", "--reuse-values", "--set=podLabels.tenure/inject=lokc");
-    await expect(wrong).rejects.toThrow('tenure/inject is "lokc"');
-    const foreign = release("web", "--reuse-values", "--set=podLabels.tenure/inject=slow");
-    await expect(foreign).rejects.toThrow('no group of this name for the service account "web-shop"');
-    const pod = ["run", "alone", "--image=pause:1", "--labels=tenure/inject=lokc"];
-    await expect(namespace.kubectl(...pod)).rejects.toThrow("get podtemplates -l tenure/inject");
-  });
-});
+    it("rejects a pod if the group does not exist or does not allow its service account", async () => {
+      const wrong = release("web", "--reuse-values", "--set=podLabels.tenure/inject=lokc");
+      await expect(wrong).rejects.toThrow('tenure/inject is "lokc"');
+      const foreign = release("web", "--reuse-values", "--set=podLabels.tenure/inject=slow");
+      await expect(foreign).rejects.toThrow('no group of this name for the service account "web-shop"');
+      const pod = ["run", "alone", "--image=pause:1", "--labels=tenure/inject=lokc"];
+      await expect(namespace.kubectl(...pod)).rejects.toThrow("get podtemplates -l tenure/inject");
+    });
+  },
+);

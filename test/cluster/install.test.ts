@@ -1,18 +1,18 @@
-/** The chart on a real cluster, from its installation to its end, and what people see of the holder there. */
+/** Tests the chart on a real cluster from installation to removal, including how the leader is published. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Group } from "./support/group.ts";
-import { unusable } from "./support/kubernetes.ts";
+import { clusterSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const reason = unusable();
+const reason = clusterSkipReason();
 /** On a busy machine, one call of kubectl can take 10 s. */
-const SOON_MS = 60_000;
-/** Both kinds are tried at the same time. */
-const IN_ORDER = { concurrent: false };
+const TIMEOUT_MS = 60_000;
+/** The two workload kinds run concurrently, but the tests of each run in sequence. */
+const SEQUENTIAL = { concurrent: false };
 
 describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
   `the chart as a %s${reason === null ? "" : ` (${reason})`}`,
@@ -31,16 +31,16 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
     const field = (object: string, path: string): Promise<string> =>
       group.namespace.kubectl("get", object, "-o", `jsonpath={${path}}`);
 
-    it("installs, and one pod holds", IN_ORDER, async () => {
+    it("installs and elects one leader", SEQUENTIAL, async () => {
       await group.install(kind, "--wait", "--timeout=3m");
       const holder = await group.nextHolder(null);
       await waitFor(async () => {
         expect(await field("lease/app-peers", ".spec.holderIdentity")).toBe(holder.name);
-      }, SOON_MS);
+      }, TIMEOUT_MS);
       expect(await group.namespace.helm("test", "app", "--logs")).toContain("1 of 3 pods that answered hold the lock");
     });
 
-    it("tells of the holder by an Event, and leads to it by a Service", IN_ORDER, async () => {
+    it("announces the leader in an Event and routes the leader Service to it", SEQUENTIAL, async () => {
       const holder = await group.nextHolder(null);
       const events = await group.namespace.kubectl("events", "--for=lease/app-peers");
       expect(events).toContain(`${holder.name} became leader`);
@@ -51,17 +51,17 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
             ".items[?(@.metadata.labels.kubernetes\\.io/service-name=='app-leader')].endpoints[*].targetRef.name",
           ),
         ).toBe(holder.name);
-      }, SOON_MS);
+      }, TIMEOUT_MS);
     });
 
-    it("keeps the lock through a rollout", IN_ORDER, async () => {
+    it("has a leader and no violation after a rollout", SEQUENTIAL, async () => {
       await group.namespace.kubectl("rollout", "restart", `${kind}/app`);
       await group.namespace.kubectl("rollout", "status", `${kind}/app`, "--timeout=4m");
       await group.nextHolder(null);
       expectNoViolation(await group.violations());
     });
 
-    it("begins again at once after it was uninstalled", IN_ORDER, async () => {
+    it("elects a leader promptly when it is reinstalled", SEQUENTIAL, async () => {
       const last = await group.nextHolder(null);
       await group.namespace.helm("uninstall", "app", "--wait");
       await group.namespace.kubectl("wait", "--for=delete", "pod", "-l", "tenure/group=app", "--timeout=90s");

@@ -1,30 +1,30 @@
-/** The example of docs/guides/leader-service.md: a client outside of the group always reaches the holder. */
+/** Tests the example in docs/guides/leader-service.md: a client outside the group reaches the current leader. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { missing, pathOf } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
-import { IMAGE, Namespace, unusable } from "./support/kubernetes.ts";
+import { IMAGE, Namespace, clusterSkipReason } from "./support/kubernetes.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const reason = unusable();
+const reason = clusterSkipReason();
 const VALUES = join(ROOT, "examples", "kubernetes", "server-values.yaml");
 /**
- * It takes about a second, and longer on a machine with too much to do. A request can hang for 7 s, if the former
- * holder's pod has no network any more.
+ * Rerouting takes about a second, and longer on an overloaded machine. A request can hang for 7 s if the previous
+ * leader's pod has already lost its network.
  */
 const FOLLOWS_WITHIN_MS = 5_000;
 
 interface Change {
   readonly atMs: number;
-  readonly answer: string | null;
+  readonly body: string | null;
 }
 
-describe.skipIf(reason !== null)(`the leader's Service${reason === null ? "" : ` (${reason})`}`, () => {
+describe.skipIf(reason !== null)(`the leader Service${reason === null ? "" : ` (${reason})`}`, () => {
   let namespace: Namespace;
   const kubectl = (...args: readonly string[]): Promise<string> => namespace.kubectl(...args);
   const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
@@ -47,13 +47,13 @@ describe.skipIf(reason !== null)(`the leader's Service${reason === null ? "" : `
     return lines.map((line) => JSON.parse(line) as Change);
   }
 
-  /** The first answer of another pod than `before`. */
-  async function nextAnswer(before: string): Promise<{ readonly atMs: number; readonly pod: string }> {
+  /** Waits for the first response from a pod other than `before`. */
+  async function nextResponse(before: string): Promise<{ readonly atMs: number; readonly pod: string }> {
     return waitFor(
       async () => {
-        const { atMs, answer } = (await changes()).at(-1) ?? { atMs: 0, answer: null };
-        const pod = answer?.split(" ", 1).join("") ?? before;
-        if (pod === before) throw new Error("no other pod has answered");
+        const { atMs, body } = (await changes()).at(-1) ?? { atMs: 0, body: null };
+        const pod = body?.split(" ", 1).join("") ?? before;
+        if (pod === before) throw new Error("no other pod has responded");
         return { atMs, pod };
       },
       60_000,
@@ -61,31 +61,34 @@ describe.skipIf(reason !== null)(`the leader's Service${reason === null ? "" : `
     );
   }
 
-  it("leads to the holder, and follows it", async () => {
-    const { pod: first } = await nextAnswer("");
-    const farewell = kubectl("logs", "--follow", first, "-c", "tenure");
+  it("routes to the leader and follows a handover", async () => {
+    const { pod: first } = await nextResponse("");
+    const shutdownLog = kubectl("logs", "--follow", first, "-c", "tenure");
     await kubectl("delete", "pod", first, "--wait=false");
-    const { atMs, pod: second } = await nextAnswer(first);
+    const { atMs, pod: second } = await nextResponse(first);
     const log = await kubectl("logs", second, "-c", "tenure");
     const began = /"time":"(?<time>[^"]+)","event":"holding"/u.exec(log)?.groups?.["time"] ?? "";
-    console.log(`the Service followed after ${atMs - Date.parse(began)} ms`);
+    console.log(`the Service was rerouted after ${atMs - Date.parse(began)} ms`);
     expectWithin("rerouting", atMs - Date.parse(began), FOLLOWS_WITHIN_MS);
-    expect((await farewell).trim().split("\n").at(-1)).toContain('"event":"stopped"');
+    expect((await shutdownLog).trim().split("\n").at(-1)).toContain('"event":"stopped"');
   });
 
-  it.for(["helm", "helm3", "kubectl"] as const)("still does after an upgrade by %s", async (tool, context) => {
-    const absent = tool === "kubectl" ? null : missing(tool);
-    context.skip(absent !== null, absent ?? "");
-    const upgrade = ["app", CHART, ...values, `--set=commonLabels.upgraded=by-${tool}`];
-    if (tool === "kubectl") {
-      // What tools do that apply a repository's manifests all the time.
-      const directory = mkdtempSync(join(tmpdir(), "tenure-manifests-"));
-      onTestFinished(() => rmSync(directory, { recursive: true }));
-      await namespace.helm("template", ...upgrade, "--no-hooks", `--output-dir=${directory}`);
-      await kubectl("apply", "--server-side", "--force-conflicts", "--field-manager=gitops", "-R", "-f", directory);
-    } else await namespace.run(pathOf(tool), "upgrade", ...upgrade);
-    const labels = await kubectl("get", "service", "app-leader", "-o", "jsonpath={.metadata.labels}");
-    expect(labels).toContain(`by-${tool}`);
-    expect(await kubectl("get", "service", "app-leader", "-o", "jsonpath={.spec.selector}")).toContain("app-");
-  });
+  it.for(["helm", "helm3", "kubectl"] as const)(
+    "still selects the leader after an upgrade with %s",
+    async (tool, context) => {
+      const absent = tool === "kubectl" ? null : missing(tool);
+      context.skip(absent !== null, absent ?? "");
+      const upgrade = ["app", CHART, ...values, `--set=commonLabels.upgraded=by-${tool}`];
+      if (tool === "kubectl") {
+        // Imitate a GitOps tool that continuously applies the rendered manifests.
+        const directory = mkdtempSync(join(tmpdir(), "tenure-manifests-"));
+        onTestFinished(() => rmSync(directory, { recursive: true }));
+        await namespace.helm("template", ...upgrade, "--no-hooks", `--output-dir=${directory}`);
+        await kubectl("apply", "--server-side", "--force-conflicts", "--field-manager=gitops", "-R", "-f", directory);
+      } else await namespace.run(pathOf(tool), "upgrade", ...upgrade);
+      const labels = await kubectl("get", "service", "app-leader", "-o", "jsonpath={.metadata.labels}");
+      expect(labels).toContain(`by-${tool}`);
+      expect(await kubectl("get", "service", "app-leader", "-o", "jsonpath={.spec.selector}")).toContain("app-");
+    },
+  );
 });

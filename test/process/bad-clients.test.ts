@@ -1,8 +1,6 @@
 /**
- * A running group whose HTTP ports are used badly: by web pages, by broken clients, by thousands that say nothing.
- *
- * Every refusal is JSON with its code and status. The holder keeps its tenure without one 503, and memory stays
- * bounded.
+ * Misuses the HTTP ports of a running group with malformed requests, slow clients and thousands of idle connections.
+ * The leader must keep its tenure without a single 503, and memory must stay bounded.
  */
 import { readdir, readFile } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
@@ -25,8 +23,8 @@ const MANY = 2_000;
 let group: LocalGroup;
 let guard: TenureGuard;
 let sockets: TemporaryDirectory;
-/** Opened first and judged last, because their time is ten seconds and more. */
-let slow: Sloth;
+/** Opened first and checked last, because the request timeout is at least ten seconds. */
+let slow: SlowClient;
 
 beforeAll(async () => {
   sockets = await createTemporaryDirectory();
@@ -39,12 +37,12 @@ beforeAll(async () => {
   await group.agreed();
   await Promise.all(group.members.map(warmUp));
   guard = await TenureGuard.of(group);
-  slow = new Sloth(guard.holder);
+  slow = new SlowClient(guard.holder);
 });
 
 afterEach(async () => {
-  await guard.look();
-  expect(await guard.complaints()).toStrictEqual([]);
+  await guard.awaitPoll();
+  expect(await guard.problems()).toStrictEqual([]);
 });
 
 afterAll(async () => {
@@ -74,16 +72,16 @@ describe("the lock API", () => {
     expect(large).toMatch(/^HTTP\/1\.1 431 /u);
   });
 
-  it("serves /leader on its Unix socket, to whatever Host", async () => {
-    const answer = await ask({ socketPath: socketOf(guard.holder.name), path: "/leader", headers: { host: "any" } });
-    expect(answer.status).toBe(200);
-    expect(JSON.parse(answer.text)).toMatchObject({ isLeader: true, self: guard.holder.name });
+  it("serves /leader on its Unix socket regardless of the Host header", async () => {
+    const response = await ask({ socketPath: socketOf(guard.holder.name), path: "/leader", headers: { host: "any" } });
+    expect(response.status).toBe(200);
+    expect(JSON.parse(response.text)).toMatchObject({ isLeader: true, self: guard.holder.name });
   });
 
-  it("is not on any address but the loopback's", async (context) => {
+  it("listens only on loopback", async (context) => {
     const addresses = Object.values(networkInterfaces()).flatMap((rows) => rows ?? []);
     const outside = addresses.filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
-    context.skip(outside.length === 0, "needs an address that is not the loopback's");
+    context.skip(outside.length === 0, "needs a non-loopback address");
     for (const { address } of outside) {
       const outcome = await new Promise((resolve) => {
         const socket = connect({ host: address, port: guard.holder.ports.api });
@@ -95,13 +93,13 @@ describe("the lock API", () => {
   });
 });
 
-describe("clients that say or read nothing", () => {
-  it("two thousand idle connections to the lock API are no harm", async () => {
+describe("idle and slow clients", () => {
+  it("do not affect the lock API with two thousand connections", async () => {
     const { holder } = guard;
     const before = await openFiles(holder);
     const idle: Socket[] = [];
     while (idle.length < MANY) {
-      // Not more at once than the kernel holds until they are accepted.
+      // Open connections in batches that fit into the kernel's accept queue.
       idle.push(...(await openMany(holder.ports.api, 250)));
       await group.until(`${idle.length} to be accepted`, async () =>
         (await openFiles(holder)) >= before + idle.length ? true : null,
@@ -110,18 +108,20 @@ describe("clients that say or read nothing", () => {
     expect((await ask({ port: holder.ports.api, path: "/cluster" })).status).toBe(200);
     expect((await holder.ops("/healthz")).status).toBe(200);
     for (const socket of idle) socket.destroy();
-    await group.until("all to be gone", async () => ((await openFiles(holder)) < before + MANY / 2 ? true : null));
+    await group.until("all connections to close", async () =>
+      (await openFiles(holder)) < before + MANY / 2 ? true : null,
+    );
   });
 
-  it("more idle connections than the operations port takes do not keep a probe out, and are counted", async () => {
+  it("do not block probes when they exceed the operations port's limit, and are counted", async () => {
     const { holder } = guard;
     const idle = await openMany(holder.ports.ops, MANY);
     const openedAtMs = performance.now();
-    await group.until("a probe to be answered", async () => {
-      const answer = await ask({ port: holder.ports.ops, path: "/healthz" }).catch(() => null);
-      return answer?.status === 200 ? true : null;
+    await group.until("a probe to succeed", async () => {
+      const response = await ask({ port: holder.ports.ops, path: "/healthz" }).catch(() => null);
+      return response?.status === 200 ? true : null;
     });
-    // Well before they would be closed for their silence.
+    // The probe must succeed well before the idle connections would time out.
     expectWithin("the response", performance.now() - openedAtMs, HTTP_REQUEST_TIMEOUT_MS / 2);
     await group.until("the flood to be counted", async () => {
       const count = await holder.faults("http_too_many").catch(() => 0);
@@ -130,19 +130,19 @@ describe("clients that say or read nothing", () => {
     for (const socket of idle) socket.destroy();
   });
 
-  it("a watcher that never reads is cut off, while another one is told everything", async () => {
+  it("are disconnected if they never read /watch, while another watcher receives every event", async () => {
     const [follower] = group.othersThan(guard.holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     const reading = await wire(follower.ports.api, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
     const path = socketOf(follower.name);
-    // On a Unix socket, because the kernel takes at most some 200 KiB for it there.
-    const deaf = connect(path);
-    deaf.pause();
-    deaf.on("error", () => undefined);
-    deaf.write("GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    await group.until("it to be connected", async () => ((await acceptedOn(path)) > 0 ? true : null));
+    // Use a Unix socket, for which the kernel buffers only about 200 KiB.
+    const stalled = connect(path);
+    stalled.pause();
+    stalled.on("error", () => undefined);
+    stalled.write("GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    await group.until("the stalled watcher to connect", async () => ((await acceptedOn(path)) > 0 ? true : null));
     let index = 0;
-    await group.until("it to be cut off", async () => {
+    await group.until("the stalled watcher to be disconnected", async () => {
       for (let change = 1; change <= 20; change += 1) {
         await follower.ask("PUT", "/eligibility", { body: { eligible: change % 2 === 0 } });
       }
@@ -150,43 +150,43 @@ describe("clients that say or read nothing", () => {
       return (await acceptedOn(path)) === 0 ? true : null;
     });
     expect(index).toBeGreaterThan(100);
-    const told = await reading.until(new RegExp(`id: ${index}\n`, "u"));
-    expect(told.match(/^event: leadership$/gmu)?.length).toBeGreaterThan(100);
+    const received = await reading.until(new RegExp(`id: ${index}\n`, "u"));
+    expect(received.match(/^event: leadership$/gmu)?.length).toBeGreaterThan(100);
     reading.socket.destroy();
-    deaf.destroy();
+    stalled.destroy();
   });
 
-  it("more waiters than there is room for are refused, and have their room back", async () => {
+  it("are rejected beyond the waiter limit, and free their slots when they disconnect", async () => {
     const { holder } = guard;
     const { index } = await holder.leader();
-    const over = new AbortController();
+    const done = new AbortController();
     const path = `/leader?index=${index}&wait=300s`;
     const statuses: Promise<number>[] = [];
     for (let count = 0; count <= MAX_WAITERS; count += 1) {
       statuses.push(
-        holder.ask("GET", path, { signal: over.signal }).then(
+        holder.ask("GET", path, { signal: done.signal }).then(
           ({ status }) => status,
           () => 0,
         ),
       );
     }
     expect(await Promise.race(statuses)).toBe(503);
-    over.abort();
+    done.abort();
     await Promise.all(statuses);
-    const again = await group.until("room for one more", async () => {
+    const again = await group.until("a free waiter slot", async () => {
       const { status, text } = await holder.ask("GET", `/leader?index=${index}&wait=10ms`);
       return status === 200 ? text : null;
     });
     expect((JSON.parse(again) as Leader).index).toBe(index);
   });
 
-  it("those that drip their headers are closed after their time", async () => {
+  it("get a 408 if they send their headers too slowly", async () => {
     expect(await slow.ended()).toMatch(/^HTTP\/1\.1 408 /u);
   });
 });
 
 /** Sends one byte of a header every second. */
-class Sloth {
+class SlowClient {
   readonly #wire: ReturnType<typeof wire>;
   readonly #drip: NodeJS.Timeout;
 
@@ -217,7 +217,7 @@ async function openMany(port: number, count: number): Promise<readonly Socket[]>
   return Promise.all(opened);
 }
 
-/** Connections that a Unix socket's listener has accepted and not closed; Linux lists them under its path. */
+/** Counts the open connections that a Unix socket has accepted. Linux lists them under the socket's path. */
 async function acceptedOn(path: string): Promise<number> {
   const lines = (await readFile("/proc/net/unix", "utf8")).split("\n");
   const listener = 1;

@@ -1,6 +1,6 @@
 /**
- * A running group whose peer port is open to strangers, without TLS. Each is refused with its reason and counted.
- * The holder keeps its tenure without one 503, and memory stays bounded.
+ * Sends invalid traffic to the peer port of a running group without TLS. Each connection must be rejected with a reason
+ * and counted. The leader must keep its tenure without a single 503, and memory must stay bounded.
  */
 import { connect, type Socket } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
@@ -12,9 +12,9 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const STRANGER = "0123456789abcdef0123456789abcdef";
-/** Another address of this machine than the peers': limits that count by address tell them apart. */
-const STRANGERS_HOST = "127.0.0.2";
+const UNKNOWN_ID = "0123456789abcdef0123456789abcdef";
+/** A loopback address that the peers do not use, so that per-address limits treat the two separately. */
+const CLIENT_HOST = "127.0.0.2";
 const PINGS = Buffer.concat(Array.from({ length: 2_000 }, () => rawFrame({ kind: "ping" })));
 
 let group: LocalGroup;
@@ -30,8 +30,8 @@ beforeAll(async () => {
 });
 
 afterEach(async () => {
-  await guard.look();
-  expect(await guard.complaints()).toStrictEqual([]);
+  await guard.awaitPoll();
+  expect(await guard.problems()).toStrictEqual([]);
 });
 
 afterAll(async () => {
@@ -41,11 +41,11 @@ afterAll(async () => {
 
 function follower(): Sidecar {
   const [member] = group.othersThan(guard.holder);
-  if (member === undefined) throw new Error("there are three");
+  if (member === undefined) throw new Error("expected three members");
   return member;
 }
 
-/** A hello that is right but for what is given. */
+/** Returns a valid hello with the given fields overridden. */
 function hello(to: string, change: Readonly<Record<string, unknown>> = {}): Readonly<Record<string, unknown>> {
   return {
     kind: "hello",
@@ -54,7 +54,7 @@ function hello(to: string, change: Readonly<Record<string, unknown>> = {}): Read
     version: "0.0.0",
     group: "app-peers",
     groupId,
-    from: { id: STRANGER, name: "app-9", address: "127.0.0.2:7400" },
+    from: { id: UNKNOWN_ID, name: "app-9", address: "127.0.0.2:7400" },
     to,
     ...change,
   };
@@ -64,49 +64,79 @@ interface Attack {
   readonly what: string;
   readonly bytes: (to: string) => Buffer | string;
   readonly code: string;
-  /** Part of what the other end is told; null where it is told nothing. */
-  readonly told: string | null;
+  /** A substring of the refusal message, or null if no refusal is sent. */
+  readonly expectedMessage: string | null;
 }
 
 const NESTED = "[".repeat(2_000) + "]".repeat(2_000);
 const length = (bytes: number): Buffer => Buffer.from([bytes >> 24, bytes >> 16, bytes >> 8, bytes]);
-const told = (change: Readonly<Record<string, unknown>>) => (to: string) => rawFrame(hello(to, change));
+const helloWith = (change: Readonly<Record<string, unknown>>) => (to: string) => rawFrame(hello(to, change));
 
 const ATTACKS: readonly Attack[] = [
   {
     what: "an HTTP request",
     bytes: () => "GET / HTTP/1.1\r\n\r\n",
     code: "frame_too_large",
-    told: "not a tenure peer",
+    expectedMessage: "not a tenure peer",
   },
-  { what: "a TLS hello", bytes: () => Buffer.from("160301020001", "hex"), code: "frame_too_large", told: "like TLS" },
-  { what: "garbage", bytes: () => Buffer.alloc(65_536, 0xe9), code: "frame_too_large", told: "announced a frame" },
-  { what: "a length of 4 GiB", bytes: () => length(-1), code: "frame_too_large", told: "4294967295 bytes" },
-  { what: "a length just too large", bytes: () => length(4_097), code: "frame_too_large", told: "at most 4096" },
-  { what: "a length of zero", bytes: () => length(0), code: "frame_malformed", told: "length 0" },
-  { what: "no JSON", bytes: () => rawFrame("{"), code: "frame_malformed", told: "not JSON" },
-  { what: "no UTF-8", bytes: () => Buffer.from([0, 0, 0, 2, 0xff, 0xfe]), code: "frame_malformed", told: "not UTF-8" },
-  { what: "nested JSON", bytes: () => rawFrame(NESTED), code: "peer_protocol", told: "does not speak" },
+  {
+    what: "a TLS hello",
+    bytes: () => Buffer.from("160301020001", "hex"),
+    code: "frame_too_large",
+    expectedMessage: "like TLS",
+  },
+  {
+    what: "garbage",
+    bytes: () => Buffer.alloc(65_536, 0xe9),
+    code: "frame_too_large",
+    expectedMessage: "announced a frame",
+  },
+  { what: "a length of 4 GiB", bytes: () => length(-1), code: "frame_too_large", expectedMessage: "4294967295 bytes" },
+  {
+    what: "a length one byte over the limit",
+    bytes: () => length(4_097),
+    code: "frame_too_large",
+    expectedMessage: "at most 4096",
+  },
+  { what: "a length of zero", bytes: () => length(0), code: "frame_malformed", expectedMessage: "length 0" },
+  { what: "invalid JSON", bytes: () => rawFrame("{"), code: "frame_malformed", expectedMessage: "not JSON" },
+  {
+    what: "invalid UTF-8",
+    bytes: () => Buffer.from([0, 0, 0, 2, 0xff, 0xfe]),
+    code: "frame_malformed",
+    expectedMessage: "not UTF-8",
+  },
+  { what: "nested JSON", bytes: () => rawFrame(NESTED), code: "peer_protocol", expectedMessage: "does not speak" },
   {
     what: "a truncated frame",
     bytes: () => Buffer.concat([length(100), length(0)]),
     code: "peer_unreachable",
-    told: null,
+    expectedMessage: null,
   },
-  { what: "another protocol version", bytes: told({ protocol: 1 }), code: "peer_protocol", told: "protocol 1" },
-  { what: "a foreign group", bytes: told({ group: "other" }), code: "peer_group", told: '"other"' },
-  { what: "a foreign group id", bytes: told({ groupId: STRANGER }), code: "peer_group", told: "its id is" },
-  { what: "a wrong name", bytes: () => rawFrame(hello("app-7")), code: "peer_name", told: "not app-7" },
+  {
+    what: "another protocol version",
+    bytes: helloWith({ protocol: 1 }),
+    code: "peer_protocol",
+    expectedMessage: "protocol 1",
+  },
+  { what: "a foreign group", bytes: helloWith({ group: "other" }), code: "peer_group", expectedMessage: '"other"' },
+  {
+    what: "a foreign group id",
+    bytes: helloWith({ groupId: UNKNOWN_ID }),
+    code: "peer_group",
+    expectedMessage: "its id is",
+  },
+  { what: "a wrong name", bytes: () => rawFrame(hello("app-7")), code: "peer_name", expectedMessage: "not app-7" },
   {
     what: "a bad incarnation",
-    bytes: told({ from: { id: "x", name: "app-9" } }),
+    bytes: helloWith({ from: { id: "x", name: "app-9" } }),
     code: "frame_malformed",
-    told: "hello.from.id",
+    expectedMessage: "hello.from.id",
   },
 ];
 
-describe("a stranger that says", () => {
-  it.for(ATTACKS)("$what is refused as $code", async ({ bytes, code, told: expected }) => {
+describe("an invalid frame on the peer port", () => {
+  it.for(ATTACKS)("is rejected with $code: $what", async ({ bytes, code, expectedMessage: expected }) => {
     for (const member of [guard.holder, follower()]) {
       const before = await member.faults(code);
       const peer = RawPeer.dial(member.ports.peers).bytes(bytes(member.name));
@@ -123,10 +153,10 @@ describe("a stranger that says", () => {
   });
 
   it.for([
-    { what: "no message", frame: rawFrame({ term: 1 }), code: "frame_malformed" },
+    { what: "a frame without a kind", frame: rawFrame({ term: 1 }), code: "frame_malformed" },
     { what: "a message out of range", frame: rawFrame({ kind: "voteRequest", term: -1 }), code: "frame_malformed" },
     { what: "a frame that is too large", frame: length(1_048_577), code: "frame_too_large" },
-  ])("a right hello and then $what is refused as $code", async ({ frame, code }) => {
+  ])("is rejected with $code after a valid hello: $what", async ({ frame, code }) => {
     const { holder } = guard;
     const before = await holder.faults(code);
     const peer = RawPeer.dial(holder.ports.peers).send(hello(holder.name));
@@ -138,8 +168,8 @@ describe("a stranger that says", () => {
   });
 });
 
-describe("strangers that", () => {
-  it("say nothing, or a byte now and then, are closed after their time", async () => {
+describe("unknown clients on the peer port", () => {
+  it("are disconnected after the handshake timeout if they are idle or slow", async () => {
     const { holder } = guard;
     const before = await holder.faults("peer_timeout");
     const silent = RawPeer.dial(holder.ports.peers);
@@ -153,7 +183,7 @@ describe("strangers that", () => {
     );
   });
 
-  it("are a thousand and idle do not keep a peer out, and are closed", async () => {
+  it("do not lock out a peer with a thousand idle connections, and are disconnected", async () => {
     const { holder } = guard;
     const before = await holder.faults("peer_too_many");
     const idle = dialMany(holder.ports.peers, 1_000);
@@ -169,7 +199,7 @@ describe("strangers that", () => {
     await Promise.all(idle.map(closed));
   });
 
-  it("connect and leave by the thousand do no harm", async () => {
+  it("do no harm by opening and resetting thousands of connections", async () => {
     for (const member of [guard.holder, follower()]) {
       for (let round = 0; round < 15; round += 1) {
         const flood = dialMany(member.ports.peers, 100);
@@ -179,19 +209,19 @@ describe("strangers that", () => {
     await connectedTo(follower().name);
   });
 
-  it("send frames without end and read nothing do no harm", async () => {
+  it("do no harm by sending frames continuously without reading", async () => {
     const { holder } = guard;
     const peer = RawPeer.dial(holder.ports.peers).send(hello(holder.name));
     await peer.next();
     peer.socket.pause();
     await sendPings(peer, 1_000);
-    expect(await guard.complaints()).toStrictEqual([]);
+    expect(await guard.problems()).toStrictEqual([]);
     peer.socket.destroy();
     await peer.closed;
   });
 });
 
-/** What a busy peer sends in an hour, and one refusal. */
+/** Sends about an hour's worth of a busy peer's traffic, and triggers one refusal. */
 async function warmUp(member: Sidecar): Promise<void> {
   const peer = RawPeer.dial(member.ports.peers).send(hello(member.name));
   await peer.next();
@@ -209,7 +239,7 @@ async function sendPings(peer: RawPeer, rounds: number): Promise<void> {
 
 function dialMany(port: number, count: number): Socket[] {
   return Array.from({ length: count }, () => {
-    const socket = connect({ host: "127.0.0.1", port, localAddress: STRANGERS_HOST });
+    const socket = connect({ host: "127.0.0.1", port, localAddress: CLIENT_HOST });
     socket.on("error", () => undefined);
     return socket.resume();
   });
@@ -226,7 +256,7 @@ function closed(socket: Socket): Promise<unknown> {
   return socket.closed ? Promise.resolve() : new Promise((resolve) => socket.once("close", resolve));
 }
 
-/** Both ways between the holder and that member. */
+/** Waits until the leader and the member are connected in both directions. */
 async function connectedTo(name: string): Promise<void> {
   const { holder } = guard;
   await group.until(`${name} and the holder to be connected`, async () => {

@@ -1,4 +1,4 @@
-/** The openssl commands of docs/install/certificates.md make certificates that a real group accepts. */
+/** The openssl commands in docs/install/certificates.md produce certificates that a real group accepts. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,8 +12,8 @@ retryTimeouts();
 
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md");
 
-describe("certificates by openssl", () => {
-  it("as the guide makes them, are those of peers", async (context) => {
+describe("certificates created with openssl", () => {
+  it("are accepted by peers when created as the guide describes", async (context) => {
     context.skip(missingProgram(["openssl"]) !== null, "needs openssl");
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());

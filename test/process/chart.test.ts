@@ -1,5 +1,5 @@
 /**
- * What the chart renders, run: real sidecars with its environment and certificates, its worker, and its `helm test`.
+ * Runs the chart's output locally: real sidecars with its environment and certificates, its worker, and `helm test`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -17,11 +17,11 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const HOSTS = join(import.meta.dirname, "..", "chart", "support", "hosts.mjs");
-/** The service of LocalGroup. */
+/** Makes the chart use the same Service name as LocalGroup. */
 const NAMES = { fullnameOverride: "app" };
 
-/** What differs on one machine: where things are, and who listens where. */
-const PLACES = new Set([
+/** Paths, addresses and ports, which must differ when all pods run on one machine. */
+const LOCAL_SETTINGS = new Set([
   "TENURE_PEER_HOST",
   "TENURE_LEADER_SERVICE",
   "TENURE_DATA_DIR",
@@ -32,10 +32,10 @@ const PLACES = new Set([
 ]);
 
 function settingsOf(set: KubeObject, name: string): Record<string, string> {
-  return Object.fromEntries(Object.entries(environmentOf(set, name)).filter(([key]) => !PLACES.has(key)));
+  return Object.fromEntries(Object.entries(environmentOf(set, name)).filter(([key]) => !LOCAL_SETTINGS.has(key)));
 }
 
-/** The Secret of the peers as the chart's Job makes it and the kubelet mounts it. */
+/** Writes the peer Secret as the chart's Job creates it and the kubelet mounts it. */
 async function mountCertificates(directory: string): Promise<void> {
   const { ca, certificate, key } = await makePeerCertificate(SERVICE);
   await mkdir(directory, { recursive: true });
@@ -76,7 +76,7 @@ function runScript(name: string, env: Readonly<Record<string, string>>, options:
   return { child, exited, output: () => output };
 }
 
-/** A group as the chart would start it, and where its operations ports are. */
+/** Starts a group with the chart's settings. Each pod serves `opsPort` on its own loopback address. */
 async function groupOf(rendering: Rendering, opsPort: number): Promise<LocalGroup> {
   const set = rendering.get("StatefulSet");
   const directory = await createTemporaryDirectory();
@@ -97,17 +97,17 @@ async function groupOf(rendering: Rendering, opsPort: number): Promise<LocalGrou
   return group;
 }
 
-/** The tokens with which a worker has said that it acted. */
+/** Returns the tokens that the worker has logged for its steps. */
 function tokensOf(worker: Script): readonly number[] {
   return [...worker.output().matchAll(/holds the lock: step \d+ with token (?<token>\d+)/gu)].map(({ groups }) =>
     Number(groups?.["token"]),
   );
 }
 
-describe("what the chart renders", () => {
+describe("the rendered chart", () => {
   needs("helm");
 
-  it("is a group with one holder, beside which the worker acts, and `helm test` sees it", async () => {
+  it("forms a group with one leader whose worker acts, and passes `helm test`", async () => {
     const opsPort = await freePort();
     const group = await groupOf(render({ values: NAMES }), opsPort);
     const first = await group.agreed();
@@ -140,7 +140,7 @@ describe("what the chart renders", () => {
     expect(await good.exited, good.output()).toBe(0);
     expect(good.output()).toContain("1 of 3 pods that answered hold the lock");
     expect(good.output()).toContain(`holds, token ${acted(first.name)[0]}`);
-    // A pod that does not answer, and no holder among those that were asked.
+    // The test must fail if a pod does not respond, or if none of the queried pods is the leader.
     const [silent, standby] = [
       test([...all, "127.0.0.4"], "0"),
       test([`127.0.0.${first.name === "app-0" ? 2 : 1}`], "0"),
@@ -152,16 +152,16 @@ describe("what the chart renders", () => {
     const [token = 0] = acted(first.name);
     first.child.kill("SIGKILL");
     const next = await group.agreed(first.name);
-    await group.until("its worker to act", () => (acted(next.name).length > 0 ? true : null));
+    await group.until("the new leader's worker to act", () => (acted(next.name).length > 0 ? true : null));
     expect(Math.min(...acted(next.name))).toBeGreaterThan(token);
   });
 
   it.each([
-    ["as it is", {}],
+    ["with default values", {}],
     ["as a plain container", { sidecar: { native: false, logLevel: "debug" }, stopping: { drainTimeout: "0" } }],
     ["without TLS", { tls: { mode: "none" } }],
-    ["with a lease of its own", { lease: { duration: "300ms", heartbeatInterval: "122ms", clockDrift: 0.1 } }],
-  ])("is taken by the program: %s", async (_, values) => {
+    ["with custom lease settings", { lease: { duration: "300ms", heartbeatInterval: "122ms", clockDrift: 0.1 } }],
+  ])("produces settings that the sidecar accepts: %s", async (_, values) => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
     const rendering = render({ values: { ...NAMES, ...values, replicas: 1 } });
@@ -184,7 +184,7 @@ describe("what the chart renders", () => {
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });
   });
 
-  it("would be refused by the program if it were wrong", async () => {
+  it("makes the sidecar exit if a setting is invalid", async () => {
     const settings = settingsOf(render().get("StatefulSet"), "app-0");
     const sidecar = runSidecar({ ...settings, TENURE_SIGTERM: "at once" });
     expect(await sidecar.exited).toMatchObject({ code: 2 });

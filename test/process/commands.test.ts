@@ -1,4 +1,4 @@
-/** The commands of the CLI against real groups. */
+/** Runs the CLI commands against real groups. */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -13,15 +13,15 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** Built where there is Go. */
+/** Built only if Go is installed. */
 const TENURE = join(dirname(MAIN), "tenure");
-const PATIENT = { TENURE_DRAIN_TIMEOUT: "60s" };
+const LONG_DRAIN = { TENURE_DRAIN_TIMEOUT: "60s" };
 
 function addressOf(sidecar: Sidecar): Record<string, string> {
   return { TENURE_HTTP_PORT: String(sidecar.ports.api) };
 }
 
-/** `other` is not the one that a handover to anybody would go to: of two equal ones that is the smaller incarnation. */
+/** `other` is not the default successor: among equal candidates, a handover prefers the smaller incarnation ID. */
 async function holderAndOther(group: LocalGroup): Promise<{ holder: Sidecar; other: Sidecar; last: Leader }> {
   const holder = await group.whole();
   const { members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as {
@@ -29,12 +29,12 @@ async function holderAndOther(group: LocalGroup): Promise<{ holder: Sidecar; oth
   };
   const others = members.filter(({ name }) => name !== holder.name).toSorted((a, b) => (a.id < b.id ? 1 : -1));
   const [other] = others.map(({ name }) => group.member(name));
-  if (other === undefined) throw new Error("a group of one");
+  if (other === undefined) throw new Error("expected a group of at least two pods");
   return { holder, other, last: await holder.leader() };
 }
 
 describe("status", () => {
-  it("says the same in every pod of a healthy group", async () => {
+  it("reports the same leader in every pod of a healthy group", async () => {
     const group = await startGroup({ size: 3 });
     const { holder, last } = await holderAndOther(group);
     for (const pod of group.members) {
@@ -48,20 +48,20 @@ describe("status", () => {
       expect(status.stdout).toContain(`\n${last.token}  ${holder.name}   current  `);
     }
     const { stdout } = await runMain(["status", "--json"], addressOf(holder));
-    const { holder: told } = JSON.parse(stdout) as { holder: { name: string; token: number; forMs: number } };
-    expect(told).toMatchObject({ name: holder.name, token: last.token });
-    await group.until("the tenure to be known for longer", async () => {
+    const { holder: received } = JSON.parse(stdout) as { holder: { name: string; token: number; forMs: number } };
+    expect(received).toMatchObject({ name: holder.name, token: last.token });
+    await group.until("the reported age of the tenure to increase", async () => {
       const later = JSON.parse((await holder.ask("GET", "/cluster")).text) as { holderForMs: number };
-      return later.holderForMs > told.forMs ? true : null;
+      return later.holderForMs > received.forMs ? true : null;
     });
   });
 
-  it("is 3 and says what is missing without a majority", async () => {
+  it("exits with 3 and names the missing pods when there is no quorum", async () => {
     const group = await startGroup({ size: 3 });
     const { holder, other } = await holderAndOther(group);
     await Promise.all(group.othersThan(other).map((member) => member.crash()));
     await group.until("the loss to be noticed", async () => ((await other.leader()).name === null ? true : null));
-    await group.until("the loss to be told", async () => {
+    await group.until("status to report the lost quorum", async () => {
       const { status, stdout } = await runMain(["status"], addressOf(other));
       if (!stdout.includes("no majority: 1 of 3 voters")) return null;
       expect(status).toBe(3);
@@ -72,7 +72,7 @@ describe("status", () => {
 });
 
 describe("a command", () => {
-  it("names the version of Node that it needs where Node is too old", async () => {
+  it("names the required Node version when Node is too old", async () => {
     const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
     const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await portOfNobody()) });
     expect(stderr).toBe(
@@ -82,29 +82,30 @@ describe("a command", () => {
   });
 });
 
-it.skipIf(!existsSync(TENURE))("a command is run by the program `tenure` of the image, too", async () => {
+it.skipIf(!existsSync(TENURE))("the image's `tenure` executable also runs commands", async () => {
   const { stdout, status } = spawnSync(TENURE, ["--version"], { encoding: "utf8" });
   expect([status, stdout]).toEqual([0, (await runMain(["--version"])).stdout]);
 });
 
 describe("transfer", () => {
   it("keeps the lease until the application confirms, hands over to the pod named, and stays eligible", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const journal = journalOf(group);
     const { holder, other, last } = await holderAndOther(group);
     const command = runMain(["transfer", "--to", other.name], addressOf(holder));
     await holder.logged(({ event, cause }) => event === "draining" && cause === "transfer");
     expect(await holder.leader()).toMatchObject({ isLeader: false, reason: "draining", name: holder.name });
-    // The application takes longer than a lease, and nobody else gets the lock meanwhile.
+    // The application takes longer than a lease to stop, and no other pod may lead meanwhile.
     const before = await holder.metric("tenure_lease_renewals_total");
-    await group.until("the lease to be renewed over and over", async () => {
-      for (const answer of await group.answers()) expect(answer).toMatchObject({ isLeader: false, name: holder.name });
+    await group.until("repeated lease renewals", async () => {
+      for (const response of await group.answers())
+        expect(response).toMatchObject({ isLeader: false, name: holder.name });
       return ((await holder.metric("tenure_lease_renewals_total")) ?? 0) > (before ?? 0) + 15 ? true : null;
     });
-    // `status` shows that a handover is under way.
+    // `status` shows that a handover is in progress.
     expect((await runMain(["status"], addressOf(holder))).stdout).toContain("has been told to stop");
 
-    // The application names no successor, so that of the command counts.
+    // The application names no successor, so the command's target applies.
     expect((await holder.ask("POST", "/resign")).status).toBe(200);
     const { status, stdout } = await command;
     const next = await (await group.agreed(holder.name)).leader();
@@ -116,7 +117,7 @@ describe("transfer", () => {
     await journal.tenure(next.token);
     expectNoViolation(journal.violations());
 
-    // And back: eligible is what it is, not only what it says.
+    // Transfer back, to verify that the first pod really is eligible.
     const back = runMain(["transfer", "--to", holder.name], addressOf(other));
     await other.logged(({ event }) => event === "draining");
     journal.confirmed(next.token);
@@ -124,7 +125,7 @@ describe("transfer", () => {
     expect((await back).stdout).toContain(`; ${holder.name} holds it now\n`);
   });
 
-  it("of an application that never confirms waits for the drain time and the last deadline given", async () => {
+  it("waits for the drain timeout and the last issued deadline if the application never confirms", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "100ms" } });
     const journal = journalOf(group);
     const { holder } = await holderAndOther(group);
@@ -136,7 +137,7 @@ describe("transfer", () => {
     expectNoViolation(journal.violations());
   });
 
-  it("in another pod names the holder", async () => {
+  it("fails and names the leader when it runs in another pod", async () => {
     const group = await startGroup({ size: 3 });
     const { holder, other } = await holderAndOther(group);
     const { status, stdout, stderr } = await runMain(["transfer"], addressOf(other));
@@ -147,7 +148,7 @@ describe("transfer", () => {
     expect(await holder.leader()).toMatchObject({ isLeader: true });
   });
 
-  it("to nobody who could take over is refused, and the holder goes on", async () => {
+  it("is rejected if no pod can take over, and the leader continues", async () => {
     const group = await startGroup({ size: 1 });
     const alone = await group.agreed();
     const { token } = await alone.leader();
@@ -159,9 +160,9 @@ describe("transfer", () => {
     expect(await alone.leader()).toMatchObject({ isLeader: true, token });
   });
 
-  it("to a pod that is gone when the application has stopped goes to another one", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
-    // An application that asks: nobody else is waited for.
+  it("picks another successor if the target fails during the drain", async () => {
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
+    // The journal polls like an application. Without a polling application, the drain would not wait.
     const journal = journalOf(group);
     const { holder, other } = await holderAndOther(group);
     const { token } = await holder.leader();
@@ -181,15 +182,15 @@ describe("transfer", () => {
     journal.confirmed(token);
     expect((await holder.ask("POST", "/resign")).status).toBe(200);
     expect((await command).stdout).toContain(`; ${third?.name} holds it now\n`);
-    // Handed over, not elected: the successor saw a release.
+    // The successor must have seen a release, which distinguishes a handover from an election.
     const seen = await third?.logged((line) => line.event === "tenureSeen" && line["holder"] === third.name);
     expect(seen).toMatchObject({ handover: true });
   });
 });
 
 describe("resign", () => {
-  it("releases at once", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
+  it("releases the lock without a drain", async () => {
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const { holder, other } = await holderAndOther(group);
     const { status, stdout } = await runMain(["resign", "--to", other.name], addressOf(holder));
     expect(stdout).toBe(`${holder.name} released the lock; ${other.name} holds it now\n`);
@@ -198,8 +199,8 @@ describe("resign", () => {
     expect(holder.log.some(({ event }) => event === "draining")).toBe(false);
   });
 
-  it("confirms a drain on SIGTERM, though the sidecar ends with it", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
+  it("confirms a drain after SIGTERM, even though the sidecar then exits", async () => {
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const { holder } = await holderAndOther(group);
     holder.kill("SIGTERM");
     await holder.logged(({ event }) => event === "draining");
@@ -220,7 +221,7 @@ describe("dist/main.js", () => {
     expect((await runMain(["--version"])).stdout).toMatch(/^tenure \d+\.\d+\.\d+\n$/u);
   });
 
-  it("is 2 for a command that does not exist, and 1 without a sidecar", async () => {
+  it("exits with 2 for an unknown command, and with 1 if no sidecar is reachable", async () => {
     expect(await runMain(["transfre"])).toMatchObject({ status: 2, stdout: "" });
     expect(await runMain(["status"], { TENURE_HTTP_PORT: "1" })).toMatchObject({ status: 1, stdout: "" });
   });

@@ -1,6 +1,6 @@
 /**
- * Sidecars that cannot start: each names what is wrong, on standard error before there is a log and on the log after,
- * and exits with the right status.
+ * A sidecar that cannot start reports the cause and exits with the appropriate status. The cause goes to standard error
+ * before the logger exists, and to the log afterward.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -27,7 +27,7 @@ function run(env: Readonly<Record<string, string>>): Ended {
   return spawnSync(process.execPath, [MAIN], { env: { PATH, ...env }, encoding: "utf8", timeout: LIMIT_MS });
 }
 
-/** The last line of a log that ended by a fault; with the exit status 1, and nothing on standard error. */
+/** Expects exit status 1 with empty standard error, and returns the final, fatal log line. */
 async function fatalLineOf(sidecar: Sidecar): Promise<LogLine> {
   expect(await sidecar.exited).toStrictEqual({ code: 1, signal: null });
   expect(sidecar.stderr).toBe("");
@@ -36,8 +36,8 @@ async function fatalLineOf(sidecar: Sidecar): Promise<LogLine> {
   return last ?? {};
 }
 
-describe("a bad configuration", () => {
-  it("exits 2 and names all its faults at once: name, what was given, what is allowed", () => {
+describe("an invalid configuration", () => {
+  it("exits with 2 and lists every error with its setting, given value and allowed values", () => {
     const { status, stdout, stderr } = run({
       TENURE_LEASE_DURATION: "1",
       TENURE_HTP_PORT: "1",
@@ -55,7 +55,7 @@ describe("a bad configuration", () => {
     expect(stderr).toContain('given:   "zero"');
   });
 
-  it("exits 2 without certificates and without TENURE_INSECURE_PEERS, and says so", () => {
+  it("exits with 2 if neither certificates nor TENURE_INSECURE_PEERS are set", () => {
     const { status, stderr } = run({
       TENURE_NAME: "app-0",
       TENURE_GROUP_LEASE: "file:/nonexistent/group",
@@ -67,7 +67,7 @@ describe("a bad configuration", () => {
     expect(stderr).toContain("the configuration has one fault");
   });
 
-  it("exits 2 when the lock API would leave the loopback interface", async () => {
+  it("exits with 2 if the lock API would listen on a non-loopback address", async () => {
     const group = await createGroup({ size: 1 });
     const { status, stderr } = run({ ...group.environment("app-0"), TENURE_HTTP_HOST: "0.0.0.0" });
     expect(status).toBe(2);
@@ -75,8 +75,8 @@ describe("a bad configuration", () => {
   });
 });
 
-describe("a setting that is gone", () => {
-  it("is named in the log with what took its place, and the sidecar runs", async () => {
+describe("a removed setting", () => {
+  it("is logged with its replacement, and does not prevent startup", async () => {
     const group = await startGroup({ size: 1, env: { TENURE_REPLICAS: "3", TENURE_STORAGE: "persistent" } });
     const holder = await group.agreed();
     const gone = holder.log.filter(({ event }) => event === "settingIgnored");
@@ -85,10 +85,10 @@ describe("a setting that is gone", () => {
   });
 });
 
-describe("an address that cannot be had", () => {
+describe("a port that is in use", () => {
   const PORTS = ["TENURE_HTTP_PORT", "TENURE_OPS_PORT", "TENURE_PEER_PORT"];
 
-  it.for(PORTS)("%s in use: listen_failed, exit 1", async (name) => {
+  it.for(PORTS)("causes listen_failed and exit status 1 for %s", async (name) => {
     const group = await createGroup({ size: 1 });
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(0, "127.0.0.1", resolve));
@@ -101,8 +101,8 @@ describe("an address that cannot be had", () => {
   });
 });
 
-describe("a data directory that cannot be used", () => {
-  it("below a file: storage_unreadable, exit 1", async () => {
+describe("an unusable data directory", () => {
+  it("causes storage_unreadable and exit status 1 if its parent is a file", async () => {
     const group = await createGroup({ size: 1 });
     const file = join(group.directory, "file");
     await writeFile(file, "");
@@ -111,7 +111,7 @@ describe("a data directory that cannot be used", () => {
     expect(line["message"]).toContain(file);
   });
 
-  it("with files of someone else: storage_corrupt, exit 1, and they are left alone", async () => {
+  it("causes storage_corrupt and exit status 1 if it contains unrelated files, which are kept", async () => {
     const group = await createGroup({ size: 1 });
     await writeFile(join(group.directory, "database.db"), "precious");
     const line = await fatalLineOf(runSidecar({ ...group.environment("app-0"), TENURE_DATA_DIR: group.directory }));
@@ -119,7 +119,7 @@ describe("a data directory that cannot be used", () => {
     expect(await readdir(group.directory)).toStrictEqual(["database.db"]);
   });
 
-  it("of another pod: storage_in_use, exit 1", async () => {
+  it("causes storage_in_use and exit status 1 if it belongs to another pod", async () => {
     const group = await startGroup({ size: 1 });
     await group.agreed();
     await group.member("app-0").crash();
@@ -129,7 +129,7 @@ describe("a data directory that cannot be used", () => {
     expect(line["message"]).toMatch(/"app-0".*"app-1"/u);
   });
 
-  it("in use by a running sidecar: storage_in_use, exit 1, and that one does not notice", async () => {
+  it("causes storage_in_use and exit status 1 if a running sidecar uses it, which is unaffected", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "3s" });
     const holder = await group.agreed();
     const { token } = await holder.leader();
@@ -139,8 +139,8 @@ describe("a data directory that cannot be used", () => {
   });
 });
 
-describe("a damaged data directory", () => {
-  it("is never taken for an empty one: storage_corrupt, exit 1, and nothing is changed", async () => {
+describe("a corrupt data directory", () => {
+  it("causes storage_corrupt and exit status 1, and is neither modified nor treated as empty", async () => {
     const group = await stoppedMember();
     const wal = join(group.dataDir("app-0"), "wal");
     const whole = await readFile(wal);
@@ -157,7 +157,7 @@ describe("a damaged data directory", () => {
     await group.agreed();
   });
 
-  /** A group of one that has held the lock, in a second life, so that its log has a sealed part and some more. */
+  /** Runs a single-pod group twice, so that its WAL has a sealed part followed by further records. */
   async function stoppedMember(): Promise<LocalGroup> {
     const group = await startGroup({ size: 1, leaseDuration: "300ms", heartbeatInterval: "50ms" });
     await group.agreed();

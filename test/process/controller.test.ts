@@ -1,4 +1,4 @@
-/** Managers of controller-runtime beside real sidecars: one of them reconciles at a time, without an API server. */
+/** Runs controller-runtime managers beside real sidecars, without an API server. Only one may reconcile at a time. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
@@ -7,14 +7,14 @@ import { portOfNobody } from "../support/nobody.ts";
 import { startGroup } from "../support/process-test.ts";
 import { overlapsOf, Singleton, spansOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { startTrial } from "./support/trial.ts";
+import { startFailoverFixture } from "./support/trial.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
 const MODULE = join(import.meta.dirname, "..", "..", "clients", "go", "controller");
 const missing = missingProgram(["go"]);
-/** For client-go, the first time. */
+/** Allows for the first compilation of client-go. */
 const COMPILE_TIMEOUT_MS = 1_200_000;
 const TIMEOUT_MS = 300_000;
 
@@ -29,39 +29,43 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
-  it("lets one manager lead, while sidecars crash, are paused and are cut off", { timeout: TIMEOUT_MS }, async () => {
-    const trial = await startTrial();
-    const apiServer = `http://127.0.0.1:${await portOfNobody()}`;
-    const running = new Map<string, Singleton>();
-    let said = "";
-    // As a kubelet does: a manager that has lost the lock ends.
-    const start = (url: string): void => {
-      const singleton = new Singleton([program], url, { JOURNAL: trial.journal, API_SERVER: apiServer });
-      running.set(url, singleton);
-      void singleton.exited.then((status) => {
-        said += `--- ended with ${status}\n${singleton.said}`;
-        if (running.has(url)) start(url);
+  it(
+    "runs one manager at a time while sidecars are killed, paused and partitioned",
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const fixture = await startFailoverFixture();
+      const apiServer = `http://127.0.0.1:${await portOfNobody()}`;
+      const running = new Map<string, Singleton>();
+      let said = "";
+      // Restart exited managers as the kubelet would. A manager exits when it loses the lock.
+      const start = (url: string): void => {
+        const singleton = new Singleton([program], url, { JOURNAL: fixture.journal, API_SERVER: apiServer });
+        running.set(url, singleton);
+        void singleton.exited.then((status) => {
+          said += `--- exited with ${status}\n${singleton.said}`;
+          if (running.has(url)) start(url);
+        });
+      };
+      onTestFinished(async () => {
+        const last = [...running.values()];
+        running.clear();
+        await Promise.all(last.map((singleton) => singleton.stop()));
       });
-    };
-    onTestFinished(async () => {
-      const last = [...running.values()];
-      running.clear();
-      await Promise.all(last.map((singleton) => singleton.stop()));
-    });
-    onTestFailed(() => console.error(said));
-    trial.urls.forEach(start);
-    await trial.next();
+      onTestFailed(() => console.error(said));
+      fixture.urls.forEach(start);
+      await fixture.next();
 
-    // A manager that is stopped waits for its reconcilers, and says that they have ended: else its sidecar would go on.
-    const { name } = await trial.group.holder();
-    running.get(trial.urls[trial.group.names.indexOf(name)] ?? "")?.kill("SIGTERM");
-    await trial.next();
-    expect((await trial.group.holder()).name).not.toBe(name);
+      // A terminated manager waits for its reconcilers and then resigns. Otherwise its sidecar would keep the lock.
+      const { name } = await fixture.group.holder();
+      running.get(fixture.urls[fixture.group.names.indexOf(name)] ?? "")?.kill("SIGTERM");
+      await fixture.next();
+      expect((await fixture.group.holder()).name).not.toBe(name);
 
-    await trial.breakSidecars();
-  });
+      await fixture.breakSidecars();
+    },
+  );
 
-  it("lets each controller run in one pod, and different pods run others", { timeout: TIMEOUT_MS }, async () => {
+  it("runs each controller in one pod, and spreads the controllers across pods", { timeout: TIMEOUT_MS }, async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const journal = join(group.directory, "journal");
     const names = ["jobs", "nodes", "pods", "volumes"];
@@ -75,9 +79,9 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     onTestFinished(async () => void (await Promise.all(pods.map(({ manager }) => manager.stop()))));
     onTestFailed(() => console.error(pods.map(({ manager }) => manager.said).join("\n---\n")));
 
-    /** The pod of each controller, once all of them are at work in these. */
+    /** Waits until every controller runs in one of these pods, and returns the pod of each. */
     const placesIn = (alive: typeof pods): Promise<typeof pods> =>
-      group.until("each controller to be at work", () => {
+      group.until("every controller to run", () => {
         const pids = names.map((name) => [...(spansOf(`${journal}-${name}`).at(-1)?.pids ?? [])]);
         const places = pids.map(([pid]) => alive.find(({ manager }) => manager.pid === pid));
         return places.every((place) => place !== undefined) ? places : null;
@@ -90,6 +94,6 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     const [lost] = places;
     await lost?.sidecar.crash();
     await placesIn(left.filter((pod) => pod !== lost));
-    expect(await lost?.manager.exited, "a manager that has lost a lock ends").toBe(1);
+    expect(await lost?.manager.exited, "a manager exits when it loses a lock").toBe(1);
   });
 });

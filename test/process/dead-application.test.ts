@@ -1,4 +1,4 @@
-/** Real sidecars of which only some have an application that works: others crash at each start, hang, or do not ask. */
+/** Tests a group in which only some sidecars have an application that polls them. */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { startGroup } from "../support/process-test.ts";
@@ -9,11 +9,11 @@ retryTimeouts();
 
 const TIMEOUT_MS = 2_000;
 
-/** The application of one pod: long polls, one after the other, until it is told to stop. */
+/** Starts an application that sends consecutive long polls until the test ends. */
 function startApplication(beside: Sidecar): () => Leader | null {
   let last: Leader | null = null;
   const stop = new AbortController();
-  const asking = (async () => {
+  const polling = (async () => {
     while (!stop.signal.aborted) {
       const query = last === null ? "" : `?index=${last.index}&wait=500ms`;
       const { text } = await beside.ask("GET", `/leader${query}`);
@@ -22,12 +22,12 @@ function startApplication(beside: Sidecar): () => Leader | null {
   })();
   onTestFinished(async () => {
     stop.abort();
-    await asking;
+    await polling;
   });
   return () => last;
 }
 
-/** As `tenure status` looks: it is not the application. */
+/** Reads `/cluster` as `tenure status` does, which does not count as application activity. */
 async function clusterOf(
   member: Sidecar,
 ): Promise<{ readonly holder: string | null; readonly trouble: string | null }> {
@@ -35,8 +35,9 @@ async function clusterOf(
   return JSON.parse(text) as { holder: string | null; trouble: string | null };
 }
 
-it("the lock stays while nobody asks, and goes to the first pod whose application does", async () => {
-  // The Service is not there, but the sidecar follows its own tenures for it, which is no question of an application.
+it("leadership stays put while no application polls, then moves to the first pod whose application does", async () => {
+  // The sidecar watches its own tenures to update the leader Service (which does not exist here). That must not count
+  // as application activity.
   const env = { TENURE_APPLICATION_TIMEOUT: `${TIMEOUT_MS}ms`, TENURE_LEADER_SERVICE: "app-leader" };
   const group = await startGroup({ size: 3, env });
   const [first] = group.members;
@@ -53,11 +54,11 @@ it("the lock stays while nobody asks, and goes to the first pod whose applicatio
   );
   expect(await holder.metric("tenure_application_silent_seconds")).toBeGreaterThan(TIMEOUT_MS / 1_000);
 
-  const [living, dead] = group.othersThan(holder);
-  if (living === undefined || dead === undefined) throw new Error("there are three");
-  const last = startApplication(living);
+  const [active, dead] = group.othersThan(holder);
+  if (active === undefined || dead === undefined) throw new Error("expected three members");
+  const last = startApplication(active);
   await group.until("the lock to go to the pod with an application", () => (last()?.isLeader === true ? true : null));
-  expect((await clusterOf(living)).trouble).not.toMatch(/Does it run\?$/u);
+  expect((await clusterOf(active)).trouble).not.toMatch(/Does it run\?$/u);
   expect((await clusterOf(dead)).trouble).toMatch(/Does it run\?$/u);
   const drained = await holder.logged(({ event }) => event === "draining");
   expect(drained).toMatchObject({ cause: "silence" });

@@ -1,4 +1,4 @@
-/** Real sidecars and a DNS server that fails or lies: it may delay a pod, and can never make or change a group. */
+/** Tests a failing or malicious DNS server. It may delay a pod, but can never create or change a group. */
 import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { SERVICE } from "../support/local-group.ts";
@@ -9,7 +9,7 @@ retryTimeouts();
 
 describe("a DNS server", () => {
   it.for(["empty", "servfail", "silent", "garbage", "poisoned", "truncated"] as const)(
-    "that is %s does not keep three pods from one group",
+    "in mode %s does not prevent three pods from forming one group",
     async (mode) => {
       const group = await createGroup({ size: 3 });
       group.dns.setMode(mode);
@@ -20,24 +20,26 @@ describe("a DNS server", () => {
     },
   );
 
-  it("that falls silent does not disturb a group, and a member that restarts meanwhile is found", async () => {
+  it("that stops responding does not disrupt a group or the restart of a member", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const holder = await group.agreed();
     const { token } = await holder.leader();
     group.dns.setMode("silent");
     const [follower] = group.othersThan(holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     await follower.crash();
     const back = await group.startMember(follower.name);
-    await group.until("it to follow", async () => ((await back.leader()).reason === "follower" ? true : null));
+    await group.until("the member to become a follower", async () =>
+      (await back.leader()).reason === "follower" ? true : null,
+    );
     expect(await holder.leader()).toMatchObject({ isLeader: true, token });
   });
 
-  it("that points at a server of another kind, and at nobody, is of use all the same", async () => {
+  it("that returns a foreign server and a closed port does not prevent the group from forming", async () => {
     const group = await createGroup({ size: 3 });
     const foreign = createServer((socket) => {
       socket.on("error", () => undefined);
-      // Much, and at once: the other end must not read on after the first four bytes.
+      // Send a large response immediately. The sidecar must stop reading after the first four bytes.
       socket.write(Buffer.alloc(1_048_576, "HTTP/1.1 200 OK\r\n\r\n"));
     });
     await new Promise<void>((resolve) => foreign.listen(0, "127.0.0.1", resolve));

@@ -1,8 +1,8 @@
 /**
- * Real sidecars on disks that fail, are full, or are slow.
+ * Runs real sidecars on failing, full and slow disks.
  *
- * A member whose disk fails ends and says why; the others go on. A slow disk delays elections and nothing else. The
- * faults need strace and a tmpfs; without them, tests are skipped.
+ * A member whose disk fails logs the cause and exits, and the others continue. A slow disk delays only elections. The
+ * tests are skipped if strace or tmpfs is unavailable.
  */
 import { spawnSync } from "node:child_process";
 import { mkdir, statfs, writeFile } from "node:fs/promises";
@@ -17,24 +17,24 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** One thread does all syncs, because strace counts them per thread. */
+/** One thread performs all syncs, because strace counts system calls per thread. */
 const ONE_THREAD = { UV_THREADPOOL_SIZE: "1" };
 
-/** As a grandchild (-D), so that signals and exit status are those of the sidecar. */
+/** With -D, strace runs as a grandchild, so signals and the exit status belong to the sidecar. */
 function straced(injection: string): readonly string[] {
   return ["strace", "-D", "-f", "-qq", "-e", "trace=fsync,fdatasync", "-e", `inject=${injection}`, "-o", "/dev/null"];
 }
 
 /** Why strace cannot be used here, or null. */
-function straceTrouble(): string | null {
+function missingStrace(): string | null {
   const probe = spawnSync("strace", ["-D", "-f", "-qq", "-e", "trace=fsync", "-o", "/dev/null", "true"]);
   if (probe.error !== undefined) return "needs strace";
-  return probe.status === 0 ? null : "needs strace with the right to trace";
+  return probe.status === 0 ? null : "needs strace with ptrace permission";
 }
 
-/** Every tenure writes to every disk. */
+/** Forces handovers until the victim exits. Each new tenure causes a disk write on every member. */
 async function handOverUntilGone(group: LocalGroup, victim: Sidecar): Promise<void> {
-  await group.until(`${victim.name} to end`, async () => {
+  await group.until(`${victim.name} to exit`, async () => {
     for (const { isLeader, self } of await group.answers()) {
       if (!isLeader) continue;
       await group
@@ -49,9 +49,9 @@ async function handOverUntilGone(group: LocalGroup, victim: Sidecar): Promise<vo
 describe("a failed sync", () => {
   const CALLS = ["fdatasync", "fsync"];
 
-  it.for(CALLS)("(%s) ends that member by storage_sync_failed; the others go on", async (call, context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it.for(CALLS)("(%s) stops that member with storage_sync_failed while the others continue", async (call, context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const faulty = new Set<string>();
     const nth = call === "fsync" ? "2" : "3+";
     const group = await createGroup({
@@ -77,24 +77,24 @@ describe("a failed sync", () => {
 
     faulty.clear();
     const back = await group.startMember(victim.name);
-    await group.until("it to be well again", async () =>
+    await group.until("the member to recover", async () =>
       ["follower", "holder"].includes((await back.leader()).reason) ? true : null,
     );
   });
 });
 
 describe("a full disk", () => {
-  it("ends that member by storage_unreadable, which says so; the others go on", async (context) => {
+  it("stops that member with storage_unreadable and a clear message while the others continue", async (context) => {
     const group = await createGroup({ size: 3 });
     const directory = group.dataDir("app-1");
     await mkdir(directory);
     const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "none", directory]);
-    context.skip(mounted.status !== 0, "needs root, to mount a tmpfs");
+    context.skip(mounted.status !== 0, "needs root to mount a tmpfs");
     onTestFinished(() => void spawnSync("umount", ["--lazy", directory]));
     await Promise.all(group.names.map((name) => group.startMember(name)));
     await group.whole();
     const { bavail, bsize } = await statfs(directory);
-    // Hidden, as the files of a volume's own are: not a stranger's.
+    // Use a hidden file, because the sidecar rejects other unknown files in its data directory.
     await writeFile(join(directory, ".ballast"), Buffer.alloc(bavail * bsize));
     const victim = group.member("app-1");
     await handOverUntilGone(group, victim);
@@ -106,13 +106,13 @@ describe("a full disk", () => {
 });
 
 describe("slow syncs", () => {
-  it("of 1.2 s keep no question for /leader waiting, and lose no lease", async (context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it("of 1.2 s neither block /leader nor cause the lease to expire", async (context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const command = straced("fdatasync:delay_exit=1200ms");
     const group = await startGroup({ size: 1, leaseDuration: "4s", command: () => command });
     const [member] = group.members;
-    if (member === undefined) throw new Error("there is one");
+    if (member === undefined) throw new Error("expected one member");
     const latency = new Latency(member);
     const first = await (await group.agreed()).leader();
     expect((await member.ask("POST", "/resign")).status).toBe(200);
@@ -123,9 +123,9 @@ describe("slow syncs", () => {
     expectWithin("the slowest response", await latency.stop(), 1_000);
   });
 
-  it.for([100, 300])("of %i ms at every member leave the holder its lease", async (delayMs, context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it.for([100, 300])("of %i ms on every member do not cost the leader its lease", async (delayMs, context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const group = await startGroup({
       size: 3,
       leaseDuration: "2s",
@@ -136,7 +136,7 @@ describe("slow syncs", () => {
     const { token } = await holder.leader();
     const renewals = (): Promise<number | null> => holder.metric("tenure_lease_renewals_total");
     const before = (await renewals()) ?? 0;
-    await group.until("the lease to be renewed for longer than it lasts", async () => {
+    await group.until("renewals for longer than one lease duration", async () => {
       expect((await holder.leader()).token).toBe(token);
       return ((await renewals()) ?? 0) > before + 2_500 / HEARTBEAT_MS ? true : null;
     });
@@ -145,7 +145,7 @@ describe("slow syncs", () => {
   });
 });
 
-/** The longest time that an answer of /leader took. */
+/** Polls /leader and records the maximum response time. */
 class Latency {
   #longestMs = 0;
   #stopped = false;
@@ -163,9 +163,9 @@ class Latency {
 
   async #poll(member: Sidecar): Promise<void> {
     while (!this.#stopped) {
-      const askedAtMs = performance.now();
+      const sentAtMs = performance.now();
       await member.leader();
-      this.#longestMs = Math.max(this.#longestMs, performance.now() - askedAtMs);
+      this.#longestMs = Math.max(this.#longestMs, performance.now() - sentAtMs);
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Real sidecars that are told to stop: first the application ends, then the lease, then the process. Meanwhile nobody
- * else may hold, and the application is told that it does not lead.
+ * Tests graceful shutdown: the application stops, then the lease is released, then the sidecar exits. Until the
+ * release, no other pod may lead, and the sidecar reports to its application that it is not the leader.
  */
 import { describe, expect, it } from "vitest";
 import { answeredAtMs, deadlineMs } from "../support/holder-journal.ts";
@@ -11,7 +11,7 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** Signals the holder; resolves with its last answer before that, once it drains. */
+/** Signals the leader and waits for the drain to start. Resolves with the last response before the signal. */
 async function drain(holder: Sidecar, signal: NodeJS.Signals = "SIGTERM"): Promise<Leader> {
   const last = await holder.leader();
   expect(last.isLeader).toBe(true);
@@ -20,11 +20,11 @@ async function drain(holder: Sidecar, signal: NodeJS.Signals = "SIGTERM"): Promi
   return last;
 }
 
-describe("SIGTERM of the holder, with time to drain", () => {
-  const PATIENT = { TENURE_DRAIN_TIMEOUT: "60s" };
+describe("SIGTERM to the leader, with a long drain timeout", () => {
+  const LONG_DRAIN = { TENURE_DRAIN_TIMEOUT: "60s" };
 
-  it("answers 503 at once, keeps the lease until the application confirms, then hands over and exits 0", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: PATIENT });
+  it("returns 503, keeps the lease until the application confirms, then hands over and exits with 0", async () => {
+    const group = await startGroup({ size: 3, leaseDuration: "2s", env: LONG_DRAIN });
     const holder = await group.agreed();
     const last = await drain(holder);
     const draining = await holder.ask("GET", "/leader");
@@ -35,8 +35,9 @@ describe("SIGTERM of the holder, with time to drain", () => {
     const renewals = (): Promise<number | null> => holder.metric("tenure_lease_renewals_total");
     const before = (await renewals()) ?? 0;
     const longerThanALease = 2_500 / HEARTBEAT_MS;
-    await group.until("the lease to be kept beyond what it was", async () => {
-      for (const answer of await group.answers()) expect(answer).toMatchObject({ isLeader: false, name: holder.name });
+    await group.until("renewals beyond the original lease", async () => {
+      for (const response of await group.answers())
+        expect(response).toMatchObject({ isLeader: false, name: holder.name });
       return ((await renewals()) ?? 0) > before + longerThanALease ? true : null;
     });
     expect(await holder.metric("tenure_draining")).toBe(1);
@@ -51,21 +52,21 @@ describe("SIGTERM of the holder, with time to drain", () => {
   });
 
   it("hands over to the pod that the confirmation names", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     await group.whole();
     const holder = await group.agreed();
-    const [, heir] = group.othersThan(holder);
+    const [, successor] = group.othersThan(holder);
     await drain(holder, "SIGINT");
     const refused = await holder.ask("POST", "/resign", { body: { to: "app-9" } });
     expect(refused.status).toBe(409);
-    const confirmed = await holder.ask("POST", "/resign", { body: { to: heir?.name } });
+    const confirmed = await holder.ask("POST", "/resign", { body: { to: successor?.name } });
     expect(confirmed.status).toBe(200);
     expect((await holder.exited).code).toBe(0);
-    expect((await group.agreed()).name).toBe(heir?.name);
+    expect((await group.agreed()).name).toBe(successor?.name);
   });
 
-  it("ends at once on a second signal, and the lease runs out by itself", async () => {
-    const group = await startGroup({ size: 3, env: PATIENT });
+  it("exits immediately on a second signal, leaving the lease to expire", async () => {
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const journal = journalOf(group);
     const holder = await group.agreed();
     await drain(holder);
@@ -77,21 +78,24 @@ describe("SIGTERM of the holder, with time to drain", () => {
   });
 });
 
-describe("SIGTERM of the holder, without a confirmation", () => {
-  it.for(["0s", "100ms"])("keeps the lease to the last deadline given: drain timeout %s", async (timeout) => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: timeout } });
-    const journal = journalOf(group);
-    const holder = await group.agreed();
-    const last = await drain(holder);
-    expect((await holder.exited).code).toBe(0);
-    const next = await (await group.agreed()).leader();
-    expect(answeredAtMs(next)).toBeGreaterThan(deadlineMs(last));
-    await journal.tenure(next.token);
-    expectNoViolation(journal.violations());
-    // Handed over, not lost: of two members left, the next one was chosen and did not have to wait for a lease.
-    const isOfNext = ({ event, token }: LogLine): boolean => event === "tenureSeen" && token === next.token;
-    expect(await group.member(next.self).logged(isOfNext)).toMatchObject({ handover: true });
-  });
+describe("SIGTERM to the leader, without a confirmation", () => {
+  it.for(["0s", "100ms"])(
+    "keeps the lease until the last issued deadline with a drain timeout of %s",
+    async (timeout) => {
+      const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: timeout } });
+      const journal = journalOf(group);
+      const holder = await group.agreed();
+      const last = await drain(holder);
+      expect((await holder.exited).code).toBe(0);
+      const next = await (await group.agreed()).leader();
+      expect(answeredAtMs(next)).toBeGreaterThan(deadlineMs(last));
+      await journal.tenure(next.token);
+      expectNoViolation(journal.violations());
+      // This must be a handover, not a failover: the successor was chosen and did not wait for the lease to expire.
+      const isOfNext = ({ event, token }: LogLine): boolean => event === "tenureSeen" && token === next.token;
+      expect(await group.member(next.self).logged(isOfNext)).toMatchObject({ handover: true });
+    },
+  );
 
   it("keeps the lease for the drain timeout when that is longer than the lease", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "2500ms" } });
@@ -103,11 +107,11 @@ describe("SIGTERM of the holder, without a confirmation", () => {
   });
 });
 
-describe("SIGTERM of the holder with TENURE_SIGTERM=handover", () => {
-  const AT_ONCE = { TENURE_SIGTERM: "handover", TENURE_DRAIN_TIMEOUT: "60s" };
+describe("SIGTERM to the leader with TENURE_SIGTERM=handover", () => {
+  const HANDOVER = { TENURE_SIGTERM: "handover", TENURE_DRAIN_TIMEOUT: "60s" };
 
-  it("hands over once the application has confirmed, long before the lease would have run out", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "20s", heartbeatInterval: "500ms", env: AT_ONCE });
+  it("hands over once the application confirms, long before the lease would expire", async () => {
+    const group = await startGroup({ size: 3, leaseDuration: "20s", heartbeatInterval: "500ms", env: HANDOVER });
     const holder = await group.agreed();
     const last = await drain(holder);
     expect((await holder.ask("POST", "/resign", { body: { token: last.token } })).status).toBe(200);
@@ -117,8 +121,8 @@ describe("SIGTERM of the holder with TENURE_SIGTERM=handover", () => {
     expect(answeredAtMs(next)).toBeLessThan(deadlineMs(last));
   });
 
-  it("waits for the last deadline of an application that lives on: the signal is not its word", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: AT_ONCE });
+  it("waits for the last issued deadline, because the signal does not prove that the application stopped", async () => {
+    const group = await startGroup({ size: 3, leaseDuration: "2s", env: HANDOVER });
     const journal = journalOf(group);
     const holder = await group.agreed();
     const last = await drain(holder);
@@ -130,25 +134,28 @@ describe("SIGTERM of the holder with TENURE_SIGTERM=handover", () => {
   });
 });
 
-describe("SIGTERM and SIGINT of others", () => {
-  it.for(["SIGTERM", "SIGINT"] as const)("a follower exits 0 on %s and the tenure goes on", async (signal) => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "60s" } });
-    const holder = await group.agreed();
-    const { token, index } = await holder.leader();
-    const [follower] = group.othersThan(holder);
-    follower?.kill(signal);
-    expect(await follower?.exited).toStrictEqual({ code: 0, signal: null });
-    const events = follower?.log.map(({ event }) => event) ?? [];
-    expect(events).toContain("stopping");
-    expect(events.at(-1)).toBe("stopped");
-    expect(await holder.leader()).toMatchObject({ isLeader: true, token, index });
-  });
+describe("a signal to a sidecar that is not the leader", () => {
+  it.for(["SIGTERM", "SIGINT"] as const)(
+    "makes a follower exit with 0 on %s, without affecting the tenure",
+    async (signal) => {
+      const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "60s" } });
+      const holder = await group.agreed();
+      const { token, index } = await holder.leader();
+      const [follower] = group.othersThan(holder);
+      follower?.kill(signal);
+      expect(await follower?.exited).toStrictEqual({ code: 0, signal: null });
+      const events = follower?.log.map(({ event }) => event) ?? [];
+      expect(events).toContain("stopping");
+      expect(events.at(-1)).toBe("stopped");
+      expect(await holder.leader()).toMatchObject({ isLeader: true, token, index });
+    },
+  );
 
-  it("a sidecar that waits for its group exits 0", async () => {
+  it("makes a sidecar that is waiting for a group exit with 0", async () => {
     const group = await startGroup({ size: 1 });
     await group.member("app-0").crash();
     await group.emptyDirectory("app-0");
-    // The group lease of the lost group runs for a minute.
+    // The group lease of the lost group remains valid for a minute.
     const lonely = await group.startMember("app-0");
     expect(await lonely.leader()).toMatchObject({ isLeader: false, name: null, term: 0 });
     lonely.kill("SIGTERM");

@@ -1,6 +1,6 @@
 /**
- * A group lease in a directory, which many processes write while they are killed and stopped at any point. They have
- * networks of their own, as containers do, where this machine allows it.
+ * Several processes update a file-based group lease while they are killed and paused at arbitrary points. Where the
+ * machine allows it, each has its own network namespace, as a container would.
  */
 import { type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -34,7 +34,7 @@ afterEach(async () => {
   await directory.remove();
 });
 
-it("lets one writer through for each version, and nobody waits for those that are killed or stopped", async () => {
+it("admits one writer per version, and is never blocked by a killed or paused writer", async () => {
   const path = join(directory.path, "group");
   const written: number[] = [];
   const errors: string[] = [];
@@ -46,16 +46,16 @@ it("lets one writer through for each version, and nobody waits for those that ar
     writers.add(writer);
     createInterface(writer.stdout).on("line", (line) => {
       written.push(Number(line));
-      if (written.length < WRITES && written.length % WRITES_BETWEEN_FAULTS === 0) strike();
+      if (written.length < WRITES && written.length % WRITES_BETWEEN_FAULTS === 0) injectFault();
     });
     createInterface(writer.stderr).on("line", (line) => errors.push(line));
   };
-  const strike = (): void => {
+  const injectFault = (): void => {
     stopped?.kill("SIGCONT");
     stopped = null;
     const [writer] = writers;
     if (writer === undefined) return;
-    // To the end of the row.
+    // Move the writer to the back of the queue.
     writers.delete(writer);
     if (written.length % (4 * WRITES_BETWEEN_FAULTS) === 0) {
       writer.kill("SIGKILL");
@@ -77,7 +77,7 @@ it("lets one writer through for each version, and nobody waits for those that ar
     }
     await setTimeout(1);
   }
-  // A reader that is overtaken by a write sees the old record under its old version.
+  // A read that races with a write must return the old record with its old version.
   expect([...versions.values()].filter(({ size }) => size !== 1)).toEqual([]);
   const largest = Math.max(...written);
   expect(new Set(written).size).toBe(written.length);

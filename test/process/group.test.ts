@@ -1,6 +1,6 @@
 /**
- * Real sidecars: a group elects one holder, and replaces it when it is killed or paused. A journal of all answers
- * checks that no two tenures overlap in real time.
+ * A group of real sidecars elects one leader, and replaces a leader that is killed or paused. A journal of all
+ * responses verifies that no two tenures overlap in real time.
  */
 import { describe, expect, it } from "vitest";
 import { answeredAtMs, deadlineMs, type HolderJournal } from "../support/holder-journal.ts";
@@ -12,11 +12,11 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** The answer of a holder, once the journal has one of this tenure too. */
-async function noted(journal: HolderJournal, holder: Sidecar): Promise<Leader> {
-  const answer = await holder.leader();
-  await journal.tenure(answer.token);
-  return answer;
+/** Returns the leader's response, once the journal has also recorded this tenure. */
+async function journaled(journal: HolderJournal, holder: Sidecar): Promise<Leader> {
+  const response = await holder.leader();
+  await journal.tenure(response.token);
+  return response;
 }
 
 function parse(text: string): Leader {
@@ -24,7 +24,7 @@ function parse(text: string): Leader {
 }
 
 describe("three sidecars", () => {
-  it("agree on one holder, which has a token above 2^47", async () => {
+  it("elect one leader, whose token is above 2^47", async () => {
     const group = await startGroup({ size: 3 });
     const holder = await group.agreed();
     const [answers, { headers, status }] = await Promise.all([group.answers(), holder.ask("GET", "/leader")]);
@@ -35,70 +35,71 @@ describe("three sidecars", () => {
     expect(own?.token).toBeGreaterThan(2 ** 47);
     expect(own?.token).toBeLessThan(2 ** 53);
     expect(headers["fencing-token"]).toBe(String(own?.token));
-    for (const answer of answers.filter(({ isLeader }) => !isLeader)) {
-      expect(answer).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, reason: "follower" });
+    for (const response of answers.filter(({ isLeader }) => !isLeader)) {
+      expect(response).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, reason: "follower" });
     }
     const old = await Promise.all(group.members.map((member) => member.ask("GET", "/")));
     for (const { text } of old) expect(JSON.parse(text)).toStrictEqual({ name: holder.name });
   });
 
-  it("replace a killed holder, with a larger token and not before its deadline", async () => {
+  it("replace a killed leader only after its deadline, and with a higher token", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
     const first = await group.agreed();
-    const last = await noted(journal, first);
+    const last = await journaled(journal, first);
     await first.crash();
     const second = await group.holder(first.name);
-    const answer = await noted(journal, second);
-    expect(answer.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(answeredAtMs(answer)).toBeGreaterThan(deadlineMs(last));
+    const response = await journaled(journal, second);
+    expect(response.token).toBeGreaterThan(last.token ?? Number.NaN);
+    expect(answeredAtMs(response)).toBeGreaterThan(deadlineMs(last));
 
     await group.startMember(first.name);
     await group.agreed();
     await second.crash();
     const third = await group.holder(second.name);
-    expect((await noted(journal, third)).token).toBeGreaterThan(answer.token ?? Number.NaN);
+    expect((await journaled(journal, third)).token).toBeGreaterThan(response.token ?? Number.NaN);
     expectNoViolation(journal.violations());
   });
 
-  it("replace a paused holder, which then answers 503, also to earlier questions", async () => {
+  it("replace a paused leader, which then returns 503 even to requests sent during the pause", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
     const paused = await group.agreed();
-    const last = await noted(journal, paused);
+    const last = await journaled(journal, paused);
     await paused.pause();
     const pausedAtMs = monotonicMs();
-    const askedMeanwhile = [paused.ask("GET", "/leader"), paused.ask("GET", "/leader"), paused.ask("GET", "/")];
+    const pendingRequests = [paused.ask("GET", "/leader"), paused.ask("GET", "/leader"), paused.ask("GET", "/")];
     const next = await group.holder(paused.name);
     const endMs = pausedAtMs + 2 * LEASE_MS;
     await group.until("the pause to last for two leases", () => (monotonicMs() > endMs ? true : null));
-    expect((await noted(journal, next)).token).toBeGreaterThan(last.token ?? Number.NaN);
+    expect((await journaled(journal, next)).token).toBeGreaterThan(last.token ?? Number.NaN);
 
     paused.resume();
-    const [first, second, old] = await Promise.all(askedMeanwhile);
-    for (const answer of [first, second]) {
-      expect(answer?.status).toBe(503);
-      expect(parse(answer?.text ?? "")).toMatchObject({ isLeader: false, token: null, remainingMs: 0 });
+    const [first, second, old] = await Promise.all(pendingRequests);
+    for (const response of [first, second]) {
+      expect(response?.status).toBe(503);
+      expect(parse(response?.text ?? "")).toMatchObject({ isLeader: false, token: null, remainingMs: 0 });
     }
     expect(JSON.parse(old?.text ?? "")).not.toStrictEqual({ name: paused.name });
     await group.agreed();
     expectNoViolation(journal.violations());
   });
 
-  it("have no holder while two are stopped, and one again after", async () => {
+  it("have no leader while two are paused, and elect one when they resume", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
     const holder = await group.agreed();
-    const { token } = await noted(journal, holder);
+    const { token } = await journaled(journal, holder);
     const others = group.othersThan(holder);
     await Promise.all(others.map((other) => other.pause()));
     const stoppedAtMs = monotonicMs();
 
     const alone = await group.until("a 503", async () => {
-      const answer = await holder.leader();
-      return answer.isLeader ? null : answer;
+      const response = await holder.leader();
+      return response.isLeader ? null : response;
     });
-    // No round that began after the stop can have been acknowledged, so nothing given can lie beyond U after it.
+    // No round that started after the pause can have been acknowledged, so no deadline can be more than one usable
+    // lease after the pause.
     expect((await journal.tenure(token)).lastDeadlineMs).toBeLessThan(stoppedAtMs + USABLE_MS);
     expect(alone).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, name: null });
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
@@ -108,7 +109,7 @@ describe("three sidecars", () => {
 
     for (const other of others) other.resume();
     const back = await group.agreed();
-    expect((await noted(journal, back)).token).toBeGreaterThan(token ?? Number.NaN);
+    expect((await journaled(journal, back)).token).toBeGreaterThan(token ?? Number.NaN);
     expectNoViolation(journal.violations());
   });
 });
@@ -116,30 +117,30 @@ describe("three sidecars", () => {
 describe("members with different lease durations", () => {
   const DURATIONS: Readonly<Record<string, string>> = { "app-0": "600ms", "app-1": "4s", "app-2": "1s" };
 
-  it("exclude each other: a member with a short one waits for a long one, even if just restarted", async () => {
+  it("keep mutual exclusion: members with a short lease wait out a long one, even after a restart", async () => {
     const group = await startGroup({
       size: 3,
       env: (name) => ({ TENURE_LEASE_DURATION: DURATIONS[name] ?? "1s" }),
     });
     const journal = journalOf(group);
     const paused = await handOverTo(group, "app-1", journal);
-    await noted(journal, paused);
+    await journaled(journal, paused);
     const others = group.othersThan(paused);
     await paused.pause();
     await Promise.all(others.map((other) => other.crash()));
     await Promise.all(others.map((other) => group.startMember(other.name)));
     const next = await group.holder("app-1");
-    const { token } = await noted(journal, next);
+    const { token } = await journaled(journal, next);
     await next.crash();
     paused.resume();
     const last = await group.holder(next.name);
-    expect((await noted(journal, last)).token).toBeGreaterThan(token ?? Number.NaN);
+    expect((await journaled(journal, last)).token).toBeGreaterThan(token ?? Number.NaN);
     expectNoViolation(journal.violations());
   });
 
-  /** A short lease may have lapsed on a busy machine, so it is asked for until it is so. */
+  /** Retries the handover, because a short lease may expire on a busy machine. */
   async function handOverTo(group: LocalGroup, name: string, journal: HolderJournal): Promise<Sidecar> {
-    return group.until(`${name} to hold`, async () => {
+    return group.until(`${name} to lead`, async () => {
       const holder = await group.agreed();
       const { isLeader, token } = await holder.leader();
       if (holder.name === name && isLeader) {

@@ -1,4 +1,4 @@
-/** `kubectl tenure` finds the right pod by itself. Real sidecars answer, by way of a stand-in for kubectl. */
+/** `kubectl tenure` finds the right pod automatically. The tests use real sidecars behind a fake kubectl. */
 import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,13 +14,13 @@ retryTimeouts();
 
 const PLUGIN = fileURLToPath(new URL("../../clients/kubectl/kubectl-tenure", import.meta.url));
 
-/** Knows the namespace `shop`, with the pods of one group, and runs what is to be run in a pod here. */
+/** A fake kubectl with one group in the namespace `shop`. It runs `exec` commands locally. */
 const KUBECTL = `#!${process.execPath}
 const { spawnSync } = require("node:child_process");
 const args = process.argv.slice(2);
 const pods = JSON.parse(process.env.PODS ?? "[]");
 if (args.includes("leases")) {
-  // As its custom-columns are: as wide as the longest word, and three spaces.
+  // Format like custom-columns: each column is as wide as its longest value, plus three spaces.
   const columns = args.at(-1).replace("custom-columns=", "").split(",").map((column) => column.split(":."));
   const leases = JSON.parse(process.env.LEASES);
   const rows = [columns.map(([title]) => title), ...leases.map((row) => columns.map(([, at]) => row[at] ?? "<none>"))];
@@ -43,7 +43,7 @@ if (args.includes("pods")) {
 }
 `;
 
-it("status says the same of a group each time, transfer moves its lock, and what is missing is named", async () => {
+it("status queries the leader, transfer moves the lock, and errors name their cause", async () => {
   const group = await startGroup({ size: 3 });
   const holder = await group.whole();
   const { directory } = group;
@@ -70,8 +70,8 @@ it("status says the same of a group each time, transfer moves its lock, and what
   expect(JSON.parse(json)).toMatchObject({ holder: { name: holder.name }, cluster: { self: holder.name } });
 
   const to = others[0]?.name ?? "";
-  const [moved, told, why] = await run("transfer", "-n", "shop", "--to", to);
-  expect(told, why).toBe(`${holder.name} released the lock; ${to} holds it now\n`);
+  const [moved, received, why] = await run("transfer", "-n", "shop", "--to", to);
+  expect(received, why).toBe(`${holder.name} released the lock; ${to} holds it now\n`);
   expect(moved).toBe(0);
   expect((await run("status", "-n", "shop"))[1]).toContain(`\nholder    ${to} (this pod), token `);
 
@@ -80,7 +80,7 @@ it("status says the same of a group each time, transfer moves its lock, and what
   expect(await run("statsu", "-n", "shop")).toEqual([2, "", expect.stringContaining("no such command: statsu")]);
 });
 
-it("list names nobody where no member has renewed the name for long", async () => {
+it("list shows no holder for a Lease that has not been renewed recently", async () => {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   writeFileSync(join(directory.path, "kubectl"), KUBECTL, { mode: 0o755 });

@@ -1,4 +1,4 @@
-/** Sidecars that are started as an earlier version was: with flags, and without a group lease. */
+/** Starts sidecars with the settings of an earlier version, which had no group lease. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -7,7 +7,7 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-it("three on one machine become a group once all have started, and each says what has no effect", async () => {
+it("three local sidecars form a group once all have started, and log the ignored settings", async () => {
   const group = await createGroup({ size: 3, env: { TENURE_GROUP_LEASE: "", TENURE_REPLICAS: "3" } });
   await group.startMember("app-0");
   await group.startMember("app-1");
@@ -24,7 +24,7 @@ it("three on one machine become a group once all have started, and each says wha
   for (const { log } of group.members) {
     expect(log.filter(({ event }) => event === "settingIgnored")).toMatchObject([{ setting: "TENURE_REPLICAS" }]);
   }
-  // Its event had another name, too.
+  // The bootstrap event is also logged under its legacy name.
   const founded = group.members.flatMap(({ log }) =>
     log.filter(({ event }) => event === "founded" || event === "formed"),
   );

@@ -1,7 +1,4 @@
-/**
- * Real sidecars and the orders of their applications: resignations and eligibility. Both take effect at once; nothing
- * here waits for a lease to end.
- */
+/** Tests resignation and eligibility with real sidecars. Both take effect without waiting for a lease to expire. */
 import { describe, expect, it } from "vitest";
 import { answeredAtMs, deadlineMs } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
@@ -16,8 +13,8 @@ function setEligible(member: Sidecar, eligible: boolean): Promise<Answer> {
   return member.ask("PUT", "/eligibility", { body: { eligible } });
 }
 
-/** Of two that are equal in everything else, a holder that may choose takes the one with the smaller id. */
-async function lessFit(group: LocalGroup, holder: Sidecar): Promise<Sidecar> {
+/** Returns the follower that is not the default successor. Among equal candidates, the smaller ID is preferred. */
+async function nonDefaultSuccessor(group: LocalGroup, holder: Sidecar): Promise<Sidecar> {
   const { text } = await holder.ask("GET", "/cluster");
   const { members } = JSON.parse(text) as { members: readonly { readonly name: string; readonly id: string }[] };
   const others = members.filter(({ name }) => name !== holder.name).toSorted((a, b) => (a.id < b.id ? 1 : -1));
@@ -29,26 +26,26 @@ async function reasonsOf(members: readonly Sidecar[]): Promise<readonly string[]
 }
 
 describe("a resignation", () => {
-  it("hands over to the pod that it names, and becomes a follower", async () => {
+  it("hands over to the named pod, and the old leader steps down", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "20s", heartbeatInterval: "500ms" });
     const holder = await group.agreed();
     const last = await holder.leader();
-    const heir = await lessFit(group, holder);
-    const resigned = await holder.ask("POST", "/resign", { body: { to: heir.name } });
+    const successor = await nonDefaultSuccessor(group, holder);
+    const resigned = await holder.ask("POST", "/resign", { body: { to: successor.name } });
     expect(resigned.status).toBe(200);
     expect((await holder.leader()).isLeader).toBe(false);
     const next = await group.agreed();
-    expect(next.name).toBe(heir.name);
-    const answer = await next.leader();
-    expect(answer.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(answeredAtMs(answer)).toBeLessThan(deadlineMs(last));
+    expect(next.name).toBe(successor.name);
+    const response = await next.leader();
+    expect(response.token).toBeGreaterThan(last.token ?? Number.NaN);
+    expect(answeredAtMs(response)).toBeLessThan(deadlineMs(last));
     const { text } = await next.ask("GET", "/history");
     const { tenures } = JSON.parse(text) as { tenures: readonly unknown[] };
-    expect(tenures[0]).toMatchObject({ name: next.name, token: answer.token, end: "current" });
+    expect(tenures[0]).toMatchObject({ name: next.name, token: response.token, end: "current" });
     expect(tenures[1]).toMatchObject({ name: holder.name, token: last.token, end: "released" });
   });
 
-  it("is refused to a pod that does not hold, and in favour of a pod that is not there", async () => {
+  it("is rejected on a follower, and if the successor is unknown", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const holder = await group.agreed();
     const { token } = await holder.leader();
@@ -64,7 +61,7 @@ describe("a resignation", () => {
     expect(await holder.leader()).toMatchObject({ isLeader: true, token });
   });
 
-  it("of a single sidecar leaves nobody, then the same one with a larger token", async () => {
+  it("of a single sidecar is followed by a new tenure with a higher token", async () => {
     const group = await startGroup({ size: 1 });
     const holder = await group.agreed();
     const { token, index } = await holder.leader();
@@ -77,7 +74,7 @@ describe("a resignation", () => {
 });
 
 describe("eligibility", () => {
-  it("of the holder: it drains, hands over, stays out, and comes back in", async () => {
+  it("makes the leader drain and hand over when revoked, and lets it lead again when restored", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "60s" } });
     const holder = await group.agreed();
     const { token } = await holder.leader();
@@ -88,15 +85,15 @@ describe("eligibility", () => {
     expect((await next.leader()).token).toBeGreaterThan(token ?? Number.NaN);
     expect((await holder.leader()).reason).toBe("ineligible");
 
-    // With only the ineligible one to take over, the next holder's crash leaves a leader that does not claim.
+    // With only ineligible pods left, the crash produces a Raft leader that does not claim the lock.
     const third = group.othersThan(next).find((member) => member !== holder);
-    if (third === undefined) throw new Error("there are three");
+    if (third === undefined) throw new Error("expected three members");
     await Promise.all([setEligible(third, false), next.crash()]);
     const term = (await third.leader()).term;
-    await group.until("a new leader that is none for the application", async () => {
+    await group.until("a new Raft leader that does not claim the lock", async () => {
       const answers = await group.answers();
       expect(answers.filter(({ isLeader }) => isLeader)).toStrictEqual([]);
-      return answers.every((answer) => answer.term > term && answer.reason === "ineligible") ? true : null;
+      return answers.every((response) => response.term > term && response.reason === "ineligible") ? true : null;
     });
 
     expect((await setEligible(holder, true)).status).toBe(200);
@@ -105,18 +102,18 @@ describe("eligibility", () => {
     expect((await third.leader()).reason).toBe("ineligible");
   });
 
-  it("of nobody: no holder, no crash, and one again as soon as one may", async () => {
+  it("leaves the group without a leader when revoked everywhere, until one pod is eligible again", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "0s" } });
     const journal = journalOf(group);
     const holder = await group.agreed();
     const { token } = await holder.leader();
     await Promise.all(group.members.map((member) => setEligible(member, false)));
-    await group.until("everyone to be ineligible", async () =>
+    await group.until("all pods to be ineligible", async () =>
       (await reasonsOf(group.members)).every((reason) => reason === "ineligible") ? true : null,
     );
     await withoutHolder(group);
     const [, second] = group.members;
-    if (second === undefined) throw new Error("there are three");
+    if (second === undefined) throw new Error("expected three members");
     await setEligible(second, true);
     const next = await group.agreed();
     expect(next.name).toBe(second.name);
@@ -127,7 +124,7 @@ describe("eligibility", () => {
     expect(group.members).toHaveLength(3);
   });
 
-  it("is known before there is a group, and is kept in it", async () => {
+  it("can be revoked during startup, and stays revoked in the group", async () => {
     const group = await startGroup({ size: 1 });
     await group.agreed();
     await group.member("app-0").crash();
@@ -139,13 +136,13 @@ describe("eligibility", () => {
     expect((await group.agreed()).name).toBe("app-0");
   });
 
-  /** For two seconds, as the members count them. */
+  /** Verifies that there is no leader for two seconds, as measured by the members. */
   async function withoutHolder(group: LocalGroup): Promise<void> {
     const leaderless = (): Promise<readonly (number | null)[]> =>
       Promise.all(group.members.map((member) => member.metric("tenure_leaderless_seconds_total")));
     const before = await leaderless();
     await group.until("two seconds without a holder", async () => {
-      for (const answer of await group.answers()) expect(answer).toMatchObject({ isLeader: false, name: null });
+      for (const response of await group.answers()) expect(response).toMatchObject({ isLeader: false, name: null });
       const now = await leaderless();
       return now.every((seconds, at) => (seconds ?? 0) > (before[at] ?? 0) + 2) ? true : null;
     });

@@ -102,8 +102,8 @@ async function expectLeader(group: LocalGroup, expected: Sidecar): Promise<void>
   if (name !== expected.name) throw new Timeout(`${expected.name} did not keep the leadership; ${name} leads`);
 }
 
-describe("at the limits", { timeout: TIMEOUT_MS }, () => {
-  it("of a request, the largest is served and a larger one is rejected by name", async () => {
+describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
+  it("serves the largest valid request, and rejects a larger one with a specific error", async () => {
     let round = 0;
     await acrossLeaderChanges(async (pod, group) => {
       round += 1;
@@ -138,7 +138,7 @@ describe("at the limits", { timeout: TIMEOUT_MS }, () => {
     });
   });
 
-  it("of the lock table, further requests get too_many_locks and every hold survives", async () => {
+  it("returns too_many_locks when the lock table is full, and keeps every existing hold", async () => {
     const setBytes = MAX_LOCK_NAME_BYTES - `/${MAX_SHARED_LOCKS - 1}`.length;
     const sets = Array.from({ length: MAX_LOCKS / MAX_SHARED_LOCKS }, (_, at) => longest(`set-${at}`, setBytes));
     const tokensOf = async (pod: Sidecar): Promise<string> => {
@@ -172,7 +172,7 @@ describe("at the limits", { timeout: TIMEOUT_MS }, () => {
     }, fill);
   });
 
-  it("of pending requests, further ones get too_many_waiters and the holder is still served", async () => {
+  it("returns too_many_waiters beyond the waiter limit, and still serves the holder", async () => {
     const hold = async (pod: Sidecar, group: LocalGroup): Promise<void> => {
       await openConnections(pod, 1, () => rawRequest("PUT", "/locks/busy/leader?client=holder&try=60s"));
       await group.until(
@@ -194,11 +194,11 @@ describe("at the limits", { timeout: TIMEOUT_MS }, () => {
       await group.until("a refused long poll", () => isRefused("GET", leaderPoll));
       expect(await outcome(pod, "PUT", "/locks/busy/leader?client=holder")).toBe("holder");
       close([...waiters, ...watchers]);
-      await group.until("room for waiters", async () => (await isRefused("GET", leaderPoll)) === null || null);
+      await group.until("a free waiter slot", async () => (await isRefused("GET", leaderPoll)) === null || null);
     }, hold);
   });
 
-  it("of connections, the oldest is closed and the fault is counted", async () => {
+  it("closes the oldest connection beyond the connection limit, and counts the fault", async () => {
     await acrossLeaderChanges(async (pod) => {
       const idle = await openConnections(pod, MAX_HTTP_CONNECTIONS + 1, () => "");
       await idle[0]?.ended();

@@ -1,4 +1,6 @@
-/** The node for Maelstrom plays its workloads (test/maelstrom). The test is the network and the service lin-kv. */
+/**
+ * Runs the workloads of the Maelstrom node (test/maelstrom). The test acts as the network and as the lin-kv service.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -18,24 +20,24 @@ interface Line {
 function createStore(): (request: Body & { readonly create_if_not_exists?: boolean }) => object {
   const values = new Map<Body["key"], Body["value"]>();
   return ({ type, key, value, from, to, create_if_not_exists: creates }) => {
-    const isThere = values.has(key);
-    if (type === "read") return isThere ? { type: "read_ok", value: values.get(key) } : { type: "error", code: 20 };
-    if (type === "cas" && !isThere && creates !== true) return { type: "error", code: 20 };
-    if (type === "cas" && isThere && values.get(key) !== from) return { type: "error", code: 22 };
+    const exists = values.has(key);
+    if (type === "read") return exists ? { type: "read_ok", value: values.get(key) } : { type: "error", code: 20 };
+    if (type === "cas" && !exists && creates !== true) return { type: "error", code: 20 };
+    if (type === "cas" && exists && values.get(key) !== from) return { type: "error", code: 22 };
     values.set(key, type === "cas" ? to : value);
     return { type: `${type}_ok` };
   };
 }
 
-/** Three nodes, and a client that asks one of them. */
+/** Starts three nodes, and returns a function that sends a client request to one of them. */
 function startNodes(): (dest: string, body: Body) => Promise<Line["body"]> {
   const nodes = new Map<string, ChildProcess>();
-  const answers = new Map<number, (body: Line["body"]) => void>();
+  const pending = new Map<number, (body: Line["body"]) => void>();
   const store = createStore();
-  let asked = 0;
+  let lastMessageId = 0;
   const carry = ({ src, dest, body }: Line): void => {
     if (dest === "lin-kv") carry({ src: dest, dest: src, body: { ...store(body), in_reply_to: body.msg_id } as Body });
-    else if (dest === "client") answers.get(body.in_reply_to ?? 0)?.(body);
+    else if (dest === "client") pending.get(body.in_reply_to ?? 0)?.(body);
     else nodes.get(dest)?.stdin?.write(`${JSON.stringify({ src, dest, body })}\n`);
   };
   for (const name of NAMES) {
@@ -46,28 +48,32 @@ function startNodes(): (dest: string, body: Body) => Promise<Line["body"]> {
   }
   return (dest, body) =>
     new Promise((resolve) => {
-      asked += 1;
-      answers.set(asked, resolve);
-      carry({ src: "client", dest, body: { ...body, msg_id: asked } });
+      lastMessageId += 1;
+      pending.set(lastMessageId, resolve);
+      carry({ src: "client", dest, body: { ...body, msg_id: lastMessageId } });
     });
 }
 
-it("a group under Maelstrom has one holder, which serves what any node is asked", { timeout: 60_000 }, async () => {
-  const ask = startNodes();
-  for (const name of NAMES) {
-    expect(await ask(name, { type: "init", node_id: name, node_ids: NAMES })).toMatchObject({ type: "init_ok" });
-  }
-  const settled = { timeout: 40_000, interval: 100 };
-  for (const [at, name] of NAMES.entries()) {
-    const write = { type: "write", key: 1, value: at };
-    await vi.waitFor(async () => expect(await ask(name, write)).toMatchObject({ type: "write_ok" }), settled);
-  }
-  for (const name of NAMES) expect(await ask(name, { type: "read", key: 1 })).toMatchObject({ value: 2 });
-  expect(await ask("n1", { type: "cas", key: 1, from: 0, to: 7 })).toMatchObject({ type: "error", code: 22 });
-  expect(await ask("n2", { type: "cas", key: 1, from: 2, to: 7 })).toMatchObject({ type: "cas_ok" });
-  expect(await ask("n3", { type: "read", key: 1 })).toMatchObject({ type: "read_ok", value: 7 });
-  const ids = await Promise.all(NAMES.map(async (name) => (await ask(name, { type: "generate" })).id));
-  // Of one tenure: the same token, and a number that no other id has.
-  expect(new Set(ids.map((id) => id?.split("-")[0])).size).toBe(1);
-  expect(new Set(ids).size).toBe(3);
-});
+it(
+  "a group of Maelstrom nodes has one leader, which serves the requests sent to any node",
+  { timeout: 60_000 },
+  async () => {
+    const request = startNodes();
+    for (const name of NAMES) {
+      expect(await request(name, { type: "init", node_id: name, node_ids: NAMES })).toMatchObject({ type: "init_ok" });
+    }
+    const settled = { timeout: 40_000, interval: 100 };
+    for (const [at, name] of NAMES.entries()) {
+      const write = { type: "write", key: 1, value: at };
+      await vi.waitFor(async () => expect(await request(name, write)).toMatchObject({ type: "write_ok" }), settled);
+    }
+    for (const name of NAMES) expect(await request(name, { type: "read", key: 1 })).toMatchObject({ value: 2 });
+    expect(await request("n1", { type: "cas", key: 1, from: 0, to: 7 })).toMatchObject({ type: "error", code: 22 });
+    expect(await request("n2", { type: "cas", key: 1, from: 2, to: 7 })).toMatchObject({ type: "cas_ok" });
+    expect(await request("n3", { type: "read", key: 1 })).toMatchObject({ type: "read_ok", value: 7 });
+    const ids = await Promise.all(NAMES.map(async (name) => (await request(name, { type: "generate" })).id));
+    // All IDs come from one tenure, so they share a token and differ in their sequence number.
+    expect(new Set(ids.map((id) => id?.split("-")[0])).size).toBe(1);
+    expect(new Set(ids).size).toBe(3);
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * Pods whose connections a service mesh captures, by the rules that its init container writes, while its proxy does not
- * run yet: the values on docs/install/service-mesh.md let the sidecars find each other.
+ * Simulates a service mesh whose init container has installed its redirect rules but whose proxy is not running yet.
+ * The values in docs/install/service-mesh.md must let the sidecars connect to each other.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,9 +10,9 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { SERVICE } from "../support/local-group.ts";
 import { MAIN, Sidecar } from "../support/sidecar.ts";
-import { missingMeans } from "../chaos/means.ts";
+import { missingCapabilities } from "../chaos/means.ts";
 import type { Host } from "../chaos/network.ts";
-import { openWorkshop } from "../chaos/room.ts";
+import { openNetworkSandbox } from "../chaos/room.ts";
 import { run } from "../chaos/shell.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -22,21 +22,21 @@ retryTimeouts();
 const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "service-mesh.md"), "utf8");
 const NAMES = ["app-0", "app-1", "app-2"];
 const PEER_PORT = 7400;
-const missing = missingMeans(`mesh${process.pid}`, false).get("namespaces") ?? null;
+const missing = missingCapabilities(`mesh${process.pid}`, false).get("namespaces") ?? null;
 
 interface Values {
   readonly sidecar: { readonly securityContext: { readonly runAsUser: number } };
   readonly workload: { readonly podAnnotations: Readonly<Record<string, string>> };
 }
 
-/** The part of the page about this mesh. */
+/** Reads the values from the page's section about this mesh. */
 function valuesFor(mesh: string): { readonly user: number; readonly ports: string } {
   const block = new RegExp(`^## ${mesh}\n\n\`\`\`yaml\n(?<yaml>[^]*?)^\`\`\``, "mu").exec(PAGE)?.groups?.["yaml"] ?? "";
   const { sidecar, workload } = parse(block) as Values;
   return { user: sidecar.securityContext.runAsUser, ports: Object.values(workload.podAnnotations).join(",") };
 }
 
-/** Nobody listens at the ports that lead to the proxy. Connections of the proxy's user get out. */
+/** Redirects traffic to proxy ports on which nothing listens. Connections of the proxy's user are exempt. */
 const rulesFor = ({ user, ports }: { readonly user: number; readonly ports: string }): string => `
 add table ip mesh
 add chain ip mesh in { type nat hook prerouting priority -100 ; }
@@ -60,13 +60,13 @@ async function startDns(host: Host, peers: readonly Host[]): Promise<string> {
 
 interface Group {
   readonly sidecars: readonly Sidecar[];
-  /** How many the first one sees. */
+  /** Returns the number of voters that the first sidecar reports. */
   members(): Promise<number>;
 }
 
-/** Three sidecars that run as this user. */
+/** Starts three sidecars that run as this user. */
 async function startGroup(mesh: string, user: number): Promise<Group> {
-  const { network, directory, close } = await openWorkshop(NAMES);
+  const { network, directory, close } = await openNetworkSandbox(NAMES);
   onTestFinished(close);
   chmodSync(directory, 0o777);
   const [first] = network.hosts;
@@ -86,7 +86,7 @@ async function startGroup(mesh: string, user: number): Promise<Group> {
       TENURE_HTTP_PORT: "4040",
       TENURE_INSECURE_PEERS: "true",
     };
-    // It may read what only root can: the program lies in a home directory.
+    // Grant root's file access, because the bundle may be in a home directory.
     const rights = ["--inh-caps=+dac_override", "--ambient-caps=+dac_override"];
     const sidecar = new Sidecar(host.name, env, [...host.enter, "setpriv", `--reuid=${user}`, ...rights]);
     onTestFinished(() => sidecar.stop());
@@ -100,15 +100,18 @@ async function startGroup(mesh: string, user: number): Promise<Group> {
   return { sidecars, members };
 }
 
-describe.skipIf(missing !== null)(`captured connections${missing === null ? "" : ` (${missing})`}`, () => {
-  it.each(["Istio", "Linkerd"])("do not keep a group from forming with the values for %s", async (mesh) => {
-    const { members } = await startGroup(mesh, valuesFor(mesh).user);
-    await waitFor(async () => expect(await members()).toBe(NAMES.length), 60_000, 500);
-  });
+describe.skipIf(missing !== null)(
+  `the redirect rules of a service mesh${missing === null ? "" : ` (${missing})`}`,
+  () => {
+    it.each(["Istio", "Linkerd"])("let a group form with the documented values for %s", async (mesh) => {
+      const { members } = await startGroup(mesh, valuesFor(mesh).user);
+      await waitFor(async () => expect(await members()).toBe(NAMES.length), 60_000, 500);
+    });
 
-  it("do so with the usual user, whose connections lead to a proxy that waits", async () => {
-    const { sidecars, members } = await startGroup("Istio", 65_532);
-    await sidecars.at(-1)?.logged(({ code }) => code === "peer_unreachable");
-    expect(await members()).toBe(1);
-  });
-});
+    it("prevent a group from forming with the default user, whose connections are redirected", async () => {
+      const { sidecars, members } = await startGroup("Istio", 65_532);
+      await sidecars.at(-1)?.logged(({ code }) => code === "peer_unreachable");
+      expect(await members()).toBe(1);
+    });
+  },
+);

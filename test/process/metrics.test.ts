@@ -1,4 +1,4 @@
-/** The metrics, probes and logs of real sidecars, through a failover and a handover. */
+/** Tests the metrics, probes and logs of real sidecars, including during a failover and a handover. */
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,8 +12,8 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** Name without labels, and its type. */
-const PROMISED = {
+/** The type of each documented metric. */
+const DOCUMENTED = {
   tenure_is_leader: "gauge",
   tenure_fencing_token: "gauge",
   tenure_lease_remaining_seconds: "gauge",
@@ -45,13 +45,13 @@ async function scrape(member: Sidecar): Promise<Samples> {
 
 function get(samples: Samples, name: string): number {
   const value = samples.get(name);
-  if (value === undefined) throw new Error(`there is no ${name}`);
+  if (value === undefined) throw new Error(`the metric ${name} is missing`);
   return value;
 }
 
 async function connectedGroup(settings: { readonly leaseDuration?: string } = {}): Promise<LocalGroup> {
   const group = await startGroup({ size: 3, ...settings });
-  await group.until("everyone to be connected to everyone", async () => {
+  await group.until("all pods to be connected to each other", async () => {
     const all = await Promise.all(group.members.map(scrape));
     const pulses = all.map((samples) =>
       [...samples].filter(([name, value]) => name.startsWith("tenure_peer_round_trip_seconds_count") && value > 0),
@@ -62,16 +62,16 @@ async function connectedGroup(settings: { readonly leaseDuration?: string } = {}
 }
 
 describe("metrics", () => {
-  it("are all there, with their types, and agree with the answer of /leader", async () => {
+  it("are all exported with their types, and agree with /leader", async () => {
     const group = await connectedGroup({ leaseDuration: "2s" });
     const holder = await group.agreed();
     const { text, headers } = await holder.ops("/metrics");
     expect(headers["content-type"]).toMatch(/^text\/plain; version=0\.0\.4/u);
-    for (const [name, type] of Object.entries(PROMISED)) expect(text).toContain(`# TYPE ${name} ${type}\n`);
-    const [answer, samples] = [await holder.leader(), await scrape(holder)];
+    for (const [name, type] of Object.entries(DOCUMENTED)) expect(text).toContain(`# TYPE ${name} ${type}\n`);
+    const [response, samples] = [await holder.leader(), await scrape(holder)];
     expect(get(samples, "tenure_is_leader")).toBe(1);
-    expect(get(samples, "tenure_fencing_token")).toBe(answer.token);
-    expect(get(samples, "tenure_term")).toBe(answer.term);
+    expect(get(samples, "tenure_fencing_token")).toBe(response.token);
+    expect(get(samples, "tenure_term")).toBe(response.term);
     expect(get(samples, "tenure_lease_remaining_seconds")).toBeGreaterThan(0);
     expect(get(samples, "tenure_lease_remaining_seconds")).toBeLessThan(2);
     expect(get(samples, "tenure_tenures_total")).toBe(1);
@@ -100,13 +100,13 @@ describe("metrics", () => {
     }
   });
 
-  it("tell a failover from a handover, and how long each took", async () => {
+  it("distinguish a failover from a handover, and record the duration of each", async () => {
     const group = await connectedGroup({ leaseDuration: "2s" });
     const first = await group.agreed();
     await first.crash();
     const second = await group.agreed();
     const [witness] = group.othersThan(second);
-    if (witness === undefined) throw new Error("two are left");
+    if (witness === undefined) throw new Error("expected two remaining members");
     const afterCrash = await scrape(witness);
     expect(get(afterCrash, "tenure_failover_duration_seconds_count")).toBe(1);
     const leaderless = get(afterCrash, "tenure_failover_duration_seconds_sum");
@@ -121,7 +121,7 @@ describe("metrics", () => {
     expect(get(afterHandover, "tenure_handover_duration_seconds_count")).toBe(1);
     expect(get(afterHandover, "tenure_failover_duration_seconds_count")).toBe(1);
     expect(get(afterHandover, "tenure_is_leader")).toBe(1);
-    expect(get(afterHandover, 'tenure_elections_total{outcome="won"}'), "it takes none").toBe(0);
+    expect(get(afterHandover, 'tenure_elections_total{outcome="won"}'), "a handover needs no election").toBe(0);
     expect(get(afterHandover, "tenure_term")).toBe(get(afterCrash, "tenure_term"));
     const resigned = await scrape(second);
     expect(get(resigned, "tenure_lease_releases_total")).toBe(1);
@@ -129,12 +129,12 @@ describe("metrics", () => {
     expect(get(resigned, "tenure_is_leader")).toBe(0);
   });
 
-  it("tell what alerts compare with: settings, voters in reach, dates, clocks", async () => {
+  it("export the inputs of the alerts: settings, connected voters, timestamps and clocks", async () => {
     const group = await startGroup({ size: 3, secure: true, leaseDuration: "2s", env: { TENURE_CLOCK_DRIFT: "0.2" } });
     const holder = await group.agreed();
     const [standby, other] = group.othersThan(holder);
-    if (standby === undefined || other === undefined) throw new Error("there are three");
-    await group.until("everyone in reach", async () =>
+    if (standby === undefined || other === undefined) throw new Error("expected three members");
+    await group.until("all voters to be connected", async () =>
       (await holder.metric("tenure_voters_connected")) === 3 ? 1 : null,
     );
     const samples = await scrape(holder);
@@ -152,24 +152,24 @@ describe("metrics", () => {
     expect(get(samples, "tenure_clock_suspended_seconds_total")).toBeLessThan(0.1);
     const [firstAt, first] = [performance.now(), await holder.metric("tenure_clock_monotonic_seconds_total")];
     await other.crash();
-    await group.until("one out of reach", async () =>
+    await group.until("one voter to be disconnected", async () =>
       (await holder.metric("tenure_voters_connected")) === 2 ? 1 : null,
     );
     const [second, secondAt] = [await holder.metric("tenure_clock_monotonic_seconds_total"), performance.now()];
-    // It runs, in seconds; how evenly is a matter of many scrapes.
+    // Check only that the clock advances in seconds. Measuring its rate would take many scrapes.
     expect((second ?? 0) - (first ?? 0)).toBeGreaterThan(0);
     expect((second ?? 0) - (first ?? 0)).toBeLessThanOrEqual((secondAt - firstAt) / 1_000);
   });
 
-  it("show a pause also after a scrape that was given up because of it", async () => {
+  it("report a pause even if it caused a scrape to time out", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "10s", heartbeatInterval: "1s" });
     const holder = await group.agreed();
-    await group.until("the event loop to be watched", async () =>
+    await group.until("the event loop monitor to start", async () =>
       ((await holder.metric("tenure_event_loop_delay_max_seconds")) ?? 0) > 0 ? true : null,
     );
     await holder.pause();
-    const patience = AbortSignal.timeout(1_800);
-    await expect(holder.ops("/metrics", { signal: patience })).rejects.toThrow();
+    const timeout = AbortSignal.timeout(1_800);
+    await expect(holder.ops("/metrics", { signal: timeout })).rejects.toThrow();
     holder.resume();
     expect(await holder.metric("tenure_event_loop_delay_max_seconds")).toBeGreaterThan(0.5);
     expect(await holder.metric("tenure_event_loop_delay_max_seconds")).toBeGreaterThan(0.5);
@@ -177,11 +177,11 @@ describe("metrics", () => {
 });
 
 describe("probes", () => {
-  it("are not ready before there is a group, and live all along", async () => {
+  it("report live but not ready until a group exists", async () => {
     const group = await startGroup({ size: 1, env: { TENURE_GROUP_LEASE_DURATION: "5s" } });
     await group.member("app-0").crash();
     await group.emptyDirectory("app-0");
-    // The lease of the lost group runs on for a while.
+    // The group lease of the lost group remains valid for a while.
     const first = await group.startMember("app-0");
     expect([(await first.ops("/readyz")).status, (await first.ops("/healthz")).status]).toStrictEqual([503, 200]);
     await group.agreed();
@@ -200,9 +200,19 @@ describe("probes", () => {
 
 describe("the log", () => {
   const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/u;
-  const WAY = ["started", "listening", "founded", "holding", "stopping", "draining", "drained", "released", "stopped"];
+  const LIFECYCLE = [
+    "started",
+    "listening",
+    "founded",
+    "holding",
+    "stopping",
+    "draining",
+    "drained",
+    "released",
+    "stopped",
+  ];
 
-  it("is JSON lines with time, level, event and message; tells the way of a tenure, term and token", async () => {
+  it("consists of JSON lines that trace a tenure with its term and token", async () => {
     const group = await startGroup({ size: 1 });
     const holder = await group.agreed();
     const { token, term } = await holder.leader();
@@ -215,21 +225,21 @@ describe("the log", () => {
       expect(line).toMatchObject({ time: expect.stringMatching(ISO_TIME) as string, level: "info" });
       expect(line["message"]).toMatch(/^[a-z].{5,}/u);
     }
-    // By their times: the last line is written at once, and may overtake one that the kernel is still taking.
+    // Sort by time, because the last line is written synchronously and may overtake a pending write.
     const byTime = holder.log.toSorted((a, b) => (String(a["time"]) < String(b["time"]) ? -1 : 0));
-    const way = byTime.filter(({ event = "" }) => WAY.includes(event));
-    expect(way.map(({ event }) => event)).toStrictEqual(WAY);
+    const lifecycle = byTime.filter(({ event = "" }) => LIFECYCLE.includes(event));
+    expect(lifecycle.map(({ event }) => event)).toStrictEqual(LIFECYCLE);
     for (const event of ["holding", "released"]) {
-      expect(way.find((line) => line.event === event)).toMatchObject({ term, token });
+      expect(lifecycle.find((line) => line.event === event)).toMatchObject({ term, token });
     }
   });
 
-  it("does not grow by faults that repeat: many of a kind are one line, or few", async () => {
+  it("collapses repeated faults into a few lines", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const holder = await group.agreed();
     const isFault = ({ event }: LogLine): boolean => event === "fault";
     const before = holder.log.filter(isFault).length;
-    // A peer that is gone is dialled again and again, and a stranger comes a hundred times.
+    // The leader repeatedly redials a crashed peer, and receives a hundred invalid connections.
     const [gone] = group.othersThan(holder);
     await gone?.crash();
     for (let round = 0; round < 100; round += 1) {
@@ -237,7 +247,7 @@ describe("the log", () => {
       await ask({ port: holder.ports.api, path: "/leader", headers: { host: "evil.example" } });
     }
     await holder.logged(({ event, where }) => event === "fault" && where === gone?.name);
-    await group.until("it to be dialled many times", async () =>
+    await group.until("many failed connection attempts", async () =>
       (await holder.faults("peer_unreachable")) > 20 ? true : null,
     );
     expect(await holder.faults("frame_too_large")).toBeGreaterThanOrEqual(1);

@@ -1,4 +1,4 @@
-/** Named locks of real sidecars: a queue over three pods, a pod that is killed, and pods of a released version. */
+/** Tests named locks with real sidecars: queueing across three pods, a leader crash, and mixed versions. */
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { LockResponse, LockListResponse } from "../../src/ports/named-locks.ts";
 import { ask, json } from "../support/http.ts";
@@ -12,30 +12,32 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const put = async ({ ports }: Sidecar, name: string, query = ""): Promise<LockResponse> =>
-  // The lock API's contract.
+  // The lock API guarantees this shape.
   json(await ask({ port: ports.api, method: "PUT", path: `/locks/${name}/leader?${query}` })) as LockResponse;
 
 const resign = async ({ ports }: Sidecar, name: string, client: string): Promise<number> =>
   (await ask({ port: ports.api, method: "POST", path: `/locks/${name}/resign?client=${client}` })).status;
 
-/** Asks until it has the lock. */
+/** Polls until the lock is acquired. */
 const hold = (group: LocalGroup, sidecar: Sidecar, name: string, client: string): Promise<LockResponse> =>
-  group.until(`${client} to have ${name}`, async () => {
-    const answer = await put(sidecar, name, `client=${client}`);
-    return answer.isLeader ? answer : null;
+  group.until(`${client} to acquire ${name}`, async () => {
+    const response = await put(sidecar, name, `client=${client}`);
+    return response.isLeader ? response : null;
   });
 
-describe("a named lock of three pods", () => {
-  it("goes through the queue, and outlives the pod that leads", async () => {
-    // A holder that a busy machine keeps from asking for some seconds keeps its lock.
+describe("a named lock in a group of three", () => {
+  it("passes to the next waiter, and survives a crash of the Raft leader", async () => {
+    // With a long lease, the holder keeps its lock even if a busy machine delays its polls by seconds.
     const group = await startGroup({ size: 3, leaseDuration: "3s" });
     const leader = await group.agreed();
     const [one, other] = group.othersThan(leader);
-    if (one === undefined || other === undefined) throw new Error("there are three");
+    if (one === undefined || other === undefined) throw new Error("expected three members");
     const first = await hold(group, one, "report", "a");
     const { index } = await put(other, "report", "client=b");
     const waiting = put(other, "report", `client=b&index=${index}&wait=1m`);
-    expect(await put(leader, "report", "client=c&try=10s"), "a try is a no").toMatchObject({ name: one.name });
+    expect(await put(leader, "report", "client=c&try=10s"), "a try-lock fails and names the holder").toMatchObject({
+      name: one.name,
+    });
     expect(await resign(one, "report", "a")).toBe(200);
     const second = await waiting;
     expect(second.isLeader).toBe(true);
@@ -52,8 +54,8 @@ describe("a named lock of three pods", () => {
   });
 });
 
-describe("beside pods of a released version", () => {
-  it("there are no named locks until most pods know them", async () => {
+describe("a group with pods of version 0.2.0", () => {
+  it("grants no named locks until a majority supports them", async () => {
     const temporary = await createTemporaryDirectory();
     onTestFinished(() => temporary.remove());
     const old = await unpackProgram("0.2.0", temporary.path);
@@ -61,9 +63,9 @@ describe("beside pods of a released version", () => {
     const group = await createGroup({ size: 3, main: (name) => versions.get(name) ?? old });
     await Promise.all(group.names.map((name) => group.startMember(name)));
     await group.whole();
-    const asked = group.member("app-0");
-    await group.until("it says why", async () => {
-      const { reason } = await put(asked, "report", "client=a");
+    const target = group.member("app-0");
+    await group.until("the reason old-version", async () => {
+      const { reason } = await put(target, "report", "client=a");
       return reason === "old-version" ? true : null;
     });
     for (const name of ["app-2", "app-1"]) {
@@ -74,6 +76,6 @@ describe("beside pods of a released version", () => {
       await group.startMember(name);
       await group.whole();
     }
-    await hold(group, asked, "report", "a");
+    await hold(group, target, "report", "a");
   });
 });

@@ -1,6 +1,7 @@
 /**
- * Pods of released versions are replaced by pods of this one, and back, as a StatefulSet does it: one at a time, the
- * highest ordinal first, and the next when it is ready. A journal of all answers checks that no two tenures overlap.
+ * Replaces pods of released versions with pods of the current version, and back, as a StatefulSet does: one at a time,
+ * starting with the highest ordinal and waiting for readiness. A journal of all responses verifies that no two tenures
+ * overlap.
  */
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -22,11 +23,11 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-type Version = Released | "this one";
-/** Protocol 2. It takes no settings of later versions. */
+type Version = Released | "current";
+/** Uses peer protocol 2, and rejects the settings of later versions. */
 const FIRST = "0.1.0-cf04f66";
 const COMMAND_OF_FIRST = ["env", "-u", "TENURE_GROUP_LEASE", "-u", "TENURE_APPLICATION_TIMEOUT", "TENURE_REPLICAS=3"];
-/** Protocol 4, as today. */
+/** Uses peer protocol 4, like the current version. */
 const SECOND = "0.1.0-dfe0d0e";
 const LATER = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] as const;
 const ALL: readonly Released[] = [FIRST, SECOND, ...LATER];
@@ -56,7 +57,7 @@ class Pods {
     const group = await createGroup({
       size,
       secure,
-      main: (name) => programs.get(versions.get(name) ?? "this one") ?? MAIN,
+      main: (name) => programs.get(versions.get(name) ?? "current") ?? MAIN,
       command: (name) => (versions.get(name) === FIRST ? COMMAND_OF_FIRST : []),
       env: { TENURE_SIGTERM: "handover" },
     });
@@ -87,7 +88,7 @@ class Pods {
   }
 
   async replace(name: string, version: Version): Promise<void> {
-    // To the first version, SIGTERM said that the application had stopped.
+    // The first version treated SIGTERM as confirmation that the application had stopped.
     if (this.#versions.get(name) === FIRST) this.journal.confirmed((await this.group.member(name).leader()).token);
     await this.terminate(name);
     await this.group.emptyDirectory(name);
@@ -99,7 +100,7 @@ class Pods {
     for (const name of this.group.names.toReversed()) await this.replace(name, version);
   }
 
-  /** The token of a holder that is there now. */
+  /** Waits for a leader and returns its token. */
   async token(): Promise<number> {
     return (await (await this.group.holder()).leader()).token ?? expect.fail("a holder has a token");
   }
@@ -114,40 +115,36 @@ it("covers every recorded release", () => {
   expect(ALL).toEqual(VERSIONS);
 });
 
-/** Ten rollouts: half a minute, and longer on a busy machine. */
+/** Ten rollouts take half a minute, and longer on a busy machine. */
 const ROLLS_MS = 300_000;
 
-it(
-  "pods of each release since dfe0d0e are replaced, and come back: one group all the time",
-  { timeout: ROLLS_MS },
-  async () => {
-    const pods = await Pods.create();
-    await pods.startAll("this one");
-    const { groupId } = await (await pods.group.holder()).cluster();
-    let token = await pods.token();
-    for (const version of ALL.slice(1)
-      .toReversed()
-      .flatMap<Version>((each) => [each, "this one"])) {
-      await pods.roll(version);
-      expect(await pods.token()).toBeGreaterThan(token);
-      token = await pods.token();
-    }
-    expect((await (await pods.group.holder()).cluster()).groupId).toBe(groupId);
-    await pods.check();
-  },
-);
+it("rolling updates to and from each release since dfe0d0e preserve the group", { timeout: ROLLS_MS }, async () => {
+  const pods = await Pods.create();
+  await pods.startAll("current");
+  const { groupId } = await (await pods.group.holder()).cluster();
+  let token = await pods.token();
+  for (const version of ALL.slice(1)
+    .toReversed()
+    .flatMap<Version>((each) => [each, "current"])) {
+    await pods.roll(version);
+    expect(await pods.token()).toBeGreaterThan(token);
+    token = await pods.token();
+  }
+  expect((await (await pods.group.holder()).cluster()).groupId).toBe(groupId);
+  await pods.check();
+});
 
 describe("pods of dfe0d0e", () => {
-  it("are one of two beside this version, also after the image was set back in a running pod", async () => {
+  it("form a two-pod group with the current version, even after an in-place downgrade", async () => {
     const pods = await Pods.create(false, 2);
-    await pods.start("app-0", "this one");
+    await pods.start("app-0", "current");
     await pods.start("app-1", SECOND);
     await pods.group.agreed();
     for (const [name, version] of [
-      ["app-1", "this one"],
+      ["app-1", "current"],
       ["app-0", SECOND],
       ["app-1", SECOND],
-      ["app-0", "this one"],
+      ["app-0", "current"],
     ] as const) {
       const token = await pods.token();
       await pods.group.member(name).crash();
@@ -158,10 +155,10 @@ describe("pods of dfe0d0e", () => {
     await pods.check();
   });
 
-  it("keep their directory when only the image changes, and are the same members, forth and back", async () => {
+  it("keep their data and identity through an in-place upgrade and downgrade", async () => {
     const pods = await Pods.create();
     await pods.startAll(SECOND);
-    for (const version of ["this one", SECOND] as const) {
+    for (const version of ["current", SECOND] as const) {
       for (const name of pods.group.names) {
         const before = await incarnationOf(pods.group.member(name));
         await pods.group.member(name).crash();
@@ -175,7 +172,7 @@ describe("pods of dfe0d0e", () => {
 });
 
 describe.each(LATER)("a pod of %s", (version) => {
-  it("opens the directory of this version, also after the lease was made shorter", async () => {
+  it("opens a data directory of the current version, even after the lease duration was reduced", async () => {
     const pods = await Pods.create(false, 1);
     const storage = await openDiskStorage({ directory: pods.group.dataDir("app-0"), observer: NOBODY });
     await storage.load();
@@ -190,10 +187,10 @@ describe.each(LATER)("a pod of %s", (version) => {
 });
 
 describe("pods of cf04f66", () => {
-  it("are replaced although nobody of them talks to this version, which has been here before", async () => {
+  it("are replaced despite their incompatible protocol, even if the current version ran before", async () => {
     const pods = await Pods.create();
-    // It leaves a released object behind.
-    await pods.start("app-0", "this one");
+    // This leaves a released group lease behind.
+    await pods.start("app-0", "current");
     const first = await pods.token();
     await pods.terminate("app-0");
     await pods.group.emptyDirectory("app-0");
@@ -201,34 +198,34 @@ describe("pods of cf04f66", () => {
     await pods.startAll(FIRST);
     const old = await pods.token();
     expect(old).toBeGreaterThan(first);
-    // Back, half-way.
-    for (const version of ["this one", FIRST] as const) await pods.replace("app-2", version);
+    // Start the upgrade and roll it back halfway.
+    for (const version of ["current", FIRST] as const) await pods.replace("app-2", version);
     for (const name of ["app-2", "app-1"]) {
-      await pods.replace(name, "this one");
+      await pods.replace(name, "current");
       expect((await pods.group.member(name).cluster()).trouble).toContain("another version of tenure");
     }
-    expect((await (await pods.group.holder()).leader()).self, "the last one of them").toBe("app-0");
+    expect((await (await pods.group.holder()).leader()).self, "the last old pod leads").toBe("app-0");
     await pods.terminate("app-0");
     const endedMs = performance.now();
     await pods.group.emptyDirectory("app-0");
-    await pods.start("app-0", "this one");
+    await pods.start("app-0", "current");
     expect(await pods.token()).toBeGreaterThan(old);
     expectWithin("bootstrapping the new group", performance.now() - endedMs, 10_000);
     await pods.ready("app-0");
     await pods.check();
   });
 
-  it("are not replaced any further while a new pod cannot read the group lease", async () => {
+  it("are not replaced further while a new pod cannot read the group lease", async () => {
     const pods = await Pods.create();
     await pods.startAll(FIRST);
-    // A file where a directory belongs.
+    // Put a file where the group lease directory belongs.
     const lease = join(pods.group.directory, "group");
     await writeFile(lease, "");
     await pods.terminate("app-2");
     await pods.group.emptyDirectory("app-2");
-    await pods.start("app-2", "this one");
+    await pods.start("app-2", "current");
     const member = pods.group.member("app-2");
-    await pods.group.until("the others to be heard", async () =>
+    await pods.group.until("the incompatible peers to be detected", async () =>
       (await member.cluster()).trouble?.includes("another version of tenure") === true ? true : null,
     );
     expect((await member.ops("/readyz")).status).toBe(503);
@@ -236,35 +233,35 @@ describe("pods of cf04f66", () => {
     await pods.ready("app-2");
   });
 
-  it("are heard where neither end trusts the certificate of the other", async () => {
+  it("are detected even if neither side trusts the other's certificate", async () => {
     const pods = await Pods.create(true);
     await pods.startAll(FIRST);
     const other = await makeCa();
     await writeTlsDir(pods.group.tlsDir("app-2"), other, await issue(other, { dnsNames: [`app-2.${SERVICE}`] }));
-    await pods.replace("app-2", "this one");
+    await pods.replace("app-2", "current");
     expect((await pods.group.member("app-2").cluster()).trouble).toContain("app-0, app-1");
   });
 
-  it("come back after this version: the first one waits for the others, and keeps nobody from the lock", async () => {
+  it("do not block the current version from leading during a rollback", async () => {
     const pods = await Pods.create();
-    await pods.startAll("this one");
+    await pods.startAll("current");
     await pods.terminate("app-2");
     const token = await pods.token();
     await pods.group.emptyDirectory("app-2");
     await pods.start("app-2", FIRST);
     await pods.group.member("app-2").logged(({ event }) => event === "formationWaiting");
-    // It cannot hold, so it does not keep the others from a new group.
+    // The old pod cannot lead alone, so it must not prevent the others from bootstrapping a new group.
     for (const name of ["app-0", "app-1"]) await pods.terminate(name);
-    for (const name of ["app-0", "app-1"]) await pods.start(name, "this one");
+    for (const name of ["app-0", "app-1"]) await pods.start(name, "current");
     expect(await pods.token()).toBeGreaterThan(token);
-    await pods.replace("app-2", "this one");
+    await pods.replace("app-2", "current");
     await pods.check();
   });
 
-  it("leave a directory that is opened, and a larger token follows", async () => {
+  it("leave a data directory from which the current version continues with higher tokens", async () => {
     const pods = await Pods.create();
     await copyDirectory(FIRST, pods.group.dataDir("app-0"));
-    await pods.start("app-0", "this one");
+    await pods.start("app-0", "current");
     expect(await pods.token()).toBeGreaterThan(261_648_534_770_556);
     expect(await incarnationOf(pods.group.member("app-0"))).toBe("aa36235e3ae983709aa3a2c9e71da8f6");
   });

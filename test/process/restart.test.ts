@@ -1,6 +1,6 @@
 /**
- * Real sidecars that come back: all of them, one with its data directory, one without. A restarted member waits until
- * any promise that it may have made has ended.
+ * Restarts real sidecars: the whole group, one member with its data directory, and one without. A restarted member
+ * waits until any promise that it may have made has expired.
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
@@ -15,21 +15,23 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-/** When the process said that it had started, before it read its clock for the first promise; on CLOCK_MONOTONIC. */
+/**
+ * Returns when the process logged its start, on CLOCK_MONOTONIC. This precedes the clock reading for its first promise.
+ */
 async function startedAtMs(member: Sidecar): Promise<number> {
   const line = await member.logged(({ event }) => event === "started");
   return Date.parse(String(line["time"])) - Date.now() + monotonicMs();
 }
 
-/** One after the other: together they would say "holder" and "no holder" of different moments. */
+/** Returns the leader's token, or throws if this pod is not the leader. */
 async function tokenOf(holder: Sidecar): Promise<number> {
   const { token } = await holder.leader();
-  if (token === null) throw new Error(`${holder.name} does not hold`);
+  if (token === null) throw new Error(`${holder.name} is not the leader`);
   return token;
 }
 
-describe("a group that is killed as a whole", () => {
-  it("comes back as the same group, waits out the promises it may have made, and has a larger token", async () => {
+describe("a group whose pods are all killed", () => {
+  it("restarts as the same group, waits for earlier promises to expire, and issues a higher token", async () => {
     const group = await startGroup({ size: 3 });
     const first = await group.agreed();
     const token = await tokenOf(first);
@@ -38,15 +40,15 @@ describe("a group that is killed as a whole", () => {
 
     await Promise.all(group.names.map((name) => group.startMember(name)));
     const second = await group.holder();
-    const answer = await second.leader();
+    const response = await second.leader();
     const after = await second.cluster();
     expect(after.groupId).toBe(before.groupId);
     expect(after.members.map(({ id }) => id)).toStrictEqual(before.members.map(({ id }) => id));
-    expect(answer.token).toBeGreaterThan(token);
-    // Two promises at least were waited out, and the later of two is not earlier than the second of three.
+    expect(response.token).toBeGreaterThan(token);
+    // A quorum of two waited out its promises, and the later of any two starts is no earlier than the second of three.
     const starts = (await Promise.all(group.members.map(startedAtMs))).toSorted((a, b) => a - b);
     const CLOCK_STEP_MS = 2;
-    expect(answeredAtMs(answer)).toBeGreaterThan((starts[1] ?? Infinity) + LEASE_MS - CLOCK_STEP_MS);
+    expect(answeredAtMs(response)).toBeGreaterThan((starts[1] ?? Infinity) + LEASE_MS - CLOCK_STEP_MS);
   });
 });
 
@@ -70,17 +72,19 @@ describe("a group that has exhausted the fixed token range of versions before 0.
   });
 });
 
-describe("a member that comes back with its directory", () => {
-  it("is the same incarnation, while the holder keeps its tenure", async () => {
+describe("a member that restarts with its data directory", () => {
+  it("keeps its incarnation, and the leader keeps its tenure", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const holder = await group.agreed();
     const token = await tokenOf(holder);
     const [follower] = group.othersThan(holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     const before = await incarnationOf(follower);
     await follower.crash();
     const back = await group.startMember(follower.name);
-    await group.until("it to follow again", async () => ((await back.leader()).reason === "follower" ? true : null));
+    await group.until("the member to become a follower", async () =>
+      (await back.leader()).reason === "follower" ? true : null,
+    );
     expect(await incarnationOf(back)).toBe(before);
     await group.until("no trouble", async () => ((await holder.cluster()).trouble === null ? true : null));
     expect(await tokenOf(holder)).toBe(token);
@@ -89,35 +93,37 @@ describe("a member that comes back with its directory", () => {
   });
 });
 
-describe("a member that comes back with an empty directory", () => {
-  it("is another incarnation, taken in by the holder, which keeps its tenure", async () => {
+describe("a member that restarts with an empty data directory", () => {
+  it("is admitted as a new incarnation, and the leader keeps its tenure", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
     const holder = await group.agreed();
     const token = await tokenOf(holder);
     const [follower] = group.othersThan(holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     const before = await incarnationOf(follower);
-    const reborn = await rebirth(group, follower);
-    const id = await incarnationOf(reborn);
+    const replacement = await replace(group, follower);
+    const id = await incarnationOf(replacement);
     expect(id).not.toBe(before);
-    await group.until("the new incarnation in the place of the old one", async () => {
+    await group.until("the new incarnation to replace the old one", async () => {
       const { members } = await holder.cluster();
       const isIn = members.length === 3 && members.some((member) => member.id === id && member.voter);
       return isIn && members.every((member) => member.id !== before) ? true : null;
     });
-    await group.until("it to be ready", async () => ((await reborn.ops("/readyz")).status === 200 ? true : null));
-    expect(await reborn.leader()).toMatchObject({ isLeader: false, name: holder.name, reason: "follower" });
+    await group.until("the member to be ready", async () =>
+      (await replacement.ops("/readyz")).status === 200 ? true : null,
+    );
+    expect(await replacement.leader()).toMatchObject({ isLeader: false, name: holder.name, reason: "follower" });
     expect(await tokenOf(holder)).toBe(token);
   });
 
-  it("does not vote as the old one: with one more gone there is no holder, until that one is back", async () => {
+  it("cannot vote as its old incarnation, so a second failure leaves no leader until that pod returns", async () => {
     const group = await startGroup({ size: 3 });
     const holder = await group.agreed();
     const token = await tokenOf(holder);
     const [follower, survivor] = group.othersThan(holder);
-    if (follower === undefined || survivor === undefined) throw new Error("there are three");
+    if (follower === undefined || survivor === undefined) throw new Error("expected three members");
     await holder.crash();
-    const reborn = await rebirth(group, follower);
+    const replacement = await replace(group, follower);
     const refusals = (): Promise<number | null> => survivor.metric('tenure_elections_total{outcome="refused"}');
     const alone = (await refusals()) ?? 0;
     await group.until("several elections without a majority", async () => {
@@ -126,16 +132,16 @@ describe("a member that comes back with an empty directory", () => {
       return ((await refusals()) ?? 0) > alone + 5 ? true : null;
     });
     expect(await survivor.leader()).toMatchObject({ isLeader: false, name: null, reason: "no-quorum" });
-    expect(await reborn.leader()).toMatchObject({ isLeader: false, term: 0, name: null, reason: "joining" });
-    expect((await reborn.ops("/readyz")).status, "it is in no committed configuration").toBe(503);
+    expect(await replacement.leader()).toMatchObject({ isLeader: false, term: 0, name: null, reason: "joining" });
+    expect((await replacement.ops("/readyz")).status, "the pod is not in a committed configuration").toBe(503);
 
     await group.startMember(holder.name);
     const next = await group.holder();
     expect(await tokenOf(next)).toBeGreaterThan(token);
-    expect(next.name).not.toBe(reborn.name);
+    expect(next.name).not.toBe(replacement.name);
   });
 
-  async function rebirth(group: LocalGroup, member: Sidecar): Promise<Sidecar> {
+  async function replace(group: LocalGroup, member: Sidecar): Promise<Sidecar> {
     if (member.running) await member.crash();
     await group.emptyDirectory(member.name);
     return group.startMember(member.name);

@@ -1,4 +1,4 @@
-/** Three pods with the same scheduled job, by each scheduler that has a place for a lock: each run happens in one. */
+/** Runs the same scheduled job in three pods with each supported scheduler. Each run must happen in only one pod. */
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { runCoordinator } from "../../clients/typescript/src/index.ts";
@@ -13,18 +13,18 @@ import { waitFor } from "../support/timeout.ts";
 
 retryTimeouts();
 
-/** The examples have a job of every 2 s. */
+/** The examples schedule their job every 2 s. */
 const INTERVAL_MS = 2_000;
-/** Three applications of Spring on a busy machine. */
+/** Long enough to start three Spring applications on a busy machine. */
 const START_MS = 90_000;
-/** By how much a timer may be early. */
+/** The tolerance for a timer that fires early. */
 const EARLY_MS = 100;
 const RUN = /(?<at>\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d[.,\d]*Z?).*(?:writes the report|Sending due task report)/gu;
 
 const runsOf = ({ said }: Singleton): readonly number[] =>
   [...said.matchAll(RUN)].map(({ groups }) => Date.parse(groups?.["at"]?.replace(",", ".") ?? ""));
 
-describe("a scheduled job of three pods runs in one, and goes on when that is killed", () => {
+describe("a job that is scheduled in three pods runs in only one, and continues when that pod is killed", () => {
   let group: LocalGroup;
   beforeAll(async () => {
     group = await LocalGroup.start({ size: 3, leaseDuration: "2s" });
@@ -54,11 +54,11 @@ describe("a scheduled job of three pods runs in one, and goes on when that is ki
     await killed.exited;
     const runsElsewhere = (): number => schedulers.flatMap((each) => (each === killed ? [] : runsOf(each))).length;
     const before = runsElsewhere();
-    await group.until("it to run elsewhere", () => runsElsewhere() > before + 1 || null);
+    await group.until("the job to run in another pod", () => runsElsewhere() > before + 1 || null);
   });
 });
 
-it("a task of node-cron without a name runs nowhere, and not in every pod", async () => {
+it("an unnamed node-cron task is rejected instead of running in every pod", async () => {
   const run = runCoordinator.shouldRun(`${randomUUID()}:${new Date().toISOString()}`);
   await expect(run).rejects.toThrow("without a name");
 });

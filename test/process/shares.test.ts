@@ -1,4 +1,6 @@
-/** Shares of real sidecars: 64 locks over three pods, and a leader of version 0.3.0, which knows none. */
+/**
+ * Tests shares with real sidecars: 64 partitions across three pods, and a 0.3.0 leader that does not support shares.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { ask, json } from "../support/http.ts";
@@ -14,23 +16,23 @@ const headers = { "content-type": "application/json" };
 
 const share = async ({ ports }: Sidecar, query = "client=a"): Promise<ShareResponse> => {
   const body = '{"of":64}';
-  // The lock API's contract.
+  // The lock API guarantees this shape.
   return json(
     await ask({ port: ports.api, method: "PUT", path: `/shares/orders?${query}`, headers, body }),
   ) as ShareResponse;
 };
 
-it("64 locks are spread over three pods, and those that are wanted move when they are given back", async () => {
+it("64 partitions are rebalanced across three pods as their holders release the revoked ones", async () => {
   const group = await startGroup({ size: 3, leaseDuration: "3s" });
   const leader = await group.agreed();
   const [one, other] = group.othersThan(leader);
-  if (one === undefined || other === undefined) throw new Error("there are three");
+  if (one === undefined || other === undefined) throw new Error("expected three members");
   const countsOf = async (pods: readonly Sidecar[]): Promise<readonly number[]> =>
     (await Promise.all(pods.map((pod) => share(pod)))).map(({ locks }) => locks.length);
   await group.until("two pods to have shares", async () => (await countsOf([leader, one])).join() === "32,32" || null);
   const { index } = await share(leader);
   const waiting = share(leader, `client=a&index=${index}&wait=1m`);
-  await group.until("the third one to have a share", async () => {
+  await group.until("the third pod to have a share", async () => {
     for (const pod of [leader, one]) {
       const { locks } = await share(pod);
       for (const { name, token } of locks.filter(({ wanted }) => wanted)) {
@@ -41,18 +43,18 @@ it("64 locks are spread over three pods, and those that are wanted move when the
     }
     return (await share(other)).locks.length === 21 || null;
   });
-  expect((await waiting).index, "a long poll hears of it").toBeGreaterThan(index);
+  expect((await waiting).index, "the rebalance ends a long poll").toBeGreaterThan(index);
   const { locks } = json(await ask({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
   expect(locks?.filter(({ holder }) => holder === other.name)).toHaveLength(21);
   expect(locks).toHaveLength(64);
 });
 
-it("a process keeps its share under a leader of version 0.3.0, and a new one hears why it gets none", async () => {
+it("under a 0.3.0 leader, an existing process keeps its share and a new process gets old-version", async () => {
   const temporary = await createTemporaryDirectory();
   onTestFinished(() => temporary.remove());
   const old = await unpackProgram("0.3.0", temporary.path);
   const group = await createGroup({ size: 3, leaseDuration: "3s", main: (name) => (name === "app-0" ? MAIN : old) });
-  const asked = await group.startMember("app-0");
+  const target = await group.startMember("app-0");
   await Promise.all(["app-1", "app-2"].map((name) => group.startMember(name)));
   await group.whole();
   const lead = async (name: string): Promise<void> => {
@@ -65,14 +67,14 @@ it("a process keeps its share under a leader of version 0.3.0, and a new one hea
     });
   };
   await lead("app-0");
-  const { locks } = await group.until("it to have all", async () => {
-    const answer = await share(asked);
-    return answer.locks.length === 64 ? answer : null;
+  const { locks } = await group.until("the process to hold all partitions", async () => {
+    const response = await share(target);
+    return response.locks.length === 64 ? response : null;
   });
   await lead("app-1");
   const until = performance.now() + 8_000;
   while (performance.now() < until) {
-    expect((await share(asked)).locks).toEqual(locks);
+    expect((await share(target)).locks).toEqual(locks);
   }
-  expect(await share(asked, "client=b")).toMatchObject({ locks: [], reason: "old-version" });
+  expect(await share(target, "client=b")).toMatchObject({ locks: [], reason: "old-version" });
 });

@@ -1,6 +1,6 @@
 /**
- * The disk storage under real faults: a killed process, a failed fsync, a full disk. They need strace and a tmpfs;
- * without them, tests are skipped. test/unit/storage/crash.test.ts has the same faults in memory.
+ * Tests the disk storage under real faults: a killed process, a failed fsync and a full disk. The tests are skipped if
+ * strace or tmpfs is unavailable. test/unit/storage/crash.test.ts covers the same faults in memory.
  */
 import { type ChildProcessByStdio, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -42,14 +42,14 @@ async function load(observer: StorageObserver = NOBODY): Promise<StoredState> {
   }
 }
 
-/** One thread does all syncs, so that strace's count of them, which is per thread, is the storage's. */
+/** One thread performs all syncs, because strace counts system calls per thread. */
 const ONE_THREAD = { ...process.env, UV_THREADPOOL_SIZE: "1" };
 
 /** Why strace cannot be used here, or null. */
-function straceTrouble(): string | null {
+function missingStrace(): string | null {
   const probe = spawnSync("strace", ["-f", "-qq", "-e", "trace=fsync", "-o", "/dev/null", "true"]);
   if (probe.error !== undefined) return "needs strace";
-  return probe.status === 0 ? null : "needs strace with the right to trace";
+  return probe.status === 0 ? null : "needs strace with ptrace permission";
 }
 
 async function underStrace(inject: string, appends: number): Promise<readonly Line[]> {
@@ -71,7 +71,7 @@ describe("a data directory in use", () => {
     return child;
   }
 
-  it("is refused to a second process until the first is gone, even by SIGKILL", async () => {
+  it("cannot be opened by a second process until the first exits, even through SIGKILL", async () => {
     const holder = await startHolder();
     const gone = once(holder, "exit");
     try {
@@ -92,9 +92,9 @@ describe("a data directory in use", () => {
 });
 
 describe("a failed sync", () => {
-  it("ends the storage in an append: that call and the next reject, and nothing is tried again", async (context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it("during an append rejects that call and the next, without a retry", async (context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const lines = await underStrace("fdatasync:error=EIO:when=3+", 9);
     expect(lines).toMatchObject([
       { done: "load" },
@@ -104,13 +104,13 @@ describe("a failed sync", () => {
       { failed: "append 3 again", code: "storage_sync_failed" },
     ]);
     expect(lines[3]?.message).toContain("EIO");
-    // Written and not synced: the next process may find it or not, and here the page cache has it.
+    // The third entry was written but not synced, so it may or may not survive. Here the page cache still has it.
     expect((await load()).entries).toHaveLength(3);
   });
 
-  it("is final even when the disk is well again at once", async (context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it("is permanent even if the disk recovers immediately", async (context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const lines = await underStrace("fdatasync:error=EIO:when=2", 9);
     expect(lines.slice(2)).toMatchObject([
       { failed: "append 2", code: "storage_sync_failed" },
@@ -118,19 +118,19 @@ describe("a failed sync", () => {
     ]);
   });
 
-  it.for([1, 2, 3, 4, 5])("ends the storage at sync %i of its beginning", async (nth, context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+  it.for([1, 2, 3, 4, 5])("fails the load if it is sync number %i during initialization", async (nth, context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     await mkdir(directory);
     const lines = await underStrace(`fsync:error=EIO:when=${nth}`, 1);
     expect(lines).toMatchObject([{ failed: "load", code: "storage_sync_failed" }]);
   });
 });
 
-describe("a process killed in a sync", () => {
-  it("has every append that it was told of", async (context) => {
-    const trouble = straceTrouble();
-    context.skip(trouble !== null, trouble ?? "");
+describe("a process that is killed during a sync", () => {
+  it("retains every acknowledged append", async (context) => {
+    const skipReason = missingStrace();
+    context.skip(skipReason !== null, skipReason ?? "");
     const lines = await underStrace("fdatasync:signal=KILL:when=6", 20);
     expect(lines.at(-1)).toStrictEqual({ done: "append 5" });
     const found = (await load()).entries.length;
@@ -139,14 +139,14 @@ describe("a process killed in a sync", () => {
 });
 
 describe("a full disk", () => {
-  it("ends the storage with its reason, and what was acknowledged is there", async (context) => {
+  it("fails the storage with a clear error, and retains every acknowledged append", async (context) => {
     await mkdir(directory);
     const mount = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "none", directory]);
-    context.skip(mount.status !== 0, "needs root, to mount a tmpfs");
+    context.skip(mount.status !== 0, "needs root to mount a tmpfs");
     try {
       const acknowledged = await fillDisk();
       const { length } = await readFile(join(directory, "wal"));
-      // Loading writes the log again, which needs room. A larger disk shows what is there.
+      // Loading rewrites the WAL, which needs free space, so enlarge the disk to inspect its contents.
       await expect(load()).rejects.toMatchObject({ code: "storage_unreadable", message: FULL });
       execFileSync("mount", ["-o", "remount,size=1m", directory]);
       const cuts: number[] = [];
@@ -167,7 +167,7 @@ describe("a full disk", () => {
     let acknowledged = 0;
     const fill = async (): Promise<never> => {
       for (;;) {
-        // Longer than a page, so that the last write is a short one.
+        // Use entries larger than a page, so that the last write is partial.
         const entries = [entryOfLength(acknowledged + 1, 1, 5_000)];
         await storage.append({ hardState: hardState(1), entries });
         acknowledged += 1;

@@ -1,4 +1,4 @@
-/** Attackers without a certificate against a real group with a lease of 2 s: its holder keeps its tenure throughout. */
+/** Attacks a real group from clients without a valid certificate. With a 2 s lease, the leader must keep its tenure. */
 import { connect as connectTcp } from "node:net";
 import { connect, createServer } from "node:tls";
 import type { TLSSocket } from "node:tls";
@@ -8,7 +8,7 @@ import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { costlyChain } from "../support/costly-chain.ts";
 import { LocalGroup, SERVICE } from "../support/local-group.ts";
 import { ask } from "../support/http.ts";
-import { startStrangers } from "./support/strangers.ts";
+import { startFlood } from "./support/strangers.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -16,17 +16,17 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const MIB = 2 ** 20;
-/** What the chart gives the container. */
+/** The chart's memory limit for the container. */
 const MEMORY_LIMIT_MIB = 256;
-/** Of the chart's liveness probe. */
+/** The timeout of the chart's liveness probe. */
 const PROBE_TIMEOUT_MS = 5_000;
 const PROBE_INTERVAL_MS = 500;
 const ATTACK_MS = 5_000;
-/** For a long run at 1 MB/s: `STRANGERS_SECONDS=600 npm test -- process/strangers`. It needs a core for itself. */
-const SECONDS = process.env["STRANGERS_SECONDS"];
-const ALL_AT_ONCE_MS = 1_000 * Number(SECONDS ?? 15);
+/** For a long run at 1 MB/s, which needs a dedicated core: `FLOOD_SECONDS=600 npm test -- process/unauthenticated`. */
+const SECONDS = process.env["FLOOD_SECONDS"];
+const FLOOD_MS = 1_000 * Number(SECONDS ?? 15);
 const BYTES_PER_SECOND = SECONDS === undefined ? 250_000 : 1_000_000;
-/** 70 CAs take 93 KB, 5 fit into what a peer may send. */
+/** A chain of 70 CAs takes 93 KB. A chain of 5 fits within the limit on what a peer may send. */
 const CHAINS = [70, 5] as const;
 
 let group: LocalGroup;
@@ -43,66 +43,66 @@ async function guardOf(): Promise<TenureGuard> {
   return guard;
 }
 
-describe("a chain of certificates that takes long to check does not cost the lease", () => {
-  it.for(CHAINS)("when strangers present one of %i CAs at the peer port, again and again", async (length) => {
+describe("a certificate chain that is expensive to validate does not cost the leader its lease", () => {
+  it.for(CHAINS)("when clients repeatedly present %i CAs on the peer port", async (length) => {
     const guard = await guardOf();
     const { peers } = guard.holder.ports;
-    const over = new AbortController();
-    const strangers = Array.from({ length: 20 }, async (_, at) => {
+    const done = new AbortController();
+    const intruders = Array.from({ length: 20 }, async (_, at) => {
       const { certPem: cert, keyPem: key } = costlyChain(length);
-      while (!over.signal.aborted) {
+      while (!done.signal.aborted) {
         const socket = connectTcp({ host: "127.0.0.1", port: peers, localAddress: `127.0.0.${2 + (at % 4)}` });
         await ended(connect({ socket, cert, key, rejectUnauthorized: false }));
       }
     });
-    // A peer is let in meanwhile.
+    // A real peer must still be able to connect during the attack.
     const [follower] = group.othersThan(guard.holder);
     await follower?.crash();
     await group.startMember(follower?.name ?? "");
     await group.agreed();
     await delay(ATTACK_MS);
-    over.abort();
-    await Promise.all(strangers);
-    expect(await guard.complaints()).toStrictEqual([]);
+    done.abort();
+    await Promise.all(intruders);
+    expect(await guard.problems()).toStrictEqual([]);
   });
 
-  it.for(CHAINS)("when a stranger presents one of %i CAs at the address of a peer", async (length) => {
+  it.for(CHAINS)("when an impostor presents %i CAs at a peer's address", async (length) => {
     const guard = await guardOf();
     const [follower] = group.othersThan(guard.holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     const { certPem: cert, keyPem: key } = costlyChain(length);
     let calls = 0;
-    const stranger = createServer({ cert, key }, (socket) => socket.destroy());
-    stranger.on("connection", () => (calls += 1));
-    stranger.on("tlsClientError", () => undefined);
-    onTestFinished(() => void stranger.close());
-    // As when the address of a pod that is gone is given to another one.
+    const intruder = createServer({ cert, key }, (socket) => socket.destroy());
+    intruder.on("connection", () => (calls += 1));
+    intruder.on("tlsClientError", () => undefined);
+    onTestFinished(() => void intruder.close());
+    // This simulates the address of a deleted pod being reassigned to another pod.
     const port = follower.ports.peers;
     await follower.crash();
-    await new Promise<void>((resolve) => stranger.listen(port, "127.0.0.1", resolve));
+    await new Promise<void>((resolve) => intruder.listen(port, "127.0.0.1", resolve));
     await delay(ATTACK_MS);
     expect(calls).toBeGreaterThan(5);
     await group.startMember(follower.name);
     await group.agreed();
-    expect(await guard.complaints()).toStrictEqual([]);
+    expect(await guard.problems()).toStrictEqual([]);
   });
 });
 
-describe("everything that strangers and a lying DNS server can do at once", () => {
+describe("a combined attack by unauthenticated clients and a malicious DNS server", () => {
   it(
-    `costs neither the lease nor a probe nor memory, for ${ALL_AT_ONCE_MS / 1_000} s`,
+    `causes no lease loss, probe failure or memory exhaustion in ${FLOOD_MS / 1_000} s`,
     async () => {
       const guard = await guardOf();
       const { holder } = guard;
       const [follower] = group.othersThan(holder);
-      if (follower === undefined) throw new Error("there are three");
+      if (follower === undefined) throw new Error("expected three members");
       await follower.crash();
       const impostor = { host: "127.0.0.9", port: follower.ports.peers };
-      lieAbout(follower.name, impostor);
-      const strangers = startStrangers({ ...holder.ports, impostor, bytesPerSecond: BYTES_PER_SECOND });
-      onTestFinished(async () => void (await strangers.terminate()));
+      poisonDns(follower.name, impostor);
+      const intruders = startFlood({ ...holder.ports, impostor, bytesPerSecond: BYTES_PER_SECOND });
+      onTestFinished(async () => void (await intruders.terminate()));
 
-      const endMs = performance.now() + ALL_AT_ONCE_MS;
+      const endMs = performance.now() + FLOOD_MS;
       const worst = { probeMs: 0, mib: 0 };
       while (performance.now() < endMs) {
         for (const path of ["/healthz", "/readyz", "/metrics"]) {
@@ -113,18 +113,18 @@ describe("everything that strangers and a lying DNS server can do at once", () =
         worst.mib = Math.max(worst.mib, (await holder.residentBytes()) / MIB);
         await delay(PROBE_INTERVAL_MS);
       }
-      await guard.look();
-      expect(await guard.complaints()).toStrictEqual([]);
+      await guard.awaitPoll();
+      expect(await guard.problems()).toStrictEqual([]);
       expect(worst.mib).toBeLessThan(MEMORY_LIMIT_MIB);
       expectWithin("the slowest probe", worst.probeMs, PROBE_TIMEOUT_MS);
       if (SECONDS !== undefined) console.log(worst);
     },
-    ALL_AT_ONCE_MS + 60_000,
+    FLOOD_MS + 60_000,
   );
 });
 
-/** Many records, each with as many addresses as an answer holds. */
-function lieAbout(name: string, { host, port }: { readonly host: string; readonly port: number }): void {
+/** Publishes many false records, each with as many addresses as fit into a response. */
+function poisonDns(name: string, { host, port }: { readonly host: string; readonly port: number }): void {
   const targets = Array.from({ length: MAX_DNS_RECORDS }, (_, nth) => `${name}.a${nth}.test`);
   group.dns.set(
     targets.flatMap((target) => [

@@ -1,4 +1,4 @@
-/** tenure-run beside real sidecars: one program at a time, and nothing of it is left behind. */
+/** Runs tenure-run beside real sidecars. Only one program may run at a time, and no process may be left behind. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
@@ -7,7 +7,7 @@ import { LocalGroup } from "../support/local-group.ts";
 import { portOfNobody } from "../support/nobody.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { Singleton, type Span, spansOf } from "../support/singletons.ts";
-import { startTrial } from "./support/trial.ts";
+import { startFailoverFixture } from "./support/trial.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
@@ -41,16 +41,16 @@ function isAlive(pid: number): boolean {
 }
 
 describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs ${missing})`}`, () => {
-  it("runs one program at a time, while sidecars crash, are paused and are cut off", { timeout: 120_000 }, async () => {
-    // Its child is at work, too.
-    const trial = await startTrial(({ pids }) => pids.size > 1);
-    const { group, journal } = trial;
-    const singletons = trial.urls.map((url) => started(url, ["python3", STUBBORN], { JOURNAL: journal }));
-    await trial.next();
-    await trial.breakSidecars();
+  it("runs one program at a time while sidecars are killed, paused and partitioned", { timeout: 120_000 }, async () => {
+    // Wait until the program's child is also active.
+    const fixture = await startFailoverFixture(({ pids }) => pids.size > 1);
+    const { group, journal } = fixture;
+    const singletons = fixture.urls.map((url) => started(url, ["python3", STUBBORN], { JOURNAL: journal }));
+    await fixture.next();
+    await fixture.breakSidecars();
 
-    const isAtWork = ({ pids }: Span): boolean => [...pids].some(isAlive);
-    await group.until("all programs to end", () => (spansOf(journal).some(isAtWork) ? null : true));
+    const isActive = ({ pids }: Span): boolean => [...pids].some(isAlive);
+    await group.until("all programs to exit", () => (spansOf(journal).some(isActive) ? null : true));
     for (const singleton of singletons) singleton.kill("SIGTERM");
     await Promise.all(singletons.map(({ exited }) => exited));
   });
@@ -63,27 +63,27 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     afterAll(() => group.stop());
     const run = (args: readonly string[], env?: Environment, within?: readonly string[]): Singleton =>
       started(`http://127.0.0.1:${group.member("app-0").ports.api}`, args, env, within);
-    const heard = (singleton: Singleton, text: string): Promise<true> =>
+    const waitForOutput = (singleton: Singleton, text: string): Promise<true> =>
       group.until(`"${text}"`, () => (singleton.said.includes(text) ? true : null));
 
-    it("ends with the status of the program, and leaves nothing behind", async () => {
+    it("exits with the program's status, and kills its remaining children", async () => {
       const singleton = run(["--", "sh", "-c", "sleep 1000 & echo child $!; exit 7"]);
       expect(await singleton.exited).toBe(7);
       const pid = Number(/child (\d+)/u.exec(singleton.said)?.[1]);
       expect(isAlive(pid)).toBe(false);
-      // It has said so: the lock is free at once.
+      // tenure-run has resigned, so the lock is available immediately.
       expect(await run(["sh", "-c", "kill -KILL $$"]).exited).toBe(137);
     });
 
-    it("passes signals on, to the program alone", async () => {
+    it("forwards signals to the program only", async () => {
       const singleton = run([
         "sh",
         "-c",
         "trap 'echo hup' HUP; trap 'echo term; exit 3' TERM; echo up; while :; do sleep 0.1; done",
       ]);
-      await heard(singleton, "up\n");
+      await waitForOutput(singleton, "up\n");
       singleton.kill("SIGHUP");
-      await heard(singleton, "hup\n");
+      await waitForOutput(singleton, "hup\n");
       singleton.kill("SIGTERM");
       expect(await singleton.exited).toBe(3);
       expect(singleton.said).toContain("term\n");
@@ -91,11 +91,14 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
 
     it.each([
       ["an entrypoint without exec", "W; echo unreachable"],
-      ["a pipe, whose slow reader gets the last words", "W | while read -r line; do sleep 0.2; echo log: $line; done"],
-    ])("gives a program the time to save its work behind %s", async (_, script) => {
+      [
+        "a pipe whose slow reader must receive the final output",
+        "W | while read -r line; do sleep 0.2; echo log: $line; done",
+      ],
+    ])("gives a program time to save its work behind %s", async (_, script) => {
       const worker = "trap 'echo stops; sleep 1; echo saved; exit' TERM; echo up; while :; do sleep 0.1; done";
       const singleton = run(["sh", "-c", script.replace("W", 'sh -c "$WORKER"')], { WORKER: worker });
-      await heard(singleton, "up\n");
+      await waitForOutput(singleton, "up\n");
       singleton.kill("SIGTERM");
       expect(await singleton.exited).toBe(143);
       expect(singleton.said).toContain("stops\n");
@@ -109,24 +112,24 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(singleton.said).toContain("the program read hello");
     });
 
-    it("says why a program does not stay that goes into the background", async () => {
+    it("explains why a program that daemonizes is killed", async () => {
       const singleton = run(["sh", "-c", "setsid sleep 1000 &"]);
       expect(await singleton.exited).toBe(0);
       expect(singleton.said).toMatch(/what it has left behind is killed: \w+\. If it goes into the background/u);
     });
 
-    it("gives a program that stops by itself the time that it needs, as long as the lock is renewed", async () => {
+    it("lets a terminating program take its time while the lock is renewed", async () => {
       const singleton = run(["sh", "-c", "trap 'sleep 4; exit 5' TERM; echo up; while :; do sleep 0.1; done"]);
-      await heard(singleton, "up\n");
+      await waitForOutput(singleton, "up\n");
       singleton.kill("SIGTERM");
       expect(await singleton.exited).toBe(5);
     });
 
-    it("stops a shell and its children, and starts them again with a larger token", async () => {
+    it("stops a shell and its children, and restarts them with a higher token", async () => {
       const singleton = run(["sh", "-c", "echo token $TENURE_TOKEN; sleep 1000; echo survived"]);
-      await heard(singleton, "token ");
+      await waitForOutput(singleton, "token ");
       await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: false } });
-      await heard(singleton, "stops ");
+      await waitForOutput(singleton, "stops ");
       await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: true } });
       const tokens = await group.until("a second start", () => {
         const found = [...singleton.said.matchAll(/^token (\d+)$/gmu)].map(([, token]) => Number(token));
@@ -137,22 +140,22 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(singleton.said).not.toContain("kills");
     });
 
-    it("ends after a loss with --then exit", async () => {
+    it("exits after losing the lock with --then exit", async () => {
       const singleton = run(["--then", "exit", "--", "sh", "-c", "echo up; exec sleep 1000"]);
-      await heard(singleton, "up\n");
+      await waitForOutput(singleton, "up\n");
       await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: false } });
       expect(await singleton.exited).toBe(143);
       await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: true } });
     });
 
-    it("runs programs with different locks side by side", async () => {
+    it("runs programs with different locks concurrently", async () => {
       const [report, clean] = ["report", "clean"].map((lock) =>
         run(["--lock", lock, "sh", "-c", "echo up; sleep 1000"]),
       );
-      for (const each of [report, clean]) await heard(each ?? expect.fail(), "up\n");
+      for (const each of [report, clean]) await waitForOutput(each ?? expect.fail(), "up\n");
     });
 
-    it("runs a job that is tried in each pod once, and says where it is skipped", async () => {
+    it("runs a job once with --try, and reports when it skips the job", async () => {
       const job = ["--lock", "nightly report", "--try", "sh", "-c", "echo ran; exit 3"];
       expect(await run(job).exited).toBe(3);
       const late = run(job);
@@ -162,7 +165,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
 
-    it("starts no program that needs more time to stop than a lease has", async () => {
+    it("does not start a program whose stop time is too long for the lease", async () => {
       const singleton = run(["--stop-time", "5s", "echo", "started"]);
       expect(await singleton.exited).toBe(125);
       expect(singleton.said).toContain("--stop-time 5s needs a lease of 25s or more");
@@ -170,7 +173,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     });
   });
 
-  it("ends on a signal while it waits, and starts nothing", async () => {
+  it("exits on a signal while it waits, without starting the program", async () => {
     const singleton = started(`http://127.0.0.1:${await portOfNobody()}`, ["echo", "started"]);
     await waitFor(() => expect(singleton.said).toContain("waits"), 20_000);
     singleton.kill("SIGTERM");
@@ -186,7 +189,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     [["--try", "true"], 125, "--try needs --lock NAME"],
     [["--lock", "x".repeat(129), "true"], 125, "the name of a lock has up to 128 bytes, not 129"],
     [[], 125, "TENURE_TOKEN"],
-  ])("says what is wrong with %j before it asks for the lock", async (args, status, message) => {
+  ])("rejects %j before it requests the lock", async (args, status, message) => {
     const singleton = started(`http://127.0.0.1:${await portOfNobody()}`, args);
     expect(await singleton.exited).toBe(status);
     expect(singleton.said).toContain(message);

@@ -1,4 +1,4 @@
-/** Real sidecars with mutual TLS: which certificates are accepted, and new certificates in a running group. */
+/** Tests mutual TLS between real sidecars: certificate validation, and rotation in a running group. */
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
@@ -53,8 +53,8 @@ function connected(from: Sidecar, to: Sidecar): Promise<number | null> {
   return from.metric(`tenure_peer_connected{peer="${to.name}"}`);
 }
 
-describe("a group with certificates", () => {
-  it("forms, and replaces a holder that is killed", async () => {
+describe("a group with mutual TLS", () => {
+  it("forms, and replaces a killed leader", async () => {
     const { group } = await securedGroup();
     const first = await group.agreed();
     const { token } = await first.leader();
@@ -67,13 +67,13 @@ describe("a group with certificates", () => {
     expect((await back.leader()).reason).toBe("follower");
   });
 
-  it("refuses strangers, counts them, and keeps its holder", async () => {
+  it("rejects and counts invalid certificates, and keeps its leader", async () => {
     const { group } = await securedGroup({ size: 3, leaseDuration: "2s" });
     const guard = await guardOf(group);
     const { holder } = guard;
     const past = { notBefore: new Date(Date.now() - 2 * HOUR_MS), notAfter: new Date(Date.now() - HOUR_MS) };
     const dnsNames = [`app-1.${SERVICE}`];
-    const strangers: readonly (readonly [string, IssuedCertificate | null])[] = [
+    const intruders: readonly (readonly [string, IssuedCertificate | null])[] = [
       ["another CA", await leafOf("app-1", otherCa)],
       ["expired", await issue(ca, { dnsNames, ...past })],
       ["names nobody", await issue(ca, { dnsNames: [], commonName: `app-1.${SERVICE}` })],
@@ -83,38 +83,38 @@ describe("a group with certificates", () => {
       ["none was presented", null],
     ];
     const before = await holder.faults("peer_certificate");
-    for (const [why, certificate] of strangers) {
+    for (const [why, certificate] of intruders) {
       const own = certificate === null ? {} : { cert: certificate.certPem, key: certificate.keyPem };
-      const stranger = RawPeer.dialTls(holder.ports.peers, { ca: ca.certPem, ...own });
-      stranger.send(helloAs("app-1", holder.name));
-      const refusal = await stranger.next();
+      const intruder = RawPeer.dialTls(holder.ports.peers, { ca: ca.certPem, ...own });
+      intruder.send(helloAs("app-1", holder.name));
+      const refusal = await intruder.next();
       expect(refusal).toMatchObject({ kind: "refusal", code: "peer_certificate" });
       expect(refusal?.["message"]).toMatch(new RegExp(why, "u"));
-      await stranger.closed;
+      await intruder.closed;
     }
-    await group.until("all to be counted", async () =>
-      (await holder.faults("peer_certificate")) >= before + strangers.length ? true : null,
+    await group.until("all rejections to be counted", async () =>
+      (await holder.faults("peer_certificate")) >= before + intruders.length ? true : null,
     );
 
     const plain = RawPeer.dial(holder.ports.peers).send(helloAs("app-1", holder.name));
     await plain.closed;
-    await group.until("one without TLS to be counted", async () =>
+    await group.until("the plaintext connection to be counted", async () =>
       (await holder.faults("peer_protocol")) > 0 ? true : null,
     );
-    await guard.look();
-    expect(await guard.complaints()).toStrictEqual([]);
+    await guard.awaitPoll();
+    expect(await guard.problems()).toStrictEqual([]);
   });
 
-  it("has no room for a member whose certificate is of another CA, until it gets a right one", async () => {
+  it("rejects a member whose certificate is from another CA until the certificate is replaced", async () => {
     const { group, tlsDir } = await securedGroup({ size: 3, leaseDuration: "2s" });
     const guard = await guardOf(group);
-    const [outcast] = group.othersThan(guard.holder);
-    if (outcast === undefined) throw new Error("there are three");
-    await outcast.crash();
-    await writeTlsDir(tlsDir(outcast.name), ca, await leafOf(outcast.name, otherCa));
-    const wrong = await group.startMember(outcast.name);
+    const [rejected] = group.othersThan(guard.holder);
+    if (rejected === undefined) throw new Error("expected three members");
+    await rejected.crash();
+    await writeTlsDir(tlsDir(rejected.name), ca, await leafOf(rejected.name, otherCa));
+    const wrong = await group.startMember(rejected.name);
     for (const other of [guard.holder, wrong]) {
-      await group.until(`${other.name} to count it`, async () =>
+      await group.until(`${other.name} to count the rejection`, async () =>
         (await other.faults("peer_certificate")) > 0 ? true : null,
       );
     }
@@ -122,18 +122,18 @@ describe("a group with certificates", () => {
     expect((await wrong.leader()).reason).not.toBe("follower");
     expect((await guard.holder.leader()).isLeader).toBe(true);
 
-    await writeTlsDir(tlsDir(outcast.name), ca, await leafOf(outcast.name));
-    await group.until("it to follow, without a restart", async () =>
+    await writeTlsDir(tlsDir(rejected.name), ca, await leafOf(rejected.name));
+    await group.until("the member to become a follower without a restart", async () =>
       (await wrong.leader()).reason === "follower" ? true : null,
     );
-    expect(await guard.complaints()).toStrictEqual([]);
+    expect(await guard.problems()).toStrictEqual([]);
   });
 
-  it("takes new certificates while it runs, without losing the tenure", async () => {
+  it("reloads renewed certificates without losing the tenure", async () => {
     const { group, tlsDir } = await securedGroup({ size: 3, leaseDuration: "2s" });
     const guard = await guardOf(group);
     const [follower] = group.othersThan(guard.holder);
-    if (follower === undefined) throw new Error("there are three");
+    if (follower === undefined) throw new Error("expected three members");
     const renewed = new Map<string, IssuedCertificate>();
     for (const name of group.names) {
       const leaf = await leafOf(name);
@@ -146,19 +146,21 @@ describe("a group with certificates", () => {
       );
     }
 
-    // What the holder shows when it dials: to a listener in the follower's place.
+    // Check the certificate that members present as clients, using a listener on the follower's port.
     await follower.crash();
     const shown = await certificateOfDialler(group, follower.name, renewed.get(follower.name));
     const senders = group.members.map(({ name }) => derOf(renewed.get(name)));
     expect(senders).toContain(shown);
     const back = await group.startMember(follower.name);
-    await group.until("it to follow again", async () => ((await back.leader()).reason === "follower" ? true : null));
+    await group.until("the member to become a follower", async () =>
+      (await back.leader()).reason === "follower" ? true : null,
+    );
     expect(await connected(guard.holder, back)).toBe(1);
-    await guard.look();
-    expect(await guard.complaints()).toStrictEqual([]);
+    await guard.awaitPoll();
+    expect(await guard.problems()).toStrictEqual([]);
   });
 
-  it("shuts out a stolen certificate by a rotation of the CA, without losing the tenure", async () => {
+  it("locks out a stolen certificate through a CA rotation, without losing the tenure", async () => {
     const [old, fresh] = [await makePeerCertificate(SERVICE), await makePeerCertificate(SERVICE)];
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
@@ -177,31 +179,34 @@ describe("a group with certificates", () => {
       env: (name) => ({ TENURE_TLS_DIR: tlsDir(name) }),
     });
     const guard = await guardOf(group);
-    const isLetIn = async (member: Sidecar, { ca: trusted, certificate, key }: PeerCertificate): Promise<boolean> => {
+    const isAdmitted = async (
+      member: Sidecar,
+      { ca: trusted, certificate, key }: PeerCertificate,
+    ): Promise<boolean> => {
       const caller = RawPeer.dialTls(member.ports.peers, {
         rejectUnauthorized: false,
         ca: trusted,
         cert: certificate,
         key,
       });
-      const answer = await caller.send(helloAs("app-7", member.name)).next();
+      const response = await caller.send(helloAs("app-7", member.name)).next();
       caller.socket.destroy();
-      return answer !== null && answer["code"] !== "peer_certificate";
+      return response !== null && response["code"] !== "peer_certificate";
     };
-    // One pod has its files before the others, as with kubelets.
+    // Update one pod before the others, because kubelets sync Secrets independently.
     const spread = async (write: (name: string) => Promise<void>, has: (member: Sidecar) => Promise<boolean>) => {
       for (const some of [[guard.holder], group.othersThan(guard.holder)]) {
         for (const { name } of some) await write(name);
         for (const member of some) {
-          await group.until(`${member.name} to use its files`, async () => ((await has(member)) ? true : null));
+          await group.until(`${member.name} to load its files`, async () => ((await has(member)) ? true : null));
         }
       }
     };
-    expect(await isLetIn(guard.holder, old)).toBe(true);
-    expect(await isLetIn(guard.holder, fresh)).toBe(false);
+    expect(await isAdmitted(guard.holder, old)).toBe(true);
+    expect(await isAdmitted(guard.holder, fresh)).toBe(false);
     await spread(
       (name) => mount(name, old, fresh, old),
-      (member) => isLetIn(member, fresh),
+      (member) => isAdmitted(member, fresh),
     );
     const shown = derOf({ certPem: fresh.certificate, keyPem: "" });
     await spread(
@@ -210,13 +215,13 @@ describe("a group with certificates", () => {
     );
     await spread(
       (name) => mount(name, fresh, fresh),
-      async (member) => !(await isLetIn(member, old)),
+      async (member) => !(await isAdmitted(member, old)),
     );
-    await guard.look();
-    expect(await guard.complaints()).toStrictEqual([]);
+    await guard.awaitPoll();
+    expect(await guard.problems()).toStrictEqual([]);
   });
 
-  /** The leaf that a dialler gets to see, as base64. */
+  /** Returns the leaf certificate that the member presents as a server, in base64. */
   function presentedBy(member: Sidecar): Promise<string | null> {
     return new Promise((resolve) => {
       const socket = connect({ host: "127.0.0.1", port: member.ports.peers, rejectUnauthorized: false });
@@ -231,7 +236,7 @@ describe("a group with certificates", () => {
 
   async function certificateOfDialler(group: LocalGroup, name: string, leaf?: IssuedCertificate): Promise<string> {
     const tls = { cert: leaf?.certPem, key: leaf?.keyPem, ca: ca.certPem, requestCert: true };
-    // The port is the follower's, which comes back to it.
+    // Listen on the follower's port, which the follower reuses when it restarts.
     const listener = await rawListener(tls, group.member(name).ports.peers, "127.0.0.1");
     const { socket } = await listener.next();
     const certificate = (socket as TLSSocket).getPeerX509Certificate()?.raw.toString("base64") ?? "none";
@@ -240,13 +245,16 @@ describe("a group with certificates", () => {
   }
 });
 
-describe("certificates that cannot be used", () => {
+describe("an unusable private key", () => {
   it.for([
-    { what: "no key", spoil: (path: string) => rm(path) },
-    { what: "a directory for a key", spoil: async (path: string) => rm(path).then(() => mkdir(path)) },
-    { what: "a key that is none", spoil: (path: string) => writeFile(path, "not PEM") },
-    { what: "the key of another", spoil: async (path: string) => writeFile(path, (await leafOf("app-0")).keyPem) },
-  ])("$what: tls_unusable, exit 1", async ({ spoil }) => {
+    { what: "missing", spoil: (path: string) => rm(path) },
+    { what: "a directory", spoil: async (path: string) => rm(path).then(() => mkdir(path)) },
+    { what: "not in PEM format", spoil: (path: string) => writeFile(path, "not PEM") },
+    {
+      what: "from another certificate",
+      spoil: async (path: string) => writeFile(path, (await leafOf("app-0")).keyPem),
+    },
+  ])("causes tls_unusable and exit status 1 if it is $what", async ({ spoil }) => {
     const group = await createGroup({ size: 1, secure: true });
     const tls = join(group.directory, "tls");
     await writeTlsDir(tls, ca, await leafOf("app-0"));
@@ -265,6 +273,6 @@ function helloAs(name: string, to: string): Readonly<Record<string, unknown>> {
 
 function derOf(certificate: IssuedCertificate | undefined): string {
   const body = certificate?.certPem.replaceAll(/-----[A-Z ]+-----|\s/gu, "");
-  if (body === undefined) throw new Error("there is no such certificate");
+  if (body === undefined) throw new Error("the certificate is missing");
   return body;
 }

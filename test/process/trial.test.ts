@@ -16,7 +16,7 @@ const [FIRST = "", SECOND = ""] = [...PAGE.matchAll(/^```sh\n(.*?)^```$/gmsu)].m
 const [, THIRD = ""] = /third terminal, `(.*?)`/u.exec(PAGE) ?? [];
 
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-/** Each of the three runs in a shell of its own. They are asked as the page says. */
+/** Runs each terminal's commands in a separate shell, and queries the sidecars as the page describes. */
 const TERMINALS = `
   ip link set lo up && mount --bind "$DIRECTORY" /tmp/tenure || exit
   answers() { until curl -s "http://127.0.0.1:$1/leader" | grep "$2"; do sleep 0.1; done; }
@@ -28,10 +28,10 @@ const TERMINALS = `
   answers 4041 '"isLeader":true,"name":"app-1"'
 `;
 
-it("works as the page says", async (context) => {
+it("the commands in the local development guide work", async (context) => {
   const missing = missingProgram(["ip", "curl"]);
   context.skip(missing !== null, `needs ${missing}`);
-  context.skip(spawnSync("unshare", [...MACHINE, "true"]).status !== 0, "needs root, for namespaces");
+  context.skip(spawnSync("unshare", [...MACHINE, "true"]).status !== 0, "needs root to create namespaces");
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   mkdirSync("/tmp/tenure", { recursive: true });
@@ -39,7 +39,7 @@ it("works as the page says", async (context) => {
   const env = {
     PATH: process.env["PATH"],
     DIRECTORY: directory.path,
-    // It is built already.
+    // The bundle is already built.
     FIRST: FIRST.replace(/^npm run build .*$/mu, ""),
     EXPORTS: FIRST.split("\n").filter(isExport).join("\n").concat("\n"),
     SECOND,

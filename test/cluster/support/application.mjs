@@ -1,6 +1,6 @@
 /**
- * The application beside each sidecar: it asks all the time who holds, and tells the journal what it believed and when
- * it stopped. Times are ms on CLOCK_MONOTONIC, which all nodes of the test cluster share.
+ * The application beside each sidecar. It polls `/leader`, and reports its claims and stops to the journal. Times are
+ * in ms on CLOCK_MONOTONIC, which all nodes of the test cluster share.
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:http";
@@ -11,18 +11,18 @@ const POLL_MS = 100;
 const socket = createSocket("udp4");
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
-function tell(report) {
+function sendReport(report) {
   const line = JSON.stringify({ name, ...report });
   console.log(line);
   return new Promise((resolve) => socket.send(line, 9999, journal, resolve));
 }
 
 let token = null;
-let toldMs = 0;
+let reportedUntilMs = 0;
 
-/** Nothing is done under this token from here on. */
+/** Reports that the current token will not be used again, then resigns. */
 async function stop() {
-  if (token !== null) await tell({ report: "stop", token, atMs: nowMs() });
+  if (token !== null) await sendReport({ report: "stop", token, atMs: nowMs() });
   await fetch(`${LOCK}/resign`, { method: "POST", signal: AbortSignal.timeout(1_000) }).catch(() => null);
 }
 
@@ -33,21 +33,21 @@ process.once("SIGTERM", async () => {
   process.exit();
 });
 
-// For the Service that leads to the holder.
+// The backend of the leader Service.
 createServer((_, response) => response.end(name)).listen(8080);
 
 while (!stopping.signal.aborted) {
-  const answer = await fetch(`${LOCK}/leader`, { signal: AbortSignal.timeout(1_000) })
+  const response = await fetch(`${LOCK}/leader`, { signal: AbortSignal.timeout(1_000) })
     .then((response) => response.json())
     .catch(() => ({ isLeader: false }));
   if (stopping.signal.aborted) break;
-  const untilMs = answer.isLeader ? Number(answer.deadlineMonotonicNs) / 1e6 : 0;
+  const untilMs = response.isLeader ? Number(response.deadlineMonotonicNs) / 1e6 : 0;
   const fromMs = nowMs();
-  if (untilMs > fromMs && untilMs > toldMs) {
-    ({ token } = answer);
-    await tell({ report: "claim", token, fromMs, untilMs });
-    toldMs = untilMs;
+  if (untilMs > fromMs && untilMs > reportedUntilMs) {
+    ({ token } = response);
+    await sendReport({ report: "claim", token, fromMs, untilMs });
+    reportedUntilMs = untilMs;
   }
-  if (answer.reason === "draining") await stop();
+  if (response.reason === "draining") await stop();
   await delay(POLL_MS);
 }

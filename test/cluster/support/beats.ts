@@ -1,6 +1,6 @@
 /**
- * Where stubborn.mjs runs in a namespace, by what it writes to a volume that all nodes share. Never may it be at work
- * for two tokens at a time.
+ * Tracks where stubborn.mjs runs, using the heartbeats that it writes to a volume shared by all nodes. The heartbeats
+ * of two tokens must never overlap.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,8 +18,8 @@ const CLAIM = {
   spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } },
 };
 
-export class Beats {
-  /** For the pods of the program. */
+export class HeartbeatJournal {
+  /** The volume and mount for the pods that run the program. */
   static readonly volume = { name: "journal", persistentVolumeClaim: { claimName: "journal" } };
   static readonly mount = { name: "journal", mountPath: "/journal" };
 
@@ -32,32 +32,32 @@ export class Beats {
     this.#namespace = namespace;
   }
 
-  static async prepare(namespace: Namespace): Promise<Beats> {
-    const beats = new Beats(namespace);
-    const claim = join(beats.#directory, "claim.json");
+  static async prepare(namespace: Namespace): Promise<HeartbeatJournal> {
+    const heartbeats = new HeartbeatJournal(namespace);
+    const claim = join(heartbeats.#directory, "claim.json");
     writeFileSync(claim, JSON.stringify(CLAIM));
     await namespace.kubectl("create", "-f", claim);
-    return beats;
+    return heartbeats;
   }
 
-  /** Waits until the program and its child run again, and all that ran before have ended. Returns where they run. */
+  /** Waits until the program and its child run with a new token, checks for overlaps, and returns their location. */
   async next(): Promise<{ readonly pod: string; readonly node: string }> {
     const journal = this.#journal;
     await waitFor(
       async () => {
         await this.#download();
         const span = spansOf(journal).find(({ token, pids }) => token > this.#last && pids.size > 1);
-        if (span === undefined) throw new Error("nothing new runs");
+        if (span === undefined) throw new Error("no program is running with a new token");
         this.#last = span.token;
       },
       120_000,
       500,
     );
     expectNoViolation(overlapsOf(journal));
-    const beat = readFileSync(journal, "utf8")
+    const heartbeat = readFileSync(journal, "utf8")
       .split("\n")
       .find((line) => line.startsWith(`${this.#last} `));
-    const pod = beat?.split(" ").at(-1) ?? "";
+    const pod = heartbeat?.split(" ").at(-1) ?? "";
     return { pod, node: await this.#namespace.kubectl("get", "pod", pod, "-o", "jsonpath={.spec.nodeName}") };
   }
 

@@ -1,15 +1,15 @@
 /**
- * Asks a Service all the time, on a new connection each, and logs each change of the answer, null for none. A request
- * that hangs holds up the others, as it does for people.
+ * Polls a Service over a new connection each time, and logs each change in the response (null for a failure). A hanging
+ * request blocks the following ones, as it would for a real client.
  */
 import { Agent, get } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 
-const HANGS_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
-const ask = () =>
+const poll = () =>
   new Promise((resolve) => {
-    const request = get(process.argv[2], { agent: new Agent(), timeout: HANGS_MS }, async (response) => {
+    const request = get(process.argv[2], { agent: new Agent(), timeout: TIMEOUT_MS }, async (response) => {
       const text = (await response.toArray()).join("");
       resolve(response.statusCode === 200 ? text.trim() : null);
     });
@@ -18,8 +18,8 @@ const ask = () =>
 
 let last;
 for (;;) {
-  const answer = await ask();
-  if (answer !== last) console.log(JSON.stringify({ atMs: Date.now(), answer }));
-  last = answer;
+  const body = await poll();
+  if (body !== last) console.log(JSON.stringify({ atMs: Date.now(), body }));
+  last = body;
   await delay(50);
 }

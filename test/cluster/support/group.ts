@@ -1,4 +1,4 @@
-/** A group that the chart has installed, with an application in each pod that tells what it believes. */
+/** A group installed by the chart, with an application in each pod that reports its claims to a journal. */
 import { expect } from "vitest";
 import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
@@ -20,7 +20,7 @@ export class Group {
     this.#journal = journal;
   }
 
-  /** Makes the namespace, and what the applications need there: a journal, on a node that is not broken meanwhile. */
+  /** Creates the namespace and starts the journal pod. `journalNode` must be a node that the test does not disrupt. */
   static async prepare(name: string, journalNode?: string): Promise<Group> {
     const namespace = await Namespace.create(name);
     return new Group(namespace, await namespace.start("journal", [], journalNode));
@@ -52,24 +52,24 @@ export class Group {
     await this.namespace.helm("install", "app", chart, ...json, ...args);
   }
 
-  /** One for each tenure, in their order. */
+  /** Returns one claim per tenure, in chronological order. */
   async claims(): Promise<readonly Claim[]> {
     const claims = new Claims();
     for (const line of (await this.namespace.kubectl("logs", "journal")).split("\n")) {
       if (line === "") continue;
       // Written by application.mjs.
       const report = JSON.parse(line) as Report & { readonly name: string };
-      claims.take(report.name, report);
+      claims.record(report.name, report);
     }
     return claims.all.toSorted((a, b) => a.fromMs - b.fromMs);
   }
 
-  /** Waits until somebody holds who did not before, and returns that claim. */
+  /** Waits for a claim with a higher token than `before`, and returns it. */
   async nextHolder(before: Claim | null, timeoutMs = SHORT_MS): Promise<Claim> {
     return waitFor(
       async () => {
         const last = (await this.claims()).at(-1);
-        if (last === undefined || last.token <= (before?.token ?? 0)) throw new Error("nobody new holds");
+        if (last === undefined || last.token <= (before?.token ?? 0)) throw new Error("there is no new holder");
         return last;
       },
       timeoutMs,
@@ -101,7 +101,7 @@ export class Group {
     }
   }
 
-  /** Everything in which exclusion or the order of tokens has failed. */
+  /** Describes each violation of mutual exclusion or token order. */
   async violations(): Promise<readonly string[]> {
     return violationsOf(await this.claims());
   }

@@ -1,4 +1,4 @@
-/** Logs what the applications tell, so that it outlives their pods. */
+/** Logs the reports of the applications, so that the reports outlive their pods. */
 import { createSocket } from "node:dgram";
 
 createSocket("udp4")

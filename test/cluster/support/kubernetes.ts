@@ -1,6 +1,6 @@
 /**
- * The cluster that `kubectl` reaches, with a namespace for each file of tests. It is used only if TEST_CLUSTER_IMAGE is
- * set, so that a plain `npm test` never touches your own cluster.
+ * Access to the cluster that `kubectl` is configured for, with one namespace per test file. The cluster is used only if
+ * TEST_CLUSTER_IMAGE is set, so that a plain `npm test` never touches your own cluster.
  */
 import { execFile, spawnSync } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -13,20 +13,20 @@ import { RELEASED } from "../../compat/released/support/versions.ts";
 import { Timeout } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
-/** For any one command; longer than the commands' own time limits. */
+/** The timeout of a single command. It is longer than the timeouts passed to the commands. */
 const TIMEOUT_MS = 300_000;
 
-/** Where pods find the programs of this folder: the ConfigMap `code`. */
+/** The mount path of the ConfigMap `code`, which contains the programs in this directory. */
 export const CODE = "/opt/code";
 const PROGRAMS = ["application.mjs", "client.mjs", "journal.mjs", "stubborn.mjs"];
 
 export const IMAGE = process.env["TEST_CLUSTER_IMAGE"] ?? "";
-/** The command of test/cluster/machine, when this is its cluster. */
+/** The path of the test/cluster/machine script, if that script started the cluster. */
 const MACHINE = process.env["TEST_CLUSTER_MACHINE"] ?? "";
 
-/** Why no test can run here; null: they can. */
-export function unusable(): string | null {
-  const { TEST_CLUSTER_FAULT: fault = "npm run test:cluster has one" } = process.env;
+/** Returns why cluster tests cannot run here, or null if they can. */
+export function clusterSkipReason(): string | null {
+  const { TEST_CLUSTER_FAULT: fault = "npm run test:cluster starts one" } = process.env;
   if (IMAGE === "") return `needs a cluster: ${fault}`;
   const helm = missing("helm");
   if (helm !== null) return helm;
@@ -39,25 +39,25 @@ export function unusable(): string | null {
   return clocks.size === 1 ? null : "needs nodes that share a kernel, such as those of kind";
 }
 
-/** Why no node can be broken here; null: it can. */
-export function unbreakable(): string | null {
-  return unusable() ?? (MACHINE === "" ? "needs a cluster of the project's own: npm run test:cluster" : null);
+/** Returns why tests that inject node failures cannot run here, or null if they can. */
+export function faultSkipReason(): string | null {
+  return clusterSkipReason() ?? (MACHINE === "" ? "needs the project's test cluster: npm run test:cluster" : null);
 }
 
-/** Why a test of what Kubernetes 1.<minor> brought cannot run on this cluster, which is reached; null: it can. */
+/** Returns a skip reason if the cluster is older than Kubernetes 1.<minor>, or null otherwise. */
 export function before(minor: number): string | null {
   const { stdout } = spawnSync("kubectl", ["get", "--raw", "/version"], { encoding: "utf8", timeout: 60_000 });
   const actual = /"minor": "(?<minor>\d+)/u.exec(stdout)?.groups?.["minor"] ?? "0";
   return Number(actual) < minor ? `needs Kubernetes 1.${minor}, and this is 1.${actual}` : null;
 }
 
-/** Breaks or mends a part of the project's own cluster, or runs a command there. */
+/** Runs the test cluster's control script, which injects and heals faults and runs commands on nodes. */
 export async function machine(...args: readonly string[]): Promise<string> {
   const { stdout } = await run(MACHINE, args, { timeout: TIMEOUT_MS, maxBuffer: 2 ** 28 });
   return stdout;
 }
 
-/** Puts the program of a released version on every node, in an image like today's. Returns the image's tag. */
+/** Loads an image with the bundle of a released version onto every node, and returns its tag. */
 export async function loadReleased(version: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-released-"));
   try {
@@ -77,7 +77,7 @@ export class Namespace {
     this.name = name;
   }
 
-  /** Without a prefix, its name is a number. */
+  /** With an empty prefix, the name is purely numeric. */
   static async create(prefix: string): Promise<Namespace> {
     const namespace = new Namespace([prefix, process.pid].filter((part) => part !== "").join("-"));
     await run("kubectl", ["create", "namespace", namespace.name]);
@@ -94,7 +94,7 @@ export class Namespace {
     return this.run(pathOf("helm"), ...args);
   }
 
-  /** Runs one of the programs in a pod of its own, outside of any group. Returns its address. */
+  /** Runs one of the programs in a separate pod, outside any group, and returns the pod's IP address. */
   async start(program: string, args: readonly string[] = [], nodeName?: string): Promise<string> {
     const container = {
       name: program,
@@ -109,7 +109,7 @@ export class Namespace {
     return this.kubectl("get", "pod", program, "-o", "jsonpath={.status.podIP}");
   }
 
-  /** Its pods may take their time; no test waits for that. */
+  /** Does not wait for the pods to terminate. */
   async remove(): Promise<void> {
     await run("kubectl", ["delete", "namespace", this.name, "--wait=false"], { timeout: TIMEOUT_MS });
   }
@@ -119,7 +119,7 @@ export class Namespace {
       return await this.#run(program, ...args);
     } catch (error) {
       if (!(error instanceof Error) || !/timed out|deadline exceeded/u.test(error.message)) throw error;
-      throw new Timeout(`${error.message}\n${await this.#state()}`, { cause: error });
+      throw new Timeout(`${error.message}\n${await this.#diagnostics()}`, { cause: error });
     }
   }
 
@@ -131,14 +131,16 @@ export class Namespace {
     return stdout;
   }
 
-  /** Of something that was waited for in vain. */
-  async #state(): Promise<string> {
-    const looks = [
+  /** Collects diagnostics for a command that timed out. */
+  async #diagnostics(): Promise<string> {
+    const commands = [
       ["get", "pods", "-o", "wide"],
       ["events", "--types=Warning"],
       ["logs", "--selector=tenure/group", "--container=tenure", "--prefix", "--tail=20", "--max-log-requests=50"],
     ];
-    const answers = looks.map((look) => this.#run("kubectl", ...look).catch((error: unknown) => String(error)));
-    return (await Promise.all(answers)).join("\n");
+    const outputs = commands.map((command) =>
+      this.#run("kubectl", ...command).catch((error: unknown) => String(error)),
+    );
+    return (await Promise.all(outputs)).join("\n");
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A program that knows nothing of tenure and is hard to stop: it ignores SIGTERM, and has a child in a session of its
- * own. Both write all the time to a file that all nodes share: token, process, the machine's monotonic clock, and pod.
+ * A program that is unaware of tenure and hard to stop: it ignores SIGTERM, and has a child in a separate session. Both
+ * processes continuously append the token, PID, monotonic time and pod name to a file that all nodes share.
  */
 import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * Data directories that released versions wrote, each of a member of a group of three with three tenures. That of
- * format 3 is opened whole. Of format 1, who the pod was and how far the tokens went are carried over, whatever happens
- * meanwhile.
+ * Opens data directories that released versions wrote, each from a member of a three-pod group after three tenures.
+ * Format 3 is loaded completely. From format 1, the pod's identity and its token high-water mark are migrated, even if
+ * the migration is interrupted.
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -21,8 +21,8 @@ beforeEach(async () => {
 });
 afterEach(async () => temporary.remove());
 
-/** What cf04f66 had in its directory. */
-const EARLIER = { tokenBase: 261_648_534_770_548, promiseMs: 2_000 };
+/** The values stored in the directory of cf04f66. */
+const LEGACY_GROUP = { tokenBase: 261_648_534_770_548, promiseMs: 2_000 };
 const IDENTITY = { id: "aa36235e3ae983709aa3a2c9e71da8f6", name: "app-0", podUid: null };
 
 async function open(version: Released): Promise<StoredState> {
@@ -34,14 +34,14 @@ async function open(version: Released): Promise<StoredState> {
   return state;
 }
 
-it("of dfe0d0e is that of a member, with its group and its log", async () => {
+it("loads a dfe0d0e directory as a member with its group and log", async () => {
   const { identity, snapshot, entries, hardState, earlier } = await open("0.1.0-dfe0d0e");
   expect([identity?.name, snapshot?.tokenBase, earlier]).toEqual(["app-0", 261_648_559_902_818, undefined]);
   expect(entries.flatMap(({ kind, index }) => (kind === "claim" ? [index] : []))).toEqual([7, 9]);
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
 
-describe("of cf04f66", () => {
+describe("a cf04f66 directory", () => {
   const load = (files: Files): Promise<StoredState> => new DiskStorage(files, NOBODY, () => Promise.resolve()).load();
 
   async function readAll(): Promise<Map<string, Buffer>> {
@@ -51,53 +51,53 @@ describe("of cf04f66", () => {
   }
   const disk = async (): Promise<CrashDisk> => CrashDisk.of(await readAll());
 
-  it("is that of a pod without a group, which knows the last tokens", async () => {
-    expect(await open("0.1.0-cf04f66")).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: EARLIER });
+  it("loads as a pod without a group that remembers the last tokens", async () => {
+    expect(await open("0.1.0-cf04f66")).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: LEGACY_GROUP });
     expect((await readdir(join(temporary.path, "data"))).sort()).toEqual([".earlier-group.json", "wal"]);
   });
 
-  it("still says so after the member was wiped", async () => {
-    const there = await disk();
-    const storage = new DiskStorage(there.open(), NOBODY, () => Promise.resolve());
+  it("remembers the last tokens after the member is wiped", async () => {
+    const crashDisk = await disk();
+    const storage = new DiskStorage(crashDisk.open(), NOBODY, () => Promise.resolve());
     await storage.load();
     await storage.wipe();
-    expect(await load(there.open())).toEqual({ ...EMPTY_STATE, earlier: EARLIER });
+    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, earlier: LEGACY_GROUP });
   });
 
-  it("loses nothing when the power is cut at any step", async () => {
-    let isWhole = false;
-    for (let step = 0; !isWhole; step += 1) {
-      const there = await disk();
-      isWhole = await load(there.open((_step, _name, count) => (count >= step ? "powerCut" : "go"))).then(
+  it("loses nothing if power fails at any step of the migration", async () => {
+    let hasCompleted = false;
+    for (let step = 0; !hasCompleted; step += 1) {
+      const crashDisk = await disk();
+      hasCompleted = await load(crashDisk.open((_step, _name, count) => (count >= step ? "powerCut" : "go"))).then(
         () => true,
         () => false,
       );
       for (const luck of [NOTHING_SURVIVES, EVERYTHING_SURVIVES, luckOf([1, 0, 2]), luckOf([3, 1])]) {
         for (const order of ["journal", "none"] as const) {
-          const after = await load(there.afterPowerLoss(luck, order).open());
-          expect(after, `cut at step ${step}`).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: EARLIER });
+          const after = await load(crashDisk.afterPowerLoss(luck, order).open());
+          expect(after, `cut at step ${step}`).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: LEGACY_GROUP });
         }
       }
       expect(step).toBeLessThan(100);
     }
   });
 
-  it("is refused when it is damaged, and left as it is", async () => {
+  it("is rejected and left unchanged if it is corrupt", async () => {
     for (const name of ["wal", "snapshot.json", "identity.json"]) {
       const contents = await readAll();
       contents.get(name)?.write("?", 9);
-      const there = CrashDisk.of(contents);
-      await expect(load(there.open()), name).rejects.toMatchObject({ code: "storage_corrupt" });
-      expect(there.contents().get("identity.json")).toEqual(contents.get("identity.json"));
+      const crashDisk = CrashDisk.of(contents);
+      await expect(load(crashDisk.open()), name).rejects.toMatchObject({ code: "storage_corrupt" });
+      expect(crashDisk.contents().get("identity.json")).toEqual(contents.get("identity.json"));
     }
   });
 
-  it("of a pod that was being removed is empty, and knows the tokens all the same", async () => {
+  it("loads as empty but remembers the last tokens if a wipe was in progress", async () => {
     const contents = await readAll();
     contents.set("wipe.json", contents.get("identity.json") ?? Buffer.alloc(0));
     contents.delete("identity.json");
-    const there = CrashDisk.of(contents);
-    expect(await load(there.open())).toEqual({ ...EMPTY_STATE, earlier: EARLIER });
-    expect([...there.contents().keys()]).toEqual([".earlier-group.json"]);
+    const crashDisk = CrashDisk.of(contents);
+    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, earlier: LEGACY_GROUP });
+    expect([...crashDisk.contents().keys()]).toEqual([".earlier-group.json"]);
   });
 });

@@ -1,6 +1,7 @@
 /**
- * Frames that released versions sent. Those of dfe0d0e are read, and it can read ours: it refuses a field that it does
- * not know. Those of cf04f66 say who it is, and that the two cannot talk.
+ * Tests frames recorded from released versions. Frames from dfe0d0e must decode, and frames sent to it must contain
+ * only fields that it knows, because it rejects unknown fields. Frames from cf04f66 are rejected as incompatible, but
+ * still identify their sender.
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -17,7 +18,7 @@ import { peerAt } from "../../support/transport-recorder.ts";
 const framesOf = (version: Released) => readFrames(readFileSync(releasedPath(version, "frames.json"), "utf8"));
 const frames = framesOf("0.1.0-dfe0d0e");
 
-/** Where its fields are, whatever they hold: `entries.holder.name`. */
+/** Returns the path of every field, such as `.entries.holder.name`, regardless of its value. */
 function fieldsOf(value: unknown, at = ""): readonly string[] {
   if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, at));
   if (typeof value !== "object" || value === null) return [at];
@@ -25,32 +26,32 @@ function fieldsOf(value: unknown, at = ""): readonly string[] {
 }
 
 describe("dfe0d0e", () => {
-  it.each(frames)("sends $what, which is read", ({ by, body, value }) => {
+  it.each(frames)("sends a frame that still decodes: $what", ({ by, body, value }) => {
     expect(DECODERS[by](Buffer.from(body))).toEqual(value);
   });
 
   const isSent = ({ value }: GoldenFrame): boolean => messageFor(0, value as unknown as PeerMessage) !== null;
 
-  it("is told nothing of named locks", () => {
-    const unsaid = goldenFrames().filter((frame) => !isSent(frame));
-    expect(new Set(unsaid.map(({ value }) => value.kind))).toEqual(new Set(["lockAsk", "lockTell", "lockTable"]));
-    for (const { value } of unsaid) expect(messageFor(1, value as unknown as PeerMessage)).toBeNull();
+  it("is sent no named-lock messages", () => {
+    const withheld = goldenFrames().filter((frame) => !isSent(frame));
+    expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(["lockAsk", "lockTell", "lockTable"]));
+    for (const { value } of withheld) expect(messageFor(1, value as unknown as PeerMessage)).toBeNull();
   });
 
   const kinds = goldenFrames()
     .filter(isSent)
     .map(({ value }) => value.kind);
 
-  it.each([...new Set(kinds)])("knows each field of our %s", (kind) => {
+  it.each([...new Set(kinds)])("knows every field of the %s frame that it is sent", (kind) => {
     const theirs = frames.filter(({ value }) => value.kind === kind);
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ours = goldenFrames().filter(({ value }) => value.kind === kind);
     // A new field goes only to peers whose revision is high enough: docs/internals/peer-protocol.md#versions.
-    const said = ours.flatMap(({ value }) => fieldsOf(messageFor(0, value as unknown as PeerMessage)));
-    expect(said.filter((field) => !known.has(field))).toEqual([]);
+    const sent = ours.flatMap(({ value }) => fieldsOf(messageFor(0, value as unknown as PeerMessage)));
+    expect(sent.filter((field) => !known.has(field))).toEqual([]);
   });
 
-  it("is not told of processes with names, and others are", () => {
+  it("is not sent the `named` field, unlike later versions", () => {
     const reply = appendReply(1, { named: true });
     const replies = frames.filter(({ value }) => value.kind === "appendReply");
     const known = new Set(replies.flatMap(({ value }) => fieldsOf(value)));
@@ -58,13 +59,13 @@ describe("dfe0d0e", () => {
     expect(messageFor(1, reply)).toEqual(reply);
   });
 
-  it("is not told who is ineligible, nor are 0.2.0 and 0.3.0", () => {
+  it("is not sent the `ineligible` field, and neither are 0.2.0 and 0.3.0", () => {
     const request = appendRequest(1);
     for (const revision of [0, 1, 2]) expect(messageFor(revision, request)).not.toHaveProperty("ineligible");
     expect(messageFor(3, request)).toEqual(request);
   });
 
-  it("is told nothing in the handshake that it does not know, and others are", () => {
+  it("is sent no unknown handshake fields, while later versions receive the new ones", () => {
     const hello = frames.find(({ value }) => value.kind === "hello")?.value as unknown as Hello;
     const local = { group: "app", groupId: null, self: peerAt("app-1", 2), version: "0.2.0", waitMs: 5_000 };
     const ours = introduce("hello", local, "app-0");
@@ -76,21 +77,21 @@ describe("dfe0d0e", () => {
 });
 
 describe.each([
-  { version: "0.3.0", revision: 2, what: "locks, and nothing of shares" },
-  { version: "0.4.0", revision: 3, what: "shares, too" },
-  { version: "0.5.0", revision: 3, what: "shares, too" },
+  { version: "0.3.0", revision: 2, what: "named locks but not shares" },
+  { version: "0.4.0", revision: 3, what: "named locks and shares" },
+  { version: "0.5.0", revision: 3, what: "named locks and shares" },
 ] as const)("$version", ({ version, revision, what }) => {
   const theirs = framesOf(version);
 
-  it(`is told of ${what}`, () => {
+  it(`is sent the fields for ${what}`, () => {
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
-    const said = ofLocks.flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)));
-    expect(said.filter((field) => !known.has(field))).toEqual([]);
-    expect(said.some((field) => field.includes("share"))).toBe(revision === 3);
+    const sent = ofLocks.flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)));
+    expect(sent.filter((field) => !known.has(field))).toEqual([]);
+    expect(sent.some((field) => field.includes("share"))).toBe(revision === 3);
   });
 
-  it.each(theirs)("sends $what, which is read", ({ by, body, value }) => {
+  it.each(theirs)("sends a frame that still decodes: $what", ({ by, body, value }) => {
     expect(DECODERS[by](Buffer.from(body))).toEqual(value);
   });
 });
@@ -114,12 +115,12 @@ describe("cf04f66", () => {
 
   const old = framesOf("0.1.0-cf04f66");
 
-  it.each(old.filter(({ value }) => value.kind !== "refusal"))("sends $what: is refused", (frame) => {
+  it.each(old.filter(({ value }) => value.kind !== "refusal"))("sends a frame that is rejected: $what", (frame) => {
     expect(() => decode(frame)).toThrow(TenureError);
     expect(() => decode(frame)).toThrow(/speaks protocol 2, the (acceptor|dialler) 4/u);
   });
 
-  it("says who is in no group", () => {
+  it("identifies a dialing pod that has no group", () => {
     const outsiders = old.flatMap((frame) => {
       try {
         decode(frame);
@@ -131,7 +132,7 @@ describe("cf04f66", () => {
     expect(outsiders.filter(([, name]) => name !== null)).toEqual([["a dialler before there is a group", "app-0"]]);
   });
 
-  it("says who refuses", () => {
+  it("identifies the sender of a refusal", () => {
     const refusal = old.find(({ value }) => value.kind === "refusal");
     expect(refusal === undefined ? null : decode(refusal)).toMatchObject({ kind: "refusal", from: { name: "app-1" } });
   });

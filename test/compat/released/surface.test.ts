@@ -1,6 +1,6 @@
 /**
- * What a released version promised still holds: routes and fields, settings, flags, commands and their exit statuses,
- * metrics and labels, error codes, values and templates of the chart, functions of the clients.
+ * Checks that the public interface of each released version still works: routes and fields, settings, flags, commands
+ * and exit statuses, metrics and labels, error codes, chart values and templates, and client functions.
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -12,7 +12,7 @@ import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 import { readTree } from "../../tidy/support/tree.ts";
 import { CORRECTIONS } from "./support/corrections.ts";
-import { isTaken } from "./support/taken.ts";
+import { isAccepted } from "./support/taken.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 function factsOf(version: string): Surface {
@@ -20,8 +20,8 @@ function factsOf(version: string): Surface {
   return new Map(Object.entries(JSON.parse(text) as Record<string, string>));
 }
 
-/** The pages, and what is kept for those who came before them. */
-function today(): Surface {
+/** The documented interface, plus the metrics and log events that are kept for backward compatibility. */
+function currentSurface(): Surface {
   const metrics = createMetrics({
     sample: nodeSample,
     ready: () => true,
@@ -42,22 +42,22 @@ async function brokenOf(version: string, now: Surface): Promise<readonly string[
   const toCompare = new Map<string, string>();
   const broken: string[] = [];
   for (const [subject, value] of factsOf(version)) {
-    const taken = await isTaken(subject, value);
-    if (taken === null) toCompare.set(subject, value);
-    else if (!taken) broken.push(`${subject}: is refused`);
+    const accepted = await isAccepted(subject, value);
+    if (accepted === null) toCompare.set(subject, value);
+    else if (!accepted) broken.push(`${subject}: is rejected`);
   }
   return [...broken, ...brokenFacts(toCompare, now)];
 }
 
-describe("what was released", () => {
-  const now = today();
+describe("the released interface", () => {
+  const now = currentSurface();
 
-  it.each(VERSIONS)("with %s still holds", async (version) => {
+  it.each(VERSIONS)("of %s is still supported", async (version) => {
     const broken = await brokenOf(version, now);
     expect(broken.filter((fact) => !CORRECTIONS.some(({ facts }) => facts.test(fact)))).toEqual([]);
   });
 
-  it("was corrected only where a correction is listed", async () => {
+  it("has no unused entry in the list of corrections", async () => {
     const broken = (await Promise.all(VERSIONS.map((version) => brokenOf(version, now)))).flat();
     expect(CORRECTIONS.filter(({ facts }) => !broken.some((fact) => facts.test(fact)))).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** What was released never changes: what stands in the folder of a version is what it had. */
+/** Checks that the fixtures of released versions are never modified. */
 import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,20 +6,20 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { checksumOf, checksums, RELEASED } from "../../../scripts/release.ts";
 import { VERSIONS } from "./support/versions.ts";
 
-describe("a released version", () => {
-  it("is as it was", () => {
+describe("the fixtures of a released version", () => {
+  it("match their recorded checksum", () => {
     expect(Object.fromEntries(VERSIONS.map((version) => [version, checksumOf(join(RELEASED, version))]))).toEqual(
       checksums(),
     );
   });
 
-  it("has its folder once the changelog has its date", () => {
+  it("exist once the changelog has a release date", () => {
     const changelog = readFileSync(join(RELEASED, "../../../CHANGELOG.md"), "utf8");
     const dated = [...changelog.matchAll(/^## (\d\S*) - \d{4}-/gmu)].map(([, version]) => version);
     expect(dated.filter((version) => !VERSIONS.includes(version ?? ""))).toEqual([]);
   });
 
-  it("is seen to change with every byte, name and file", () => {
+  it("get a different checksum if a byte changes, or a file is renamed or removed", () => {
     const copy = mkdtempSync(join(tmpdir(), "tenure-released-"));
     onTestFinished(() => rmSync(copy, { recursive: true }));
     cpSync(join(RELEASED, VERSIONS[0] ?? ""), copy, { recursive: true });

@@ -1,4 +1,4 @@
-/** Rounds of faults for the processes of several pods, drawn from a seed. */
+/** Injects seeded rounds of faults into the application processes of several pods. */
 import { setTimeout as delay } from "node:timers/promises";
 import { present } from "../../../src/base/assert.ts";
 import { Chance } from "../../simulation/prng.ts";
@@ -9,7 +9,7 @@ import { type Pod, signal } from "./pod.ts";
 import type { Store, Write } from "./store.ts";
 
 const FAULTS_OF_ROUND = 2;
-/** After a write, a process of programs/work.py is in the middle of the next one. */
+/** This long after a write, a process that runs programs/work.py is in the middle of its next write. */
 const NEXT_WRITE_MS = 35;
 
 export interface CampaignOptions {
@@ -24,29 +24,30 @@ export class Campaign {
   readonly #group: LocalGroup;
   readonly #pods: readonly Pod[];
   readonly #store: Store;
-  readonly #chance: Chance;
+  readonly #prng: Chance;
   readonly #leaseMs: number;
   readonly #paused = new Set<number>();
-  /** How long nobody worked after kill -9. */
+  /** The time without an active process after each SIGKILL. */
   readonly gapsMs: number[] = [];
 
   constructor({ group, pods, store, seed, leaseMs }: CampaignOptions) {
     this.#group = group;
     this.#pods = pods;
     this.#store = store;
-    this.#chance = new Chance(seed);
+    this.#prng = new Chance(seed);
     this.#leaseMs = leaseMs;
   }
 
-  /** Each pod gets a program, and works. */
+  /** Starts a program in each pod, and waits until each pod has been active. */
   async begin(kinds: readonly Kind[]): Promise<void> {
-    for (const [index, pod] of this.#pods.entries()) pod.start(present(kinds[index], "there are kinds"));
+    for (const [index, pod] of this.#pods.entries())
+      pod.start(present(kinds[index], "there is a program kind at this index"));
     for (const pod of this.#pods) await this.#worksIn(pod);
   }
 
-  /** A pod gets this program. One of its processes works, and is killed; the next one is paused. Then come others. */
+  /** Starts this program in one pod, kills its active process, pauses the successor, and then injects random faults. */
   async round(number: number, kind: Kind): Promise<void> {
-    const pod = present(this.#pods[number % this.#pods.length], "there are pods");
+    const pod = present(this.#pods[number % this.#pods.length], "there is at least one pod");
     await pod.stop();
     pod.start(kind);
     const { pid, token } = await this.#worksIn(pod);
@@ -54,7 +55,7 @@ export class Campaign {
     signal(pid, "SIGKILL");
     const next = await this.works((write) => write.token > token);
     this.gapsMs.push(Math.round(next.atMs - killedMs));
-    if (this.#atWork?.kind?.knowsPauses === true) {
+    if (this.#activePod?.kind?.detectsPauses === true) {
       this.#resume();
       await delay(NEXT_WRITE_MS);
       signal(next.pid, "SIGSTOP");
@@ -63,12 +64,12 @@ export class Campaign {
     }
     for (let count = 0; count < FAULTS_OF_ROUND; count += 1) {
       this.#disturb();
-      await delay(this.#chance.between(100, this.#leaseMs / 2));
+      await delay(this.#prng.between(100, this.#leaseMs / 2));
     }
   }
 
   works(fits: (write: Write) => boolean): Promise<Write> {
-    return this.#group.until("a process at work", () => (fits(this.#store.last) ? this.#store.last : null));
+    return this.#group.until("an active process", () => (fits(this.#store.last) ? this.#store.last : null));
   }
 
   async #worksIn(pod: Pod): Promise<Write> {
@@ -81,26 +82,26 @@ export class Campaign {
     });
   }
 
-  get #atWork(): Pod | undefined {
+  get #activePod(): Pod | undefined {
     return this.#pods.find((pod) => pod.has(this.#store.last.pid));
   }
 
-  /** Half of the time the process at work, else any. */
+  /** Kills or pauses the active process in half of the cases, and a random process otherwise. */
   #disturb(): void {
-    const atWork = this.#atWork;
-    const isAtWork = atWork !== undefined && this.#chance.happens(0.5);
-    const pod = isAtWork ? atWork : this.#chance.pick(this.#pods);
+    const activePod = this.#activePod;
+    const isActive = activePod !== undefined && this.#prng.happens(0.5);
+    const pod = isActive ? activePod : this.#prng.pick(this.#pods);
     const { kind, pids } = pod;
     if (kind === null || pids.length === 0) return;
-    const victim = isAtWork ? this.#store.last.pid : this.#chance.pick(pids);
-    const lot = this.#chance.next();
-    if (lot < 0.3 || !kind.knowsPauses) return signal(victim, "SIGKILL");
-    if (lot < 0.4) return pod.kill();
-    for (const pid of lot < 0.8 ? [victim] : pids) {
+    const victim = isActive ? this.#store.last.pid : this.#prng.pick(pids);
+    const roll = this.#prng.next();
+    if (roll < 0.3 || !kind.detectsPauses) return signal(victim, "SIGKILL");
+    if (roll < 0.4) return pod.kill();
+    for (const pid of roll < 0.8 ? [victim] : pids) {
       signal(pid, "SIGSTOP");
       this.#paused.add(pid);
     }
-    setTimeout(() => this.#resume(), this.#chance.between(100, 2 * this.#leaseMs));
+    setTimeout(() => this.#resume(), this.#prng.between(100, 2 * this.#leaseMs));
   }
 
   #resume(): void {

@@ -1,4 +1,4 @@
-/** Programs that start several processes, each of which asks for the lock: servers, task queues, supervisors. */
+/** Multi-process programs in which every process requests the lock: servers, task queues and supervisors. */
 import { join } from "node:path";
 import { MAIN } from "../../support/sidecar.ts";
 import { pythonWith } from "../support/python-packages.ts";
@@ -6,8 +6,8 @@ import { pythonWith } from "../support/python-packages.ts";
 export interface Kind {
   readonly name: string;
   readonly command: readonly string[];
-  /** False for a program that cannot know that it was paused: only the store can refuse what it does then. */
-  readonly knowsPauses: boolean;
+  /** False if the program cannot detect that it was paused, in which case only the store can reject its late writes. */
+  readonly detectsPauses: boolean;
 }
 
 export const PACKAGES = ["celery==5.7.0", "gunicorn==27.0.1", "uvicorn==0.58.0"];
@@ -15,7 +15,7 @@ const PYTHON = pythonWith(PACKAGES);
 export const PROGRAMS = join(import.meta.dirname, "programs");
 
 function python(name: string, ...args: readonly string[]): Kind {
-  return { name, command: [PYTHON, "-m", ...args], knowsPauses: true };
+  return { name, command: [PYTHON, "-m", ...args], detectsPauses: true };
 }
 
 const GUNICORN = ["gunicorn", "--bind=127.0.0.1:0", "--workers=4", "--config=python:gunicorn_conf", "wsgi"];
@@ -27,11 +27,11 @@ export const KINDS: readonly Kind[] = [
   python("gunicorn --preload", ...GUNICORN, "--preload"),
   python("uvicorn", "uvicorn", "--port=0", "--workers=4", "asgi:application"),
   python("celery", ...CELERY),
-  { name: "node:cluster", command: [process.execPath, "cluster.ts"], knowsPauses: true },
-  // Each of them is a container that is started again.
+  { name: "node:cluster", command: [process.execPath, "cluster.ts"], detectsPauses: true },
+  // Each loop imitates a container that is restarted when it exits.
   {
     name: "tenure-run",
     command: ["sh", "-c", `for each in 1 2 3 4; do while :; do ${TENURE_RUN}; sleep 0.1; done & done; wait`],
-    knowsPauses: false,
+    detectsPauses: false,
   },
 ];

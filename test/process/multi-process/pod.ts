@@ -1,6 +1,6 @@
 /**
- * The processes of a pod, which run beside its sidecar. As in a container, all of them end with the first one, and are
- * started again.
+ * The application processes of a pod. As in a container, when the main process exits, all of them are killed and the
+ * program is restarted.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { type Kind, PROGRAMS } from "./kinds.ts";
 
 const PYTHON_CLIENT = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
 
-/** For how long a program may end by itself. */
+/** The grace period between SIGTERM and SIGKILL. */
 const STOP_MS = 2_000;
 const POLL_MS = 20;
 
@@ -25,8 +25,8 @@ export class Pod {
   #first: ChildProcess | null = null;
   #isWanted = false;
   kind: Kind | null = null;
-  /** All that was printed. */
-  said = "";
+  /** The combined standard output and standard error. */
+  output = "";
 
   constructor(name: string, env: Readonly<Record<string, string>>) {
     this.name = name;
@@ -40,9 +40,9 @@ export class Pod {
     this.kind = kind;
     this.#isWanted = true;
     this.#first = child;
-    this.said += `--- ${kind.name}\n`;
+    this.output += `--- ${kind.name}\n`;
     for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding("utf8").on("data", (text: string) => (this.said += text));
+      stream.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     }
     const session = child.pid ?? 0;
     sessions.add(session);
@@ -60,12 +60,12 @@ export class Pod {
     return processesOf(this.#first?.pid ?? 0);
   }
 
-  /** Unless it was stopped, it starts again. */
+  /** Kills all processes. The program restarts unless `stop` was called. */
   kill(): void {
     end(this.#first?.pid ?? 0);
   }
 
-  /** As Kubernetes does it. */
+  /** Sends SIGTERM, and SIGKILL after the grace period, as Kubernetes does. */
   async stop(): Promise<void> {
     this.#isWanted = false;
     this.#first?.kill("SIGTERM");
@@ -81,12 +81,12 @@ export function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // It has ended.
+    // The process has already exited.
   }
 }
 
 function end(session: number): void {
-  // One of them may just start another one.
+  // Repeat, because a process may spawn another during the scan.
   for (let left = processesOf(session); left.length > 0; left = processesOf(session)) {
     for (const pid of left) signal(pid, "SIGKILL");
   }
@@ -97,7 +97,7 @@ function processesOf(session: number): readonly number[] {
   return session === 0 ? [] : pids.filter((pid) => pid > 0 && sessionOf(pid) === session);
 }
 
-/** Null for a process that has ended: proc_pid_stat(5). */
+/** Returns null if the process has exited. See proc_pid_stat(5) for the format. */
 function sessionOf(pid: number): number | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");

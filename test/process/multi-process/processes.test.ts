@@ -1,7 +1,7 @@
 /**
- * Pods with programs of several processes that all ask for the lock. They are killed, paused, stopped and replaced by
- * other programs in random order; of all, one is at work at a time. PROCESSES_SEED repeats an order, and
- * PROCESSES_ROUNDS makes it longer.
+ * Runs multi-process programs in which every process requests the lock. The processes are killed, paused, stopped and
+ * replaced in random order, and only one may be active at a time. Set PROCESSES_SEED to reproduce a run, and
+ * PROCESSES_ROUNDS to extend it.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -24,53 +24,60 @@ const { PROCESSES_SEED = Math.floor(Math.random() * 2 ** 31), PROCESSES_ROUNDS =
 const SEED = Number(PROCESSES_SEED);
 const ROUNDS = Number(PROCESSES_ROUNDS);
 const LEASE_MS = 2_000;
-/** After kill -9, the next one begins at the last deadline. The rest is for a busy machine. */
+/** After SIGKILL, the successor starts at the last deadline. The remainder is a margin for a busy machine. */
 const NEXT_WITHIN_MS = 3 * LEASE_MS;
 const HEALTH_CHECK_MS = 200;
 
 const TIMEOUT_MS = INSTALL_TIMEOUT_MS + ROUNDS * 30_000;
 
-describe("one process works", () => {
-  it.for([1, 3])("of all in a group of %i", { timeout: TIMEOUT_MS }, async (size, context) => {
-    context.skip(!existsSync(join(MAIN, "..", "tenure-run")), "needs go, and npm run build");
-    const missing = missingProgram(["python3"]) ?? (await installPython(PACKAGES));
-    context.skip(missing !== null, missing ?? "");
-    console.log(`PROCESSES_SEED=${SEED}`);
-    const store = new Store();
-    const port = await store.start();
-    onTestFinished(() => store.close());
-    const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms` };
-    const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
-    const journal = join(group.directory, "journal");
-    checkSafetyAtEnd(() => {
-      const shared = spansOf(journal).filter(({ pids }) => pids.size > 1);
-      const sharers = shared.map(({ token, pids }) => `processes ${[...pids].join(", ")} all used token ${token}`);
-      return [...overlapsOf(journal), ...sharers, ...store.faults];
-    });
-    const pods = group.members.map(({ name, ports }) => {
-      const url = `http://127.0.0.1:${ports.api}`;
-      return new Pod(name, { HOME: group.directory, JOURNAL: journal, STORE_PORT: String(port), TENURE_URL: url });
-    });
-    onTestFinished(async () => void (await Promise.all(pods.map((pod) => pod.stop()))));
-    onTestFailed(() => console.error(pods.map(({ name, said }) => `=== ${name}\n${said}`).join("\n")));
-    const campaign = new Campaign({ group, pods, store, seed: SEED, leaseMs: LEASE_MS });
-    await campaign.begin(KINDS);
-    // It has no name, and must not keep the lock from the next process.
-    const look = (): void => group.members.forEach((member) => void member.leader().catch(() => null));
-    const healthCheck = setInterval(look, HEALTH_CHECK_MS);
-    onTestFinished(() => clearInterval(healthCheck));
+describe("multi-process applications", () => {
+  it.for([1, 3])(
+    "have one active process at a time in a group of %i",
+    { timeout: TIMEOUT_MS },
+    async (size, context) => {
+      context.skip(!existsSync(join(MAIN, "..", "tenure-run")), "needs go, and npm run build");
+      const missing = missingProgram(["python3"]) ?? (await installPython(PACKAGES));
+      context.skip(missing !== null, missing ?? "");
+      console.log(`PROCESSES_SEED=${SEED}`);
+      const store = new Store();
+      const port = await store.start();
+      onTestFinished(() => store.close());
+      const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms` };
+      const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
+      const journal = join(group.directory, "journal");
+      checkSafetyAtEnd(() => {
+        const shared = spansOf(journal).filter(({ pids }) => pids.size > 1);
+        const sharers = shared.map(({ token, pids }) => `processes ${[...pids].join(", ")} all used token ${token}`);
+        return [...overlapsOf(journal), ...sharers, ...store.faults];
+      });
+      const pods = group.members.map(({ name, ports }) => {
+        const url = `http://127.0.0.1:${ports.api}`;
+        return new Pod(name, { HOME: group.directory, JOURNAL: journal, STORE_PORT: String(port), TENURE_URL: url });
+      });
+      onTestFinished(async () => void (await Promise.all(pods.map((pod) => pod.stop()))));
+      onTestFailed(() => console.error(pods.map(({ name, output }) => `=== ${name}\n${output}`).join("\n")));
+      const campaign = new Campaign({ group, pods, store, seed: SEED, leaseMs: LEASE_MS });
+      await campaign.begin(KINDS);
+      // A health check has no client ID, and must not keep the next process from acquiring the lock.
+      const poll = (): void => group.members.forEach((member) => void member.leader().catch(() => null));
+      const healthCheck = setInterval(poll, HEALTH_CHECK_MS);
+      onTestFinished(() => clearInterval(healthCheck));
 
-    for (let round = 0; round < (ROUNDS * size) / 3; round += 1) {
-      await campaign.round(round, KINDS[(round + size) % KINDS.length] ?? expect.fail("there are kinds"));
-    }
-    const endMs = monotonicMs();
-    await campaign.works(({ atMs }) => atMs > endMs);
-    await Promise.all(pods.map((pod) => pod.stop()));
+      for (let round = 0; round < (ROUNDS * size) / 3; round += 1) {
+        await campaign.round(
+          round,
+          KINDS[(round + size) % KINDS.length] ?? expect.fail("there is a program kind at this index"),
+        );
+      }
+      const endMs = monotonicMs();
+      await campaign.works(({ atMs }) => atMs > endMs);
+      await Promise.all(pods.map((pod) => pod.stop()));
 
-    const spans = spansOf(journal);
-    console.log(
-      `${spans.length} tenures, ${store.refused} late writes refused; after kill -9, ms: ${campaign.gapsMs.join(" ")}`,
-    );
-    expectWithin("the slowest takeover after kill -9", Math.max(...campaign.gapsMs), NEXT_WITHIN_MS);
-  });
+      const spans = spansOf(journal);
+      console.log(
+        `${spans.length} tenures, ${store.refused} late writes rejected; after kill -9, ms: ${campaign.gapsMs.join(" ")}`,
+      );
+      expectWithin("the slowest takeover after kill -9", Math.max(...campaign.gapsMs), NEXT_WITHIN_MS);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** The store that all programs write to. It refuses older tokens, and knows which process wrote with which. */
+/** The fenced store that all programs write to. It rejects stale tokens, and records which process used each token. */
 import { createStore } from "../../../examples/store/http-store.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 
@@ -9,7 +9,7 @@ export interface Write {
 }
 
 export class Store {
-  /** The newest one that was accepted. */
+  /** The most recent accepted write. */
   last: Write = { token: 0, pid: 0, atMs: 0 };
   refused = 0;
   readonly #writers = new Map<number, number>();
@@ -19,15 +19,15 @@ export class Store {
     write: (token, value) => this.#write(token, Number(value)),
   });
 
-  /** The port. */
+  /** Resolves with the port. */
   async start(): Promise<number> {
     await new Promise<void>((resolve) => void this.#server.listen(0, "127.0.0.1", resolve));
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the store does not listen");
+    if (address === null || typeof address === "string") throw new Error("the store is not listening");
     return address.port;
   }
 
-  /** Tokens with which two processes wrote, in words. */
+  /** Describes each token that two processes used. */
   get faults(): readonly string[] {
     return this.#faults;
   }

@@ -1,4 +1,4 @@
-/** The status page of real sidecars, in a real browser. */
+/** Tests the status page of real sidecars in a real browser. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Browser } from "playwright-core";
@@ -11,10 +11,10 @@ import { retryTimeouts } from "../../support/safety.ts";
 
 retryTimeouts();
 
-/** Names that would become elements, attributes or scripts on a page that trusts them. */
+/** A name that would inject elements, attributes or scripts into a page that does not escape it. */
 const HOSTILE = `<img src=x onerror="document.title='taken'">"'&lt;</script><b>`;
 
-/** The bars of past holders, newest first: each begins after the one before it has ended. */
+/** Whether the tenure bars, which are listed newest first, each start after the preceding tenure has ended. */
 const IS_TIME_LINE = `[...document.querySelectorAll("#tenures i")]
   .map((bar) => bar.getBoundingClientRect())
   .every(({ left }, position, bars) => left > (bars[position + 1]?.right ?? 0))`;
@@ -27,7 +27,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
   });
   afterAll(() => browser.close());
 
-  it("shows who holds, and the next one when that sidecar is killed", async () => {
+  it("shows the leader, and its successor after a crash", async () => {
     const group = await startGroup({ size: 3 });
     const holder = await group.holder();
     const other = group.members.find((member) => member !== holder) ?? holder;
@@ -45,7 +45,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     await takePicture(page, "status");
   });
 
-  it("is for browsers: all others get the holder's name, as before", async () => {
+  it("is served only to browsers, while other clients get the leader's name as JSON", async () => {
     const group = await startGroup({ size: 1 });
     const { name, ports } = await group.holder();
     const ask = (accept: string): Promise<Response> =>
@@ -57,20 +57,20 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     expect(await page.text()).toContain("default-src 'none'; script-src 'sha256-");
   });
 
-  it("shows hostile names as they are, on a phone", async () => {
+  it("escapes malicious names, and fits a phone screen", async () => {
     const application = createFakeApplication();
     application.hold(251_301_442_093_057, 60_000);
-    const hostile = (answer: unknown): string =>
-      JSON.stringify(answer).replaceAll("app-1", JSON.stringify(HOSTILE).slice(1, -1));
+    const hostile = (response: unknown): string =>
+      JSON.stringify(response).replaceAll("app-1", JSON.stringify(HOSTILE).slice(1, -1));
     const html = await buildStatusPage();
     const answers: Readonly<Record<string, () => string>> = {
       "/cluster": () => hostile(application.cluster()),
       "/history": () => hostile(application.history()),
     };
     const server = createServer(({ url = "" }, response) => {
-      const answer = answers[url];
-      response.setHeader("Content-Type", answer === undefined ? "text/html; charset=utf-8" : "application/json");
-      response.end(answer?.() ?? html);
+      const body = answers[url];
+      response.setHeader("Content-Type", body === undefined ? "text/html; charset=utf-8" : "application/json");
+      response.end(body?.() ?? html);
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());

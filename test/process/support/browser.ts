@@ -1,4 +1,4 @@
-/** A real browser for the tests of pages: Chromium, as Debian's package `chromium` has it. */
+/** Launches Chromium for the page tests. On Debian, install the package `chromium`. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
@@ -7,7 +7,7 @@ import { expect, onTestFinished } from "vitest";
 const PROGRAMS = ["chromium", "chromium-browser", "google-chrome"];
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 
-/** Where the browser is; null: there is none. */
+/** The path of the browser, or null if none is installed. */
 export const BROWSER =
   (process.env["PATH"] ?? "")
     .split(":")
@@ -15,33 +15,33 @@ export const BROWSER =
     .find((path) => existsSync(path)) ?? null;
 
 export function openBrowser(): Promise<Browser> {
-  // A container has no user namespaces for Chromium's own sandbox. The pages are ours.
+  // Chromium's sandbox needs user namespaces, which containers lack. The tests load only this project's pages.
   return chromium.launch({ executablePath: BROWSER ?? "", args: ["--no-sandbox"] });
 }
 
-/** A page that fails the test when it says anything on its console, or asks another host for anything. */
+/** Opens a page that fails the test if it logs to the console, throws, or sends a request to another host. */
 export async function openPage(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<Page> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 860 }, ...options });
-  const complaints: string[] = [];
-  page.on("console", (message) => complaints.push(message.text()));
-  page.on("pageerror", (error) => complaints.push(String(error.stack)));
+  const problems: string[] = [];
+  page.on("console", (message) => problems.push(message.text()));
+  page.on("pageerror", (error) => problems.push(String(error.stack)));
   page.on("request", (request) => {
-    if (new URL(request.url()).host !== new URL(url).host) complaints.push(`asks for ${request.url()}`);
+    if (new URL(request.url()).host !== new URL(url).host) problems.push(`external request to ${request.url()}`);
   });
   onTestFinished(async () => {
     await page.close();
-    expect(complaints).toEqual([]);
+    expect(problems).toEqual([]);
   });
   await page.goto(url);
   return page;
 }
 
 /**
- * The pictures of the documentation are what the tests see. `PICTURES=write npm test -- process/pages` makes them
- * again; without it they only have to be there.
+ * The tests take the screenshots for the documentation. `PICTURES=write npm test -- process/pages` regenerates them.
+ * Otherwise this only checks that the file exists.
  */
 export async function takePicture(page: Page, name: string): Promise<void> {
   const path = join(ROOT, "docs", "images", `${name}.png`);
   if (process.env["PICTURES"] === "write") await page.screenshot({ path });
-  expect(existsSync(path), `${path} is there`).toBe(true);
+  expect(existsSync(path), `${path} exists`).toBe(true);
 }

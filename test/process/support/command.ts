@@ -1,6 +1,4 @@
-/**
- * A command of the CLI as a process of its own. It sees no TENURE_ variables but those of the test, and no terminal.
- */
+/** Runs a CLI command in a child process, with no terminal and only the TENURE_ variables that the test passes. */
 import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { onTestFinished } from "vitest";

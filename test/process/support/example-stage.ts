@@ -1,6 +1,6 @@
 /**
- * A group with an example worker beside each sidecar, and the store that they write to. Everything that workers hear
- * and do is recorded.
+ * A group with an example worker beside each sidecar, and the store that the workers write to. Every response to a
+ * worker and every write is recorded.
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { join } from "node:path";
@@ -13,12 +13,12 @@ import { LockRelay } from "./lock-relay.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 
-/** After so many writes, a worker counts as working. */
+/** A worker counts as active after this many writes. */
 const WRITES = 3;
-/** Much shorter than any deadline, so that a time limit for each read of a socket never ends the request. */
+/** Much shorter than any deadline, so that a per-read socket timeout never ends the request. */
 const DRIP_MS = 50;
 
-export class ExampleStage {
+export class ExampleFixture {
   readonly record = new ActingRecord();
   readonly group: LocalGroup;
   readonly #command: readonly string[];
@@ -26,10 +26,10 @@ export class ExampleStage {
   readonly #workers = new Map<string, ExampleWorker>();
   readonly #relays = new Map<string, LockRelay>();
   readonly #server: Server;
-  /** The answer to the newest write of each worker. */
-  readonly #answers = new Map<string, ServerResponse>();
-  /** Answers to this worker come byte by byte and never end. */
-  #held: string | null = null;
+  /** The response to each worker's latest write. */
+  readonly #responses = new Map<string, ServerResponse>();
+  /** Responses to this worker are sent byte by byte and never complete. */
+  #stalled: string | null = null;
 
   private constructor(group: LocalGroup, command: readonly string[]) {
     this.group = group;
@@ -39,24 +39,24 @@ export class ExampleStage {
     this.#server = createStore({ read: () => file.read(), write: (token, value) => this.#write(token, value) });
     this.#server.prependListener("request", (req: IncomingMessage, res: ServerResponse) => {
       const worker = req.url?.slice(1) ?? "";
-      this.#answers.set(worker, res);
+      this.#responses.set(worker, res);
       res.once("close", () => this.#ended(worker));
     });
   }
 
-  static async start(group: LocalGroup, command: readonly string[]): Promise<ExampleStage> {
-    const stage = new ExampleStage(group, command);
-    await new Promise<void>((resolve) => void stage.#server.listen(0, "127.0.0.1", resolve));
+  static async start(group: LocalGroup, command: readonly string[]): Promise<ExampleFixture> {
+    const fixture = new ExampleFixture(group, command);
+    await new Promise<void>((resolve) => void fixture.#server.listen(0, "127.0.0.1", resolve));
     for (const name of group.names) {
-      stage.#relays.set(name, await LockRelay.start(name, stage.record, () => group.member(name).ports.api));
-      stage.startWorker(name);
+      fixture.#relays.set(name, await LockRelay.start(name, fixture.record, () => group.member(name).ports.api));
+      fixture.startWorker(name);
     }
-    return stage;
+    return fixture;
   }
 
   startWorker(name: string): void {
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the store does not listen");
+    if (address === null || typeof address === "string") throw new Error("the store is not listening");
     const tenureUrl = this.#relays.get(name)?.url ?? "";
     const storeUrl = `http://127.0.0.1:${address.port}/${name}`;
     const worker = new ExampleWorker(name, this.#command, {
@@ -69,31 +69,31 @@ export class ExampleStage {
 
   worker(name: string): ExampleWorker {
     const worker = this.#workers.get(name);
-    if (worker === undefined) throw new Error(`no worker of ${name} was started`);
+    if (worker === undefined) throw new Error(`no worker was started for ${name}`);
     return worker;
   }
 
-  /** Waits until a worker is at work with a token above `token`. */
+  /** Waits until a worker is active with a token above `token`. */
   async acting(token: number): Promise<{ readonly holder: Sidecar; readonly token: number }> {
-    const last = await this.group.until(`a worker at work with a token above ${token}`, () => {
+    const last = await this.group.until(`an active worker with a token above ${token}`, () => {
       const newer = this.record.wrote.filter((write) => write.token > token);
       return newer.length >= WRITES ? (newer.at(-1) ?? null) : null;
     });
     return { holder: this.group.member(last.worker), token: last.token };
   }
 
-  /** Waits for a next write of this worker, which hangs. */
-  hold(worker: string): Promise<Wrote> {
-    this.#held = worker;
+  /** Makes this worker's next write hang, and waits for that write. */
+  stallWrite(worker: string): Promise<Wrote> {
+    this.#stalled = worker;
     const known = this.record.wrote.length;
-    return this.group.until(`a write of ${worker} that hangs`, () => {
+    return this.group.until(`a stalled write from ${worker}`, () => {
       const fresh = this.record.wrote.slice(known);
       return fresh.find((write) => write.worker === worker && write.endedMs === null) ?? null;
     });
   }
 
-  letGo(): void {
-    this.#held = null;
+  unstall(): void {
+    this.#stalled = null;
   }
 
   async close(): Promise<void> {
@@ -103,7 +103,7 @@ export class ExampleStage {
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
   }
 
-  /** What the workers printed. */
+  /** Returns the output of all workers. */
   logs(): string {
     return [...this.#workers.values()].map(({ name, output }) => `--- worker of ${name}\n${output}`).join("\n");
   }
@@ -111,13 +111,13 @@ export class ExampleStage {
   #write(token: number, value: string): boolean | Promise<boolean> {
     const [worker = ""] = value.split(" ");
     this.record.wrote.push({ worker, token, atMs: monotonicMs(), endedMs: null });
-    if (worker !== this.#held) return this.#file.write(token, value);
-    drip(this.#answers.get(worker));
-    // It ends when the worker gives it up.
+    if (worker !== this.#stalled) return this.#file.write(token, value);
+    drip(this.#responses.get(worker));
+    // The request ends only when the worker aborts it.
     return new Promise(() => {});
   }
 
-  /** A worker has one write under way at most. */
+  /** A worker has at most one write in flight. */
   #ended(worker: string): void {
     const open = this.record.wrote.findLast((write) => write.worker === worker);
     if (open !== undefined) open.endedMs ??= monotonicMs();

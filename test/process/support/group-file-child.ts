@@ -1,5 +1,5 @@
 /**
- * A process that adds one to `tokenBase` in a group lease, again and again, and prints each number that it wrote.
+ * Repeatedly increments `tokenBase` in a group lease, and prints each value that it wrote.
  *
  *     node group-file-child.ts <directory>
  */

@@ -1,4 +1,4 @@
-/** A pod whose scheduler starts the job of examples/python/invoices.py: see invoices_pod.py. */
+/** A pod whose scheduler starts the job in examples/python/invoices.py; see invoices_pod.py. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 const MODULES = [join(ROOT, "examples", "python"), join(ROOT, "clients", "python", "src")].join(":");
 
 const EXAMPLE = readFileSync(join(ROOT, "examples", "python", "invoices.py"), "utf8");
-/** Its tables. */
+/** The tables that the example uses. */
 export const SCHEMA = /^SCHEMA = """(.*?)"""$/msu.exec(EXAMPLE)?.[1] ?? "";
 
 const children = new Set<ChildProcess>();
@@ -17,11 +17,11 @@ process.on("exit", () => {
 });
 
 export class InvoicePod {
-  /** The invoice that it is about to write: a customer and a month. */
-  asks: string | null = null;
-  /** How often its job has ended, or failed. */
+  /** The invoice that the pod is about to write, as a customer and a month. */
+  pendingInvoice: string | null = null;
+  /** The number of job runs that have finished or failed. */
   ended = 0;
-  said = "";
+  output = "";
   readonly #child: ChildProcess;
 
   constructor(python: string, env: Readonly<Record<string, string>>) {
@@ -31,17 +31,17 @@ export class InvoicePod {
     children.add(child);
     child.once("close", () => children.delete(child));
     child.stdin.on("error", () => undefined);
-    child.stderr.setEncoding("utf8").on("data", (text: string) => (this.said += text));
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     createInterface({ input: child.stdout }).on("line", (line) => {
-      this.said += `${line}\n`;
+      this.output += `${line}\n`;
       if (/^(?:over|failed)\b/u.test(line)) this.ended += 1;
-      else this.asks = line;
+      else this.pendingInvoice = line;
     });
   }
 
-  /** It goes on to write that invoice. */
-  answer(): void {
-    this.asks = null;
+  /** Lets the pod write the pending invoice. */
+  proceed(): void {
+    this.pendingInvoice = null;
     this.#child.stdin?.write("\n");
   }
 

@@ -1,6 +1,6 @@
 /**
- * Stands between a worker and its sidecar's lock API, and notes each answer before it passes it on. Its port stays the
- * same when the sidecar restarts.
+ * A proxy between a worker and its sidecar's lock API, which records each response before forwarding it. Its port stays
+ * the same when the sidecar restarts.
  */
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from "node:http";
 import type { ActingRecord } from "../../support/acting-record.ts";
@@ -21,7 +21,7 @@ export class LockRelay {
     this.#server = createServer((req, res) => this.#pass(req, res));
   }
 
-  /** `apiPort` throws while the sidecar is not there. */
+  /** `apiPort` throws while the sidecar is down. */
   static async start(worker: string, record: ActingRecord, apiPort: () => number): Promise<LockRelay> {
     const relay = new LockRelay(worker, record, apiPort);
     await new Promise<void>((resolve) => void relay.#server.listen(0, "127.0.0.1", resolve));
@@ -30,7 +30,7 @@ export class LockRelay {
 
   get url(): string {
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the relay does not listen");
+    if (address === null || typeof address === "string") throw new Error("the relay is not listening");
     return `http://127.0.0.1:${address.port}`;
   }
 
@@ -40,54 +40,54 @@ export class LockRelay {
   }
 
   #pass(req: IncomingMessage, res: ServerResponse): void {
-    const breakOff = (): void => {
+    const abort = (): void => {
       res.destroy();
     };
     let port: number;
     try {
       port = this.#apiPort();
     } catch {
-      return breakOff();
+      return abort();
     }
     const { method, url: path, headers } = req;
-    const askedMs = nowMs();
-    const upstream = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (answer) => {
-      answer.on("error", breakOff);
-      if (path === "/watch") this.#passEvents(answer, res);
-      else this.#passWhole(answer, res, path ?? "", askedMs);
+    const sentMs = nowMs();
+    const upstream = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (response) => {
+      response.on("error", abort);
+      if (path === "/watch") this.#passEvents(response, res);
+      else this.#passWhole(response, res, path ?? "", sentMs);
     });
-    upstream.on("error", breakOff);
+    upstream.on("error", abort);
     res.on("close", () => upstream.destroy());
     req.pipe(upstream);
   }
 
-  #passWhole(answer: IncomingMessage, res: ServerResponse, path: string, askedMs: number): void {
+  #passWhole(response: IncomingMessage, res: ServerResponse, path: string, sentMs: number): void {
     const chunks: Buffer[] = [];
-    answer.on("data", (chunk: Buffer) => chunks.push(chunk));
-    answer.on("end", () => {
+    response.on("data", (chunk: Buffer) => chunks.push(chunk));
+    response.on("end", () => {
       const body = Buffer.concat(chunks);
-      const status = answer.statusCode ?? 0;
-      if (path.startsWith("/leader")) this.#note(body.toString());
-      if (path === "/resign") this.#record.resigned.push({ worker: this.#worker, atMs: askedMs, status });
-      res.writeHead(status, answer.headers);
+      const status = response.statusCode ?? 0;
+      if (path.startsWith("/leader")) this.#recordResponse(body.toString());
+      if (path === "/resign") this.#record.resigned.push({ worker: this.#worker, atMs: sentMs, status });
+      res.writeHead(status, response.headers);
       res.end(body);
     });
   }
 
-  #passEvents(answer: IncomingMessage, res: ServerResponse): void {
-    res.writeHead(answer.statusCode ?? 0, answer.headers);
+  #passEvents(response: IncomingMessage, res: ServerResponse): void {
+    res.writeHead(response.statusCode ?? 0, response.headers);
     let text = "";
-    answer.setEncoding("utf8").on("data", (chunk: string) => {
+    response.setEncoding("utf8").on("data", (chunk: string) => {
       text += chunk;
       const lines = text.split("\n");
       text = lines.pop() ?? "";
-      for (const line of lines) if (line.startsWith("data: ")) this.#note(line.slice("data: ".length));
+      for (const line of lines) if (line.startsWith("data: ")) this.#recordResponse(line.slice("data: ".length));
       res.write(chunk);
     });
-    answer.on("end", () => res.end());
+    response.on("end", () => res.end());
   }
 
-  #note(text: string): void {
+  #recordResponse(text: string): void {
     const { isLeader, token, deadlineMonotonicNs } = JSON.parse(text) as Leader;
     const deadlineMs = deadlineMonotonicNs === null ? null : Number(deadlineMonotonicNs) / NS_PER_MS;
     this.#record.told.push({ worker: this.#worker, atMs: nowMs(), isLeader, token, deadlineMs });

@@ -1,5 +1,5 @@
 /**
- * A DNS server in the network of one pod, for as long as its standard input is open.
+ * Runs a DNS server in one pod's network namespace until standard input closes.
  *
  *     node mesh-dns.ts <service> <peers as JSON>
  *
@@ -9,7 +9,7 @@ import { type DnsPeer, startDnsServer } from "../../support/dns-server.ts";
 
 const [, , service = "", peers = "[]"] = process.argv;
 const dns = await startDnsServer();
-// From the test.
+// mesh.test.ts passes this shape.
 dns.setPeers(service, JSON.parse(peers) as readonly DnsPeer[]);
 process.stdout.write(`${dns.address}\n`);
 process.stdin.resume().once("end", () => process.exit());

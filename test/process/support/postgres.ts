@@ -1,4 +1,4 @@
-/** A PostgreSQL of a test's own, in a directory, on a Unix socket. */
+/** A private PostgreSQL server for a test, in a temporary directory and on a Unix socket. */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, globSync } from "node:fs";
@@ -9,42 +9,42 @@ import { Timeout } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
 const START_MS = 30_000;
-/** Debian has them outside of PATH. */
+/** Debian installs the PostgreSQL binaries outside PATH. */
 const [PROGRAMS = ""] = globSync("/usr/lib/postgresql/*/bin").toSorted().toReversed();
 const ENV = { ...process.env, PATH: `${process.env["PATH"]}:${PROGRAMS}`, LC_ALL: "C" };
 
 /** PostgreSQL refuses to run as root. */
-function userForIt(): { readonly uid?: number; readonly gid?: number } {
+function serverUser(): { readonly uid?: number; readonly gid?: number } {
   if (process.getuid?.() !== 0) return {};
   const idOf = (option: string): number => Number(spawnSync("id", [option, "nobody"]).stdout.toString());
   return { uid: idOf("-u"), gid: idOf("-g") };
 }
 
-/** Why there can be none here, or null. */
+/** Returns why PostgreSQL is unavailable, or null if it is installed. */
 export function missingPostgres(): string | null {
-  const isThere = ["initdb", "postgres", "psql"].every(
+  const exists = ["initdb", "postgres", "psql"].every(
     (name) => spawnSync(name, ["--version"], { env: ENV }).status === 0,
   );
-  return isThere ? null : "needs PostgreSQL (Debian: postgresql)";
+  return exists ? null : "needs PostgreSQL (Debian: postgresql)";
 }
 
 export class Postgres {
-  /** For the drivers of all languages. */
-  readonly place: string;
+  /** A libpq connection string. */
+  readonly connectionString: string;
   readonly #directory: TemporaryDirectory;
   readonly #server: ChildProcess;
 
   private constructor(directory: TemporaryDirectory, server: ChildProcess) {
     this.#directory = directory;
     this.#server = server;
-    this.place = `host=${directory.path} user=postgres`;
+    this.connectionString = `host=${directory.path} user=postgres`;
   }
 
   /** @param settings such as `work_mem=1MB` */
   static async start(...settings: readonly string[]): Promise<Postgres> {
     const directory = await createTemporaryDirectory();
     const { path } = directory;
-    const options = { ...userForIt(), env: ENV, cwd: path };
+    const options = { ...serverUser(), env: ENV, cwd: path };
     if (options.uid !== undefined) chownSync(path, options.uid, options.gid ?? options.uid);
     await run(
       "initdb",
@@ -65,16 +65,18 @@ export class Postgres {
     throw new Timeout(`PostgreSQL did not start in ${START_MS} ms`);
   }
 
-  /** The rows as lines, their columns between bars. */
+  /** Returns one line per row, with the columns separated by "|". */
   async query(sql: string): Promise<string> {
-    const { stdout } = await run("psql", ["-XAtq", "-vON_ERROR_STOP=1", "-c", sql, this.place], { env: ENV });
+    const { stdout } = await run("psql", ["-XAtq", "-vON_ERROR_STOP=1", "-c", sql, this.connectionString], {
+      env: ENV,
+    });
     return stdout.trim();
   }
 
-  /** Nobody writes to this table until the function is called that comes back. */
+  /** Blocks writes to this table until the returned function is called. */
   async block(table: string): Promise<() => void> {
-    const session = spawn("psql", ["-XAtq", this.place], { env: ENV, stdio: ["pipe", "pipe", "ignore"] });
-    // The session is idle from then on, and may be so.
+    const session = spawn("psql", ["-XAtq", this.connectionString], { env: ENV, stdio: ["pipe", "pipe", "ignore"] });
+    // This session stays idle in its transaction on purpose.
     session.stdin.write("SET idle_in_transaction_session_timeout = 0;\n");
     session.stdin.write(`BEGIN; LOCK TABLE ${table} IN SHARE MODE; SELECT 1;\n`);
     await once(session.stdout, "data");
@@ -89,6 +91,6 @@ export class Postgres {
     await this.#directory.remove();
   }
 
-  /** SIGQUIT: its own processes end as well. */
+  /** SIGQUIT also terminates the server's child processes. */
   readonly #kill = (): void => void this.#server.kill("SIGQUIT");
 }

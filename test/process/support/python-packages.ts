@@ -1,4 +1,4 @@
-/** Python packages for programs that tests start, in an environment of their own that stays in .cache/tools. */
+/** Installs Python packages for test programs into virtual environments that are cached in .cache/tools. */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
@@ -11,23 +11,23 @@ export const PSYCOPG = ["psycopg[binary]==3.3.10"];
 export const INSTALL_TIMEOUT_MS = 240_000;
 const run = promisify(execFile);
 
-const placeOf = (packages: readonly string[]): string =>
+const environmentOf = (packages: readonly string[]): string =>
   join(TOOLS, ["python", ...packages].join("-").replaceAll("==", "-"));
 
-/** The Python that has these packages. */
+/** Returns the interpreter of the environment that has these packages. */
 export function pythonWith(packages: readonly string[]): string {
-  return join(placeOf(packages), "bin", "python");
+  return join(environmentOf(packages), "bin", "python");
 }
 
-/** Makes their environment if it is not there. Returns why it cannot be had, or null. */
+/** Creates the environment if it does not exist. Returns why that failed, or null on success. */
 export async function installPython(packages: readonly string[]): Promise<string | null> {
   if (existsSync(pythonWith(packages))) return null;
-  const made = `${placeOf(packages)}-${process.pid}`;
+  const made = `${environmentOf(packages)}-${process.pid}`;
   const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
   try {
     await run("python3", ["-m", "venv", made]);
     await run(join(made, "bin", "python"), [...pip, ...packages], { timeout: INSTALL_TIMEOUT_MS });
-    await rename(made, placeOf(packages));
+    await rename(made, environmentOf(packages));
     return null;
   } catch (error) {
     await rm(made, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** The examples with a scheduler, each with its package from the registry of its language, as a user would have it. */
+/** The scheduler examples. Each installs its scheduler from its language's package registry, as a user would. */
 import { execFile, execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,11 +11,11 @@ const run = promisify(execFile);
 
 export interface SchedulerExample {
   readonly name: string;
-  /** Programs of the machine. */
+  /** The executables that must be installed. */
   readonly needs: readonly string[];
-  /** Gets its packages. Returns why they cannot be had, or null. */
+  /** Installs the dependencies. Returns why that failed, or null on success. */
   install(directory: string): Promise<string | null>;
-  /** The command that starts it, from what is in this directory now. */
+  /** Prepares the example in this directory, and returns the command that starts it. */
   command(directory: string): readonly string[];
 }
 
@@ -27,7 +27,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
     name: "gocron",
     needs: ["go"],
-    install: () => had(GOCRON, "go", ["mod", "download", GOCRON], join(EXAMPLES, "gocron")),
+    install: () => tryInstall(GOCRON, "go", ["mod", "download", GOCRON], join(EXAMPLES, "gocron")),
     command: (directory) => {
       const program = join(directory, "jobs");
       execFileSync("go", ["build", "-o", program, "."], { cwd: join(EXAMPLES, "gocron") });
@@ -37,9 +37,9 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
     name: "node-cron",
     needs: ["npm"],
-    install: (directory) => had(NODE_CRON, "npm", ["install", "--silent", "--prefix=.", NODE_CRON], directory),
+    install: (directory) => tryInstall(NODE_CRON, "npm", ["install", "--silent", "--prefix=.", NODE_CRON], directory),
     command: (directory) => {
-      // Beside its package, and with the client where it looks for it.
+      // Copy the example next to its dependency, and link the client at the path that the example imports.
       mkdirSync(join(directory, "examples"));
       cpSync(join(EXAMPLES, "typescript"), join(directory, "examples", "typescript"), { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
@@ -50,7 +50,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     name: "Spring and ShedLock",
     needs: ["javac", "mvn"],
     install: async (directory) => {
-      // Built with the client, which is in no repository.
+      // Build the client together with the example, because it is not published to a repository.
       for (const part of ["clients", "examples"]) {
         cpSync(join(ROOT, part, "java"), join(directory, part), { recursive: true });
       }
@@ -61,11 +61,11 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
 <groupId>app</groupId><artifactId>app</artifactId><version>1</version>
 <packaging>pom</packaging><modules>${modules.join("")}</modules></project>`,
       );
-      const why = await had("Spring Boot", "mvn", ["--batch-mode", "--quiet", "package"], directory);
+      const why = await tryInstall("Spring Boot", "mvn", ["--batch-mode", "--quiet", "package"], directory);
       if (why !== null) return why;
-      // Unpacked, it starts in half the time.
+      // The unpacked application starts in half the time.
       const unpack = ["-Djarmode=tools", "-jar", "examples/target/jobs-1.jar", "extract", "--destination", "jobs"];
-      return had("Java 17", "java", unpack, directory);
+      return tryInstall("Java 17", "java", unpack, directory);
     },
     command: (directory) => [
       "java",
@@ -80,7 +80,8 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     needs: ["python3"],
     install: () => installPython(CELERY),
     command: (directory) => {
-      // Installed, because Celery finds the scheduler by what the package says of itself. pip builds in its source.
+      // Install the client, because Celery finds the scheduler through its entry point. Use a copy, because pip builds
+      // in the source tree.
       const client = join(directory, "client");
       cpSync(join(ROOT, "clients", "python"), client, { recursive: true });
       const pip = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-build-isolation", `--target=${directory}`];
@@ -92,8 +93,8 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   },
 ];
 
-/** Runs what gets a package. */
-async function had(what: string, program: string, args: readonly string[], cwd: string): Promise<string | null> {
+/** Runs an installation command. Returns a skip reason if it fails, or null on success. */
+async function tryInstall(what: string, program: string, args: readonly string[], cwd: string): Promise<string | null> {
   try {
     await run(program, args, { cwd, timeout: INSTALL_TIMEOUT_MS });
     return null;

@@ -1,10 +1,10 @@
 /**
- * A process that uses a data directory, for tests that stop it or make its system calls fail.
+ * Uses a data directory, for tests that kill this process or make its system calls fail.
  *
  *     node storage-child.ts <directory> <appends>
  *
  * Prints one line of JSON for each step: {"done":"load"}, {"done":"append 7"}, or {"failed":"append 7","code":…}. After
- * a failure it tries once more, to show that nothing is retried. With 0 appends it stays until it is killed.
+ * a failure it appends once more, to show that the failure is permanent. With 0 appends it runs until stdin closes.
  */
 import { systemCodeOf } from "../../../src/base/errors.ts";
 import { openDiskStorage } from "../../../src/storage/disk-storage.ts";

@@ -1,6 +1,6 @@
 /**
- * Watches a group under attack: the holder must keep its tenure, and memory must stay bounded. Every answer but
- * "leader, with the same token" is kept as an oddity.
+ * Monitors a group under attack. The leader must keep its tenure, and memory must stay bounded. Any response other than
+ * status 200 with the original token is recorded as an anomaly.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "../../support/local-group.ts";
@@ -9,8 +9,8 @@ import type { Leader, Sidecar } from "../../support/sidecar.ts";
 const POLL_MS = 20;
 const MIB = 1_048_576;
 /**
- * What a process may gain by all attacks together: a quarter of what the chart gives it. A third of that is usual, with
- * what V8 has not collected yet.
+ * The allowed memory growth across all attacks, which is a quarter of the chart's limit. Typical growth is a third of
+ * this, including garbage that V8 has not collected yet.
  */
 const MAX_GROWTH_MIB = 64;
 
@@ -18,9 +18,9 @@ export class TenureGuard {
   readonly holder: Sidecar;
   readonly #token: number;
   readonly #residentBytes: ReadonlyMap<Sidecar, number>;
-  readonly #oddities: string[] = [];
-  readonly #over = new AbortController();
-  #answers = 0;
+  readonly #anomalies: string[] = [];
+  readonly #stopped = new AbortController();
+  #completedPolls = 0;
   #polls: Promise<void> = Promise.resolve();
 
   private constructor(holder: Sidecar, token: number, residentBytes: ReadonlyMap<Sidecar, number>) {
@@ -30,53 +30,53 @@ export class TenureGuard {
   }
 
   /**
-   * Call it after a warm-up: the first use of each feature loads code, and the heap takes some time
-   * to reach its size. Neither is a leak.
+   * Call this after a warm-up. The first use of each feature loads code, and the heap needs time to reach its steady
+   * size. Neither is a leak.
    */
   static async of(group: LocalGroup): Promise<TenureGuard> {
     const holder = await group.agreed();
     const { token } = await holder.leader();
-    if (token === null) throw new Error(`${holder.name} lost its lease in a group that nobody had attacked yet`);
+    if (token === null) throw new Error(`${holder.name} lost its lease before the attack started`);
     const resident = group.members.map(async (member) => [member, await member.residentBytes()] as const);
     const guard = new TenureGuard(holder, token, new Map(await Promise.all(resident)));
     guard.#polls = guard.#poll();
     return guard;
   }
 
-  /** What was wrong so far, in words. If the holder was never asked, that is a fault too. */
-  async complaints(): Promise<readonly string[]> {
+  /** Describes the problems so far. It is also a problem if no poll has completed. */
+  async problems(): Promise<readonly string[]> {
     const grown: string[] = [];
     for (const [member, before] of this.#residentBytes) {
       if (!member.running) continue;
       const mib = ((await member.residentBytes()) - before) / MIB;
       if (mib > MAX_GROWTH_MIB) grown.push(`${member.name} grew by ${Math.round(mib)} MiB`);
     }
-    const idle = this.#answers === 0 ? ["the holder has not answered once"] : [];
-    return [...this.#oddities, ...grown, ...idle];
+    const idle = this.#completedPolls === 0 ? ["no poll of the leader has completed"] : [];
+    return [...this.#anomalies, ...grown, ...idle];
   }
 
-  /** Waits for an answer that was asked for after this call. */
-  async look(): Promise<void> {
-    const seen = this.#answers;
-    while (this.#answers < seen + 2) await delay(POLL_MS, undefined, { signal: this.#over.signal });
+  /** Waits for the response to a request that was sent after this call. */
+  async awaitPoll(): Promise<void> {
+    const seen = this.#completedPolls;
+    while (this.#completedPolls < seen + 2) await delay(POLL_MS, undefined, { signal: this.#stopped.signal });
   }
 
   async stop(): Promise<void> {
-    this.#over.abort();
+    this.#stopped.abort();
     await this.#polls;
   }
 
   async #poll(): Promise<void> {
-    const { signal } = this.#over;
+    const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
         const { status, text } = await this.holder.ask("GET", "/leader", { signal });
-        const answer = JSON.parse(text) as Leader;
-        if (status !== 200 || answer.token !== this.#token) this.#oddities.push(`${status} ${text}`);
+        const response = JSON.parse(text) as Leader;
+        if (status !== 200 || response.token !== this.#token) this.#anomalies.push(`${status} ${text}`);
       } catch (error) {
-        if (!signal.aborted) this.#oddities.push(String(error));
+        if (!signal.aborted) this.#anomalies.push(String(error));
       }
-      this.#answers += 1;
+      this.#completedPolls += 1;
       await delay(POLL_MS);
     }
   }

@@ -1,4 +1,4 @@
-/** Three sidecars, each of whom has a program beside it; and everything that may befall the one that holds. */
+/** A fixture with three sidecars for testing singleton programs. It subjects the leader to each kind of failure. */
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
@@ -11,23 +11,23 @@ import { checkSafetyAtEnd } from "../../support/safety.ts";
 
 const NAMES = ["app-0", "app-1", "app-2"];
 
-export interface Trial {
+export interface FailoverFixture {
   readonly group: LocalGroup;
-  /** Of the lock APIs. A sidecar that starts again listens there again. */
+  /** The URLs of the lock APIs, which stay the same across restarts. */
   readonly urls: readonly string[];
   /** The file that the programs write to. It is checked for overlaps when the test ends. */
   readonly journal: string;
-  /** Waits for a program at work that began after the last one that was waited for. */
+  /** Waits until a program is active with a higher token than at the previous call. */
   next(): Promise<Span>;
   /**
-   * The sidecar of the program at work crashes, is paused, is cut off, hands over; each time, waits for the next
-   * program. Then all of them crash.
+   * Crashes, pauses and partitions the leader's sidecar and then transfers leadership, waiting for the next program
+   * after each step. Finally crashes all sidecars.
    */
   breakSidecars(): Promise<void>;
 }
 
-/** @param isAtWork whether all of a program is */
-export async function startTrial(isAtWork: (span: Span) => boolean = () => true): Promise<Trial> {
+/** @param isActive whether all processes of the program have started */
+export async function startFailoverFixture(isActive: (span: Span) => boolean = () => true): Promise<FailoverFixture> {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   const journal = join(directory.path, "journal");
@@ -48,8 +48,8 @@ export async function startTrial(isAtWork: (span: Span) => boolean = () => true)
 
   let last = 0;
   const next = async (): Promise<Span> => {
-    const find = (): Span | null => spansOf(journal).find((span) => span.token > last && isAtWork(span)) ?? null;
-    const found = await group.until("a program at work", find);
+    const find = (): Span | null => spansOf(journal).find((span) => span.token > last && isActive(span)) ?? null;
+    const found = await group.until("an active program", find);
     last = found.token;
     return found;
   };
@@ -72,7 +72,7 @@ export async function startTrial(isAtWork: (span: Span) => boolean = () => true)
     links.heal(cut.name);
     await group.whole();
 
-    // Here the next program may begin as soon as the last one has ended.
+    // In a handover, the next program may start as soon as the previous one has exited.
     const moved = await group.holder();
     expect((await moved.ask("POST", "/transfer")).status).toBe(200);
     await next();

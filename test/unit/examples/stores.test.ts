@@ -1,6 +1,6 @@
 /**
- * The stores of examples/store: an older token is refused and changes nothing, an equal one is accepted, also after a
- * restart.
+ * Tests the stores in examples/store. A stale token is rejected and changes nothing, and an equal token is accepted,
+ * even after a restart.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 const STORES = join(import.meta.dirname, "..", "..", "..", "examples", "store");
 
-/** Writes in this order; what each must come to, and the value afterwards. */
+/** A sequence of writes: the token, the value, the expected outcome, and the stored value afterward. */
 const WRITES = [
   [5, "a", "accepted", "a"],
   [5, "b", "accepted", "b"],
@@ -50,7 +50,7 @@ const OPEN: readonly (readonly [name: string, open: (path: string) => Store])[] 
 ];
 
 describe.each(OPEN)("%s", (_, open) => {
-  it("refuses a token below the highest, and accepts an equal one", async () => {
+  it("rejects a token below the highest, and accepts an equal one", async () => {
     const store = open(await pathIn());
     for (const [token, value, outcome, after] of WRITES) {
       expect(store.write(token, value) ? "accepted" : "refused").toBe(outcome);
@@ -68,20 +68,23 @@ describe.each(OPEN)("%s", (_, open) => {
 });
 
 describe("the fenced file", () => {
-  it.each(["", "{}", '{"token":"5","value":""}', '{"token":0.5,"value":""}'])("is damaged: %j", async (text) => {
-    const path = await pathIn();
-    writeFileSync(path, text);
-    expect(() => new FencedFile(path)).toThrow(/damaged|JSON/u);
-  });
+  it.each(["", "{}", '{"token":"5","value":""}', '{"token":0.5,"value":""}'])(
+    "fails to open with the corrupt content %j",
+    async (text) => {
+      const path = await pathIn();
+      writeFileSync(path, text);
+      expect(() => new FencedFile(path)).toThrow(/damaged|JSON/u);
+    },
+  );
 
-  it.each([0, -1, 1.5, Number.NaN, 2 ** 53])("takes no token %d", async (token) => {
+  it.each([0, -1, 1.5, Number.NaN, 2 ** 53])("rejects the invalid token %d", async (token) => {
     const store = new FencedFile(await pathIn());
     expect(() => store.write(token, "")).toThrow("not a fencing token");
   });
 });
 
 describe("SQLite from Python", () => {
-  it("refuses a token below the highest, and accepts an equal one", async (context) => {
+  it("rejects a token below the highest, and accepts an equal one", async (context) => {
     context.skip(missingProgram(["python3"]) !== null, "needs python3");
     const script = `
 import json, sys
@@ -103,14 +106,14 @@ for token, value, _, _ in json.loads(sys.argv[3]):
   });
 });
 
-describe("the statements", () => {
+describe("the SQL statements", () => {
   const marked = (file: string, mark: string): string => {
     const text = readFileSync(join(STORES, file), "utf8");
     const [, inside = ""] = new RegExp(String.raw`\[${mark}\]\n([^]*?)\n[^\n]*\[/${mark}\]`, "u").exec(text) ?? [];
     return inside;
   };
 
-  it("of the programs are those of fence.sql", () => {
+  it("in the example programs match fence.sql", () => {
     expect(marked("fence.sql", "take")).toContain("RETURNING token;");
     expect(marked("sql_store.py", "take")).toBe(`TAKE = """\n${marked("fence.sql", "take")}\n"""`);
     expect(marked("fence.sql", "row")).toContain("AND token <= :token");
@@ -118,13 +121,13 @@ describe("the statements", () => {
   });
 });
 
-describe("the store over HTTP", () => {
+describe("the HTTP store", () => {
   async function start(): Promise<(request: Partial<Ask>) => Promise<Answer>> {
     const server = createStore(new FencedFile(await pathIn()));
     await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => new Promise<void>((resolve) => void server.close(() => resolve())));
     const address = server.address();
-    if (address === null || typeof address === "string") throw new Error("it does not listen");
+    if (address === null || typeof address === "string") throw new Error("the server is not listening");
     return (request) => ask({ port: address.port, path: "/", ...request });
   }
 
@@ -132,22 +135,28 @@ describe("the store over HTTP", () => {
     return { method: "PUT", headers: { "Fencing-Token": token }, body };
   };
 
-  it("writes, refuses, and tells the token that wrote", async () => {
+  it("accepts a write, rejects a stale one, and returns the token of the stored value", async () => {
     const send = await start();
     expect((await send(put("5", "a"))).status).toBe(204);
-    expect(await send(put("4", "b"))).toMatchObject({ status: 409, text: "token 4 is stale: 5 was here\n" });
+    expect(await send(put("4", "b"))).toMatchObject({
+      status: 409,
+      text: "token 4 is stale: the highest token is 5\n",
+    });
     const { status, text, headers } = await send({});
     expect([status, text, headers["fencing-token"]]).toStrictEqual([200, "a", "5"]);
   });
 
-  it.each(["", "x", "0", "-1", "1e3", "9007199254740992", "5, 6"])("takes no write with token %j", async (token) => {
-    const send = await start();
-    expect((await send(put(token, "a"))).status).toBe(428);
-    expect((await send({ method: "PUT", body: "a" })).status).toBe(428);
-    expect((await send({})).text).toBe("");
-  });
+  it.each(["", "x", "0", "-1", "1e3", "9007199254740992", "5, 6"])(
+    "rejects a write with the token %j",
+    async (token) => {
+      const send = await start();
+      expect((await send(put(token, "a"))).status).toBe(428);
+      expect((await send({ method: "PUT", body: "a" })).status).toBe(428);
+      expect((await send({})).text).toBe("");
+    },
+  );
 
-  it("takes no other method and no value that is too long", async () => {
+  it("rejects other methods and oversized values", async () => {
     const send = await start();
     expect((await send({ method: "DELETE" })).status).toBe(405);
     expect((await send(put("5", "x".repeat(65_537)))).status).toBe(413);

@@ -1,27 +1,30 @@
-/** Released facts that do not hold any more, each for a reason that is no break. */
+/**
+ * Recorded facts about released versions that no longer hold, each with the reason why that is not a breaking change.
+ */
 export const CORRECTIONS: readonly { readonly facts: RegExp; readonly reason: string }[] = [
   {
     facts: /^command transfer ends with 3/u,
-    reason: "Where the sidecar stops as it hands over, the later release ends with 0: the lock is released.",
+    reason: "If the sidecar exits during the handover, later releases exit with 0, because the lock has been released.",
   },
   {
     facts: /^(?:POST \/(?:init|rescue) (?!409 )|command (?:init|rescue) ends with 0)/u,
-    reason: "Groups form and heal by themselves, so there is nothing that these could do. The answer says so.",
+    reason:
+      "Groups bootstrap and recover automatically, so these commands have nothing to do, and respond accordingly.",
   },
   {
     facts: /^(?:log event (?:formationGivenUp|rescued)|rule TenureRescueNeeded): gone/u,
-    reason: "It does not happen any more: nobody has to rescue a group.",
+    reason: "These events no longer occur, because a group never needs a manual rescue.",
   },
   {
     facts: /^chart value .* by default: .*, now nothing$/u,
-    reason: "The chart takes the value, and without it does as it does today.",
+    reason: "The chart still accepts the value, and uses its current behavior if the value is absent.",
   },
   {
     facts: /^chart value networkPolicy.enabled by default: true, now false$/u,
-    reason: "It opened ports that a namespace had closed.",
+    reason: "The policy opened ports that the namespace's own policies had closed.",
   },
   {
     facts: /^chart value tls.mode by default: auto, now chart$/u,
-    reason: "What `auto` chose depended on the cluster; a release that has cert-manager's certificates keeps them.",
+    reason: "The choice of `auto` depended on the cluster. A release that uses cert-manager keeps its certificates.",
   },
 ];

@@ -1,6 +1,6 @@
 /**
- * Whether today's program still takes a setting, a flag or a command of a released version: it is tried, because the
- * reference pages speak of today's only.
+ * Checks whether the current program still accepts a setting, flag or command of a released version. Each one is
+ * executed, because the reference pages document only the current interface.
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Settings, VARIABLES } from "../../../../src/config/variables.ts";
@@ -11,7 +11,7 @@ import { startBench } from "../../../support/lock-api.ts";
 import { portOfNobody } from "../../../support/nobody.ts";
 import { TOKEN } from "../../../support/run-command.ts";
 
-/** The least that starts a sidecar in a pod. */
+/** The minimal environment that starts a sidecar in a pod. */
 const BASE = {
   TENURE_SERVICE: "app-peers.test",
   TENURE_DATA_DIR: "/data",
@@ -19,7 +19,7 @@ const BASE = {
   KUBERNETES_SERVICE_HOST: "10.96.0.1",
 };
 const KINDS = new Map<string, string>(Object.values(VARIABLES).map(({ name, kind }) => [name, kind.allowed]));
-/** Of flags that need one. */
+/** Values for the flags that require one. */
 const FLAG_VALUES: Readonly<Record<string, string>> = {
   "--to": "app-2",
   "--confirm": "0123",
@@ -29,39 +29,39 @@ const FLAG_VALUES: Readonly<Record<string, string>> = {
 };
 const UNKNOWN = /no such (?:command|variable|flag)|Unknown option|does not take/u;
 
-/** Null: no fact that can be tried. */
-export async function isTaken(subject: string, value: string): Promise<boolean | null> {
+/** Returns null if this kind of fact cannot be checked by executing it. */
+export async function isAccepted(subject: string, value: string): Promise<boolean | null> {
   const [kind, name = "", verb = "", ...rest] = subject.split(" ");
-  if (kind === "flag") return isFlagTaken(name, value);
-  if (kind === "command") return verb === "ends" ? endsWith(name, rest.at(-1) ?? "") : isCommandTaken(name, verb);
+  if (kind === "flag") return isFlagAccepted(name, value);
+  if (kind === "command") return verb === "ends" ? endsWith(name, rest.at(-1) ?? "") : isCommandAccepted(name, verb);
   if (kind !== "setting") return null;
   if (verb === "by") return isDeepStrictEqual(settingsWith({ [name]: value }), settingsWith({}));
-  return isSettingTaken(name, rest.join(" "));
+  return isSettingAccepted(name, rest.join(" "));
 }
 
 function settingsWith(env: Readonly<Record<string, string>>): Settings | null {
-  const meaning = parseInvocation([], { ...BASE, ...env }, "app-0");
-  return meaning.kind === "sidecar" ? meaning.settings : null;
+  const invocation = parseInvocation([], { ...BASE, ...env }, "app-0");
+  return invocation.kind === "sidecar" ? invocation.settings : null;
 }
 
 function withSetting(name: string, text: string): Invocation {
   return parseInvocation([], { ...BASE, [name]: text }, "app-0");
 }
 
-function isSettingTaken(name: string, text: string): boolean {
-  const meaning = withSetting(name, text || "x");
-  const faults = meaning.kind === "faults" ? meaning.faults.filter((fault) => fault.name === name) : [];
-  // A rule between settings may have something against it.
+function isSettingAccepted(name: string, text: string): boolean {
+  const invocation = withSetting(name, text || "x");
+  const faults = invocation.kind === "faults" ? invocation.faults.filter((fault) => fault.name === name) : [];
+  // Ignore errors from constraints between settings.
   return !faults.some(({ problem, allowed }) => UNKNOWN.test(problem) || (text !== "" && allowed === KINDS.get(name)));
 }
 
-/** It does what its variable does, whether the value is a good one or not. */
-function isFlagTaken(flag: string, variable: string): boolean {
-  const meaning = parseInvocation(["run", `${flag}=1`], BASE, "app-0");
-  return isDeepStrictEqual(meaning, withSetting(variable, "1")) && isSettingTaken(variable, "");
+/** The flag must have the same effect as its variable, whether or not the value is valid. */
+function isFlagAccepted(flag: string, variable: string): boolean {
+  const invocation = parseInvocation(["run", `${flag}=1`], BASE, "app-0");
+  return isDeepStrictEqual(invocation, withSetting(variable, "1")) && isSettingAccepted(variable, "");
 }
 
-async function isCommandTaken(command: string, flag: string): Promise<boolean> {
+async function isCommandAccepted(command: string, flag: string): Promise<boolean> {
   const { api, application } = await startBench();
   application.hold(TOKEN);
   application.onResign(async () => application.follow("app-2"));
@@ -70,7 +70,7 @@ async function isCommandTaken(command: string, flag: string): Promise<boolean> {
   return !UNKNOWN.test(err);
 }
 
-/** Brings about what that exit status means. */
+/** Sets up the situation that the exit status stands for, and checks that the command exits with it. */
 async function endsWith(command: string, status: string): Promise<boolean> {
   const { api, application } = await startBench();
   application.hold(TOKEN);

@@ -1,4 +1,4 @@
-/** The folders of released versions. */
+/** Lists the fixture directories of the released versions. */
 import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 

@@ -1,4 +1,4 @@
-/** A program of four processes by Node's cluster. Each does what work.py does. */
+/** A node:cluster program with four workers, each equivalent to work.py. */
 import cluster from "node:cluster";
 import { openSync, writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -14,7 +14,7 @@ async function work(hold: Hold): Promise<void> {
       .step(async ({ token, signal }) => {
         const note = async (): Promise<void> => {
           const now = process.hrtime.bigint();
-          await delay(1); // after a pause, the signal is aborted when the timers have had their turn
+          await delay(1); // after a pause, this lets the timer that aborts the signal fire
           if (!signal.aborted) writeSync(journal, `${token} ${process.pid} ${now}\n`);
         };
         await note();
