@@ -1,5 +1,5 @@
 /** The test bed's RPC client for an agent (agent.ts). Pending requests are rejected when the agent exits. */
-import type { AgentResponse, AgentCounts, AgentCommand, HttpResult } from "./agent-talk.ts";
+import type { AgentResponse, AgentCounts, AgentCommand, HttpResult } from "./agent-protocol.ts";
 import { HelperProcess } from "./helper-process.ts";
 
 interface PendingRequest {

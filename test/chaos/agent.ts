@@ -11,7 +11,7 @@ import { messageOf } from "../../src/base/errors.ts";
 import { NOWHERE } from "../support/cables.ts";
 import { SERVICE } from "../support/local-group.ts";
 import { startDnsServer } from "../support/dns-server.ts";
-import type { AgentResponse, AgentCounts, AgentCommand, AgentRequest, HttpResult } from "./agent-talk.ts";
+import type { AgentResponse, AgentCounts, AgentCommand, AgentRequest, HttpResult } from "./agent-protocol.ts";
 import { type Delay, Link } from "../support/link.ts";
 
 const TIMEOUT_MS = 3_000;

@@ -6,7 +6,7 @@
  * end that claim.
  */
 import type { Claim, Keep } from "./record.ts";
-import type { Report } from "./witness-talk.ts";
+import type { Report } from "./witness-protocol.ts";
 
 interface Held extends Claim {
   readonly stoppedMs: number;

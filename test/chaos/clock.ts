@@ -8,7 +8,7 @@
 import { writeFileSync } from "node:fs";
 import { Chance } from "../simulation/prng.ts";
 import type { FaultKind } from "./kinds.ts";
-import { faketimeLibrary, type MissingCapabilities, skipReason } from "./means.ts";
+import { faketimeLibrary, type MissingCapabilities, skipReason } from "./capabilities.ts";
 
 export type ClockProfile =
   | { readonly kind: "true" }

@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { LogLine, Sidecar } from "../support/sidecar.ts";
 import type { Pod } from "./pod.ts";
-import { type Executors, type Injection, provokeWrites, type FaultContext } from "./scene.ts";
+import { type Executors, type Injection, provokeWrites, type FaultContext } from "./executor.ts";
 import { within } from "./wait.ts";
 import { stepWallClock } from "./clock.ts";
 

@@ -5,7 +5,7 @@ import { messageOf } from "../../src/base/errors.ts";
 import { buildDist, isStale } from "../../scripts/build.ts";
 import { type CampaignRequest, HELP, readArguments } from "./arguments.ts";
 import { runCampaign } from "./campaign.ts";
-import { missingEtcd, compareWithEtcd } from "./peer.ts";
+import { missingEtcd, compareWithEtcd } from "./etcd-comparison.ts";
 import { describe, roundsOf } from "./schedule.ts";
 
 const EXIT_VIOLATION = 1;

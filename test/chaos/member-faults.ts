@@ -4,7 +4,7 @@
  */
 import type { ClusterResponse } from "../../src/ports/application.ts";
 import type { Pod } from "./pod.ts";
-import type { Executors, Injection, FaultContext } from "./scene.ts";
+import type { Executors, Injection, FaultContext } from "./executor.ts";
 import { within } from "./wait.ts";
 
 /** Covers detecting the failure, admitting the new member, catching it up and removing the old member. */

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Host, Network } from "./network.ts";
 import type { Pod } from "./pod.ts";
-import type { Executors, Injection, FaultContext } from "./scene.ts";
+import type { Executors, Injection, FaultContext } from "./executor.ts";
 
 const FLAP_MS = 120;
 const LOSS_PERCENT = 30;

@@ -11,7 +11,7 @@ import { type ClockProfile, rateOf, underClock } from "./clock.ts";
 import { HelperProcess } from "./helper-process.ts";
 import type { Host } from "./network.ts";
 import type { Volume } from "./volume.ts";
-import type { WitnessCommand, Report } from "./witness-talk.ts";
+import type { WitnessCommand, Report } from "./witness-protocol.ts";
 
 export interface PodOptions {
   readonly name: string;

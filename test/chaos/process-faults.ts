@@ -3,7 +3,7 @@
  * directory.
  */
 import type { Pod } from "./pod.ts";
-import type { Executors, Injection, FaultContext } from "./scene.ts";
+import type { Executors, Injection, FaultContext } from "./executor.ts";
 import { Throttle } from "./throttle.ts";
 
 async function killed(pods: readonly Pod[]): Promise<string | null> {

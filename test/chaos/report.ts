@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { percentile } from "../../bench/statistics.ts";
-import type { ResourceMonitor } from "./bounds.ts";
+import type { ResourceMonitor } from "./resource-monitor.ts";
 import { FAULT_KINDS, type FaultKind } from "./kinds.ts";
 import type { Runner } from "./runner.ts";
 import type { Testbed } from "./testbed.ts";
@@ -33,7 +33,7 @@ export function renderReport(input: ReportInput): string {
     "",
     kindTable(input),
     "",
-    `${proven} of ${faults.length} injected faults had a proven effect, in ${rounds} rounds and ${seconds.toFixed(0)} s`,
+    `${proven} of ${faults.length} faults had a proven effect, in ${rounds} rounds and ${seconds.toFixed(0)} s`,
     `${claims.length} tenures; a holder existed ${(100 - gapMs / 10 / seconds).toFixed(1)}% of the time`,
     `recoveries checked ${liveness.recoveries.length + liveness.late.length}, late ${liveness.late.length}, ` +
       `cut short by the next fault ${liveness.cutShort}`,

@@ -11,15 +11,15 @@ import { clocksOf, stepWallClock, TRUE_CLOCK } from "./clock.ts";
 import type { FaultKind } from "./kinds.ts";
 import type { Ledger } from "./ledger.ts";
 import { LockHistory } from "./lock-history.ts";
-import { type MissingCapabilities, missingCapabilities } from "./means.ts";
+import { type MissingCapabilities, missingCapabilities } from "./capabilities.ts";
 import { type Host, Network } from "./network.ts";
 import { Pod } from "./pod.ts";
 import type { Claim } from "./record.ts";
-import { Sandbox } from "./room.ts";
+import { Sandbox } from "./sandbox.ts";
 import { run, tryRun } from "./shell.ts";
 import { within } from "./wait.ts";
 import { Volume } from "./volume.ts";
-import type { Report } from "./witness-talk.ts";
+import type { Report } from "./witness-protocol.ts";
 import { WorkloadHistory } from "./workload-history.ts";
 import { partitionNames } from "./workload-plan.ts";
 

@@ -114,7 +114,7 @@ function faultBox(fault: FaultRecord, interval: Interval, y: number): readonly s
   if (clipped === null) return [];
   const [left, width] = clipped;
   const colour = FAMILY_COLOURS[familyOf(fault.kind)];
-  const label = `round ${fault.round}: ${fault.kind} of ${fault.targets.join(", ")}; ${fault.proof ?? "no effect seen"}`;
+  const label = `round ${fault.round}: ${fault.kind} of ${fault.targets.join(", ")}; ${fault.proof ?? "no effect"}`;
   const style = fault.proof === null ? `fill="none" stroke="${colour}"` : `fill="${colour}" fill-opacity="0.28"`;
   const place = `x="${left}" y="${y}" width="${width}" height="${FAULT}"`;
   const box = `<rect ${place} ${style}><title>${escape(label)}</title></rect>`;

@@ -3,7 +3,7 @@
  * no write was accepted, or if a fault kind never had an effect.
  */
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { ResourceMonitor } from "./bounds.ts";
+import type { ResourceMonitor } from "./resource-monitor.ts";
 import { type Failover, failoversOf, gapsOf } from "./failovers.ts";
 import type { FaultKind } from "./kinds.ts";
 import { type Bounds, type Liveness, livenessOf } from "./liveness.ts";

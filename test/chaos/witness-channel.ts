@@ -1,6 +1,6 @@
 /** The witness's end of the IPC channel to the test bed, and its writes to the fenced store. */
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { WitnessCommand, Report } from "./witness-talk.ts";
+import type { WitnessCommand, Report } from "./witness-protocol.ts";
 
 /** A short delay tests the fence while the successor is starting, a long one when it is well under way. */
 const MAX_LATENESS_MS = 2_500;

@@ -15,7 +15,7 @@ import { machineMs } from "../../demo/machine-clock.ts";
 import { Link } from "../support/link.ts";
 import type { Leader } from "../support/sidecar.ts";
 import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./witness-channel.ts";
-import type { WitnessCommand } from "./witness-talk.ts";
+import type { WitnessCommand } from "./witness-protocol.ts";
 import { Workload } from "./workload.ts";
 
 const POLL_MS = 12;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART, ROOT } from "../chart/support/helm.ts";
-import { HeartbeatJournal } from "./support/beats.ts";
+import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { before, CODE, IMAGE, Namespace, faultSkipReason } from "./support/kubernetes.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -16,6 +16,7 @@ retryTimeouts();
 
 const reason = faultSkipReason() ?? before(34);
 const INJECT = join(ROOT, "charts", "tenure-inject");
+const VOLUMES = [{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume];
 
 describe.skipIf(reason !== null)(
   `sidecar injection into a third-party chart${reason === null ? "" : ` (${reason})`}`,
@@ -58,7 +59,7 @@ describe.skipIf(reason !== null)(
         `--set=image.repository=${repository},image.tag=${tag}`,
         "--set=podLabels.tenure/inject=lock,podLabels.tenure/singleton=yes",
         `--set=podAnnotations.tenure/command=node ${CODE}/stubborn.mjs`,
-        `--set-json=volumes=${JSON.stringify([{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume])}`,
+        `--set-json=volumes=${JSON.stringify(VOLUMES)}`,
         `--set-json=volumeMounts=${JSON.stringify([{ name: "code", mountPath: CODE }, HeartbeatJournal.mount])}`,
       );
       await namespace.kubectl("rollout", "status", "deployment/web-shop", "--timeout=3m");

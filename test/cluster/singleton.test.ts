@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
-import { HeartbeatJournal } from "./support/beats.ts";
+import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { CODE, IMAGE, machine, Namespace, faultSkipReason } from "./support/kubernetes.ts";
 import { retryTimeouts } from "../support/safety.ts";
 

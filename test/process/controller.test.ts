@@ -7,7 +7,7 @@ import { portOfNobody } from "../support/nobody.ts";
 import { startGroup } from "../support/process-test.ts";
 import { overlapsOf, Singleton, spansOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { startFailoverFixture } from "./support/trial.ts";
+import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
@@ -36,13 +36,13 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
       const fixture = await startFailoverFixture();
       const apiServer = `http://127.0.0.1:${await portOfNobody()}`;
       const running = new Map<string, Singleton>();
-      let said = "";
+      let output = "";
       // Restart exited managers as the kubelet would. A manager exits when it loses the lock.
       const start = (url: string): void => {
         const singleton = new Singleton([program], url, { JOURNAL: fixture.journal, API_SERVER: apiServer });
         running.set(url, singleton);
         void singleton.exited.then((status) => {
-          said += `--- exited with ${status}\n${singleton.said}`;
+          output += `--- exited with ${status}\n${singleton.said}`;
           if (running.has(url)) start(url);
         });
       };
@@ -51,7 +51,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
         running.clear();
         await Promise.all(last.map((singleton) => singleton.stop()));
       });
-      onTestFailed(() => console.error(said));
+      onTestFailed(() => console.error(output));
       fixture.urls.forEach(start);
       await fixture.next();
 

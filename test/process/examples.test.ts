@@ -6,7 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { ExampleFixture } from "./support/example-stage.ts";
+import { ExampleFixture } from "./support/example-fixture.ts";
 import { type Language, LANGUAGES, missingProgram } from "../support/example-worker.ts";
 import { monotonicMs, startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";

@@ -7,7 +7,7 @@ import { LocalGroup } from "../support/local-group.ts";
 import { portOfNobody } from "../support/nobody.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { Singleton, type Span, spansOf } from "../support/singletons.ts";
-import { startFailoverFixture } from "./support/trial.ts";
+import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 

@@ -38,7 +38,7 @@ createServer((_, response) => response.end(name)).listen(8080);
 
 while (!stopping.signal.aborted) {
   const response = await fetch(`${LOCK}/leader`, { signal: AbortSignal.timeout(1_000) })
-    .then((response) => response.json())
+    .then((reply) => reply.json())
     .catch(() => ({ isLeader: false }));
   if (stopping.signal.aborted) break;
   const untilMs = response.isLeader ? Number(response.deadlineMonotonicNs) / 1e6 : 0;

@@ -4,7 +4,7 @@ import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
 import { violationsOf } from "../../chaos/oracle.ts";
 import type { Claim } from "../../chaos/record.ts";
-import type { Report } from "../../chaos/witness-talk.ts";
+import type { Report } from "../../chaos/witness-protocol.ts";
 import { CODE, IMAGE, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";

@@ -12,7 +12,7 @@ import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 import { readTree } from "../../tidy/support/tree.ts";
 import { CORRECTIONS } from "./support/corrections.ts";
-import { isAccepted } from "./support/taken.ts";
+import { isAccepted } from "./support/accepted.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 function factsOf(version: string): Surface {

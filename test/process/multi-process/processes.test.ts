@@ -75,7 +75,7 @@ describe("multi-process applications", () => {
 
       const spans = spansOf(journal);
       console.log(
-        `${spans.length} tenures, ${store.refused} late writes rejected; after kill -9, ms: ${campaign.gapsMs.join(" ")}`,
+        `${spans.length} tenures, ${store.refused} writes rejected; takeovers in ms: ${campaign.gapsMs.join(" ")}`,
       );
       expectWithin("the slowest takeover after kill -9", Math.max(...campaign.gapsMs), NEXT_WITHIN_MS);
     },

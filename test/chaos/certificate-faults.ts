@@ -5,7 +5,7 @@
 import { TLS_RELOAD_INTERVAL_MS } from "../../src/base/limits.ts";
 import type { CertificateKind } from "./certificates.ts";
 import type { Pod } from "./pod.ts";
-import { type Executors, type Injection, type FaultContext } from "./scene.ts";
+import { type Executors, type Injection, type FaultContext } from "./executor.ts";
 import { within } from "./wait.ts";
 
 /** The sidecar's reload interval, plus a margin for a busy machine. */

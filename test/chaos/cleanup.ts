@@ -85,8 +85,7 @@ function listed(directory: string): readonly string[] {
 
 if (import.meta.main) {
   const [runName = "", directory = ""] = process.argv.slice(2);
-  if (runName === "usage: cleanup.ts RUN DIRECTORY" || directory === "")
-    throw new Error("usage: leftovers.ts RUN DIRECTORY");
+  if (runName === "" || directory === "") throw new Error("usage: cleanup.ts RUN DIRECTORY");
   // A terminal signals the whole process group, and the cleanup must survive that.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => undefined);
   process.stdin.on("end", () => cleanUp(runName, directory)).resume();

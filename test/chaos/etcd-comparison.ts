@@ -17,7 +17,7 @@ import type { Network } from "./network.ts";
 import { within } from "./wait.ts";
 import { type PlannedFault, roundsOf } from "./schedule.ts";
 import { run, tryRun } from "./shell.ts";
-import { openNetworkSandbox } from "./room.ts";
+import { openNetworkSandbox } from "./sandbox.ts";
 
 /** Only faults of whole pods, because etcd's client runs in the application. */
 const KINDS: readonly FaultKind[] = ["kill-pod", "pause-pod"];

@@ -8,7 +8,7 @@ import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { costlyChain } from "../support/costly-chain.ts";
 import { LocalGroup, SERVICE } from "../support/local-group.ts";
 import { ask } from "../support/http.ts";
-import { startFlood } from "./support/strangers.ts";
+import { startFlood } from "./support/flood.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
