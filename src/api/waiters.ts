@@ -1,26 +1,28 @@
 /**
- * Everyone who waits for a change: long polls and watchers.
+ * A bounded registry of the requests that wait for a change: long polls and event streams.
  *
- * At most `maxWaiters` at once, over both kinds. A waiter that has left is not told any more.
+ * At most `maxWaiters` are registered at a time, of both kinds together. A removed waiter is not notified again.
  */
 import { TenureError } from "../base/errors.ts";
 import type { Application } from "../ports/application.ts";
 
 export interface Waiter {
-  /** There may be another answer. */
+  /** The status may have changed. */
   changed(): void;
-  /** The API closes: write what there is to say, and end. */
+  /** The server is shutting down: send the current status and end the response. */
   closing(): void;
 }
 
 export interface Waiters {
   /**
-   * Returns the way out, harmless to call twice. Throws `too_many_waiters` or `shutting_down`.
+   * Registers a waiter, and returns an idempotent function that removes it. Throws `too_many_waiters` or
+   * `shutting_down`.
    *
-   * @param subscribe for what it waits; the group's own lock unless given. Returns the end of the subscription
+   * @param subscribe subscribes to the source of changes, by default the default lock, and returns a function that
+   * unsubscribes.
    */
   add(waiter: Waiter, subscribe?: (changed: () => void) => () => void): () => void;
-  /** Tells every waiter, and takes no more. */
+  /** Calls `closing` on every waiter, and rejects new ones. */
   close(): void;
 }
 
@@ -31,7 +33,10 @@ export function createWaiters(application: Pick<Application, "onChange">, maxWai
     add(waiter, subscribe = (changed) => application.onChange(changed)) {
       if (closed) throw new TenureError("shutting_down", "the sidecar is stopping");
       if (waiting.size >= maxWaiters) {
-        throw new TenureError("too_many_waiters", `${maxWaiters} long polls and watchers are waiting already`);
+        throw new TenureError(
+          "too_many_waiters",
+          `the limit of ${maxWaiters} waiting requests has been reached; retry later`,
+        );
       }
       waiting.add(waiter);
       const unsubscribe = subscribe(() => waiter.changed());

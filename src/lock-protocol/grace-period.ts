@@ -1,47 +1,59 @@
 /**
- * What no member has reported to a new leader may still be held by an answer of an earlier one (N5). So nobody gets it
- * before every such answer has ended.
+ * The grace period of a new leader, as in NFS lock recovery (N5).
  *
- * Each of them rests on a round that a majority accepted. That has a voter in common with any majority that reports.
+ * The lock table is not replicated, so a lock that no member has reported to a new leader may still be held by a
+ * partitioned pod under a grant from an earlier leader. The new leader grants no such lock until all those grants have
+ * expired.
+ *
+ * Each grant depends on a round that a quorum acknowledged, and that quorum intersects any quorum that reports to the
+ * new leader. Every voter therefore computes a bound on the grants that it may have backed (PriorGrantBound), and the
+ * leader waits until the bounds of a quorum have passed (GracePeriod).
  */
 import { type MemberId, type MonotonicMs, monotonicMs, type Now, type Term } from "../base/types.ts";
 import { soonestOfMajority } from "../lease/majority.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../raft/leadership-view.ts";
 
-/** What a voter reports to a new leader: until when answers of earlier terms may count that rest on its promises. */
+/** A voter's upper bound on the expiry of the grants that leaders of earlier terms made with its support. */
 export class PriorGrantBound {
-  readonly #startEnd: MonotonicMs;
-  /** What the leader of that term has said of those before it. */
-  #told: { readonly term: Term; readonly until: MonotonicMs } | null = null;
-  /** The same, of leaders before that one. */
-  #toldBefore: MonotonicMs | null = null;
+  readonly #startupBound: MonotonicMs;
+  /** The end of the grace period that the most recent leader has announced. */
+  #announced: { readonly term: Term; readonly until: MonotonicMs } | null = null;
+  /** The latest end that was announced in the terms before that. */
+  #announcedEarlier: MonotonicMs | null = null;
 
   /**
-   * @param startedAt when this process became a member. What it had promised before, also to the leader of an earlier
-   * group, it does not know any more
+   * @param startedAt when this process became a member. It does not know what was promised before, including in an
+   * earlier group, so it assumes that a grant was made at that moment.
    */
   constructor(startedAt: Now, leaseDurationMs: number) {
-    this.#startEnd = monotonicMs(startedAt.monotonicMs + namedLockTtlMs(leaseDurationMs));
+    this.#startupBound = monotonicMs(startedAt.monotonicMs + namedLockTtlMs(leaseDurationMs));
   }
 
-  /** A leader tells how long that takes. This voter may have come since, or an earlier leader had a longer D. */
-  hear(term: Term, until: MonotonicMs): void {
-    if (this.#told?.term === term && this.#told.until <= until) return;
-    if (this.#told !== null && this.#told.term < term) {
-      this.#toldBefore = monotonicMs(Math.max(this.#toldBefore ?? this.#told.until, this.#told.until));
+  /**
+   * Records the end of a leader's grace period. The voter's own promises may not cover it, because the voter may have
+   * joined since, or an earlier leader may have used a longer lease.
+   */
+  recordAnnouncement(term: Term, until: MonotonicMs): void {
+    if (this.#announced?.term === term && this.#announced.until <= until) return;
+    if (this.#announced !== null && this.#announced.term < term) {
+      this.#announcedEarlier = monotonicMs(
+        Math.max(this.#announcedEarlier ?? this.#announced.until, this.#announced.until),
+      );
     }
-    this.#told = { term, until };
+    this.#announced = { term, until };
   }
 
   end({ term, earlierPromiseEnd, largestPromiseMs, longGrantsEnd }: LeadershipView): MonotonicMs {
     const promised = earlierPromiseEnd + namedLockTtlMs(largestPromiseMs) - largestPromiseMs;
-    const told = this.#told !== null && this.#told.term < term ? this.#told.until : promised;
-    return monotonicMs(Math.max(promised, longGrantsEnd, this.#startEnd, told, this.#toldBefore ?? promised));
+    const announced = this.#announced !== null && this.#announced.term < term ? this.#announced.until : promised;
+    return monotonicMs(
+      Math.max(promised, longGrantsEnd, this.#startupBound, announced, this.#announcedEarlier ?? promised),
+    );
   }
 }
 
-/** A new leader's grace period: the time in which it grants no lock whose previous holder it does not know. */
+/** The period in which a new leader grants no lock whose previous holder it does not know. */
 export class GracePeriod {
   /** The voters when this leadership began. A grant of an earlier leader cannot depend on those that joined later. */
   readonly #initialVoters: readonly MemberId[];
@@ -50,7 +62,7 @@ export class GracePeriod {
   #voters: readonly MemberId[];
   #transferredEnd: MonotonicMs | null;
 
-  /** @param latestEnd by this node's own promises, every grant of an earlier leader has expired then */
+  /** @param latestEnd when, judging by this node's own promises, every grant of an earlier leader has expired. */
   constructor({ voters, tookOver }: LeadingView, latestEnd: MonotonicMs) {
     this.#initialVoters = voters;
     this.#voters = voters;
@@ -58,12 +70,15 @@ export class GracePeriod {
     this.#transferredEnd = tookOver ? latestEnd : null;
   }
 
-  /** Null: no majority has reported yet. */
+  /** The end of the grace period, or null while it is unknown because no quorum has reported. */
   get until(): MonotonicMs | null {
     return this.#transferredEnd ?? this.#reportedEnd;
   }
 
-  /** Not before a majority has reported: most pods know named locks then, and the next leader is likely to. */
+  /**
+   * Requires reports from a quorum even after a handover. They show that most voters support named locks, so the next
+   * leader is likely to support them too.
+   */
   isOver(now: Now): boolean {
     const { until } = this;
     return until !== null && now.monotonicMs >= until && this.#reportedEnd !== null;
@@ -84,7 +99,7 @@ export class GracePeriod {
 
   /**
    * The initial voters may never report: they may have left first, or run a version without named locks. The reports of
-   * the voters that replaced them say nothing about earlier leaders, so this leader's own bound applies as well.
+   * the voters that replaced them reveal nothing about earlier leaders, so this leader's own bound applies as well.
    */
   get #reportedEnd(): MonotonicMs | null {
     const initial = this.#reportedByMajorityOf(this.#initialVoters);

@@ -1,156 +1,161 @@
 /**
- * What members say to each other of named locks (docs/internals/named-locks.md). A row says how things are, not what to
- * do, and is said until the other side has confirmed it: so a message may be lost, late or repeated.
+ * The peer messages of the named-lock protocol (docs/internals/named-locks.md): reports from a member to the leader,
+ * updates from the leader to a member, and the table that a leader transfers to its successor.
  *
- * Only peers of revision 2 get them, and those of revision 3 what is about shares. They carry spans, never instants.
+ * A row describes the current state of one lock rather than an operation, and is retransmitted until it is
+ * acknowledged, so messages may be lost, delayed or duplicated. Times are sent as durations, or are echoed to the node
+ * that measured them, so no two clocks are compared.
+ *
+ * The messages require protocol revision 2, and the fields for shares require revision 3. These objects are serialized
+ * directly: their kinds and property names are the wire format, and are frozen.
  */
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../base/types.ts";
 import type { OriginTimestamp } from "../raft/message.ts";
 
-/** A process that asks for a share of a set, and into how many locks it wants the set to be shared out. */
+/** A client that requests a share of a set. */
 export interface Assignee {
-  /** The name that the process gives itself; "" for those without one. */
+  /** The client ID, or "" for clients without one. */
   readonly client: string;
+  /** The partition count that the client uses for the set. */
   readonly of: number;
 }
 
-/** A member to its leader, in the term and after the round that it last heard. One at a time is under way. */
+/** Sent by a member to the leader. At most one report is in flight at a time. */
 export interface LockReport {
   readonly kind: "lockAsk";
   readonly term: Term;
-  /** The newest round heard in this term: it tells leaderships of one term apart. */
+  /** The latest round that the member has seen in this term. It distinguishes the leaderships of one term. */
   readonly round: number;
-  /** The newest tell of this leadership up to which none is missing; 0: none yet. */
+  /** Cumulative acknowledgement: all updates up to this sequence number have been received. Initially 0. */
   readonly heard: number;
-  /** A `lockTell` that answers it renews what this member holds, from this moment on (N1). */
+  /** The origin timestamp. An update that echoes it renews the member's locks, counting from this time (N1). */
   readonly word: OriginTimestamp;
-  /** What may be left of answers of earlier terms, by this voter's promises to their leaders, in ms (N5). */
+  /** How much longer grants of earlier terms that this voter has backed may remain valid (N5). */
   readonly promisedMs: number;
-  /** What has changed; all that there is, for a new leader. At most MAX_LOCK_ROWS, each name once. */
+  /** The locks that have changed, or all locks in use for a new leader. At most MAX_LOCK_ROWS, with unique names. */
   readonly rows: readonly LockReportRow[];
-  /** Revision 3. The same for shares. Together with `rows`, at most MAX_LOCK_ROWS. */
+  /** Revision 3. The share requests that have changed. At most MAX_LOCK_ROWS together with `rows`. */
   readonly shares?: readonly ShareReportRow[];
 }
 
 export interface ShareReportRow extends Assignee {
   /** See `setOf`. */
   readonly set: string;
-  /** For how long the process has asked for a share, in ms; null: it asks for none any more. */
+  /** The age of the share request, or null if it has been withdrawn. */
   readonly waitedMs: number | null;
 }
 
 export interface LockReportRow {
   /** See `isLockName`. */
   readonly name: string;
-  /** The newest token that this process of the member has had for this lock; null: none. */
+  /** The latest token that this sidecar process has received for the lock, if any. */
   readonly token: FencingToken | null;
-  /** It has the lock under that token. False: given back, or lapsed. */
+  /** Whether the member holds the lock under `token`. False after a release or an expiry. */
   readonly held: boolean;
-  /** This leadership has renewed that hold: so the leader knows that nobody has had the lock since. */
+  /** Whether this leadership has renewed the hold, which proves that no other pod has held the lock since. */
   readonly renewed: boolean;
-  /** Given back, but nobody is to have the lock for so long, in ms. 0 nearly always, and while it is held. */
+  /** The remaining keep time that the leader is to enforce after the release. Usually 0, and always 0 while held. */
   readonly keepMs: number;
-  /** For how long the process of its pod has waited that waits longest, in ms; null: nobody does. */
+  /** The waiting time of the pod's longest-waiting client, or null if no client waits. */
   readonly waitedMs: number | null;
-  /** Wants to know who has the lock, also where nobody waits. */
+  /** Whether the member subscribes to changes of the holder, which it may do without waiting for the lock. */
   readonly looks: boolean;
-  /** Revision 3. Who holds it as a part of a share; missing: who holds it has asked for this lock. */
+  /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
   readonly seat?: Assignee;
 }
 
-/** The leader to a member. It answers a `lockAsk` or a heartbeat's reply, or comes when the member gets a lock. */
+/** Sent by the leader to a member in response to a report or a heartbeat reply, or to grant a lock. */
 export interface LockUpdate {
   readonly kind: "lockTell";
   readonly term: Term;
-  /** The first round of this leadership. What another one has confirmed is not renewed by it (N6). */
+  /** Identifies the leadership. An update does not renew holds that another leadership has confirmed (N6). */
   readonly firstRound: number;
-  /** Tells of this leadership to this member are counted; one without rows has the number of the one before. */
+  /** The sequence number within this session. An update without rows repeats the previous number. */
   readonly number: number;
-  /** The rows contain all that is new since the tell of this number: `number` - 1, unless one was lost. */
+  /** The base sequence number: the rows contain all changes since that update. `number` - 1, except after a loss. */
   readonly since: number;
-  /** When the newest `lockAsk` was said that the leader has taken in, by the receiver's word in it; null: none. */
+  /** Acknowledges the latest report that the leader has processed, by echoing its send time. Null if there is none. */
   readonly heard: HolderMs | null;
-  /** The newest one of the receiver's that the leader has heard, in a `lockAsk` or in a heartbeat's reply. */
+  /** The receiver's latest origin timestamp, taken from a report or a heartbeat reply. */
   readonly word: OriginTimestamp;
-  /** For so long after that word the receiver has its locks, in ms (N1, N3). */
+  /** The TTL of the receiver's locks, counted from the origin timestamp (N1, N3). */
   readonly goodForMs: number;
   /**
-   * What may be left of answers of earlier terms, in ms; null: the leader does not know yet. The receiver tells the
-   * next leader, to whom a voter may report that has come since (N5).
+   * The remaining grace period, or null if the leader does not know it yet. The receiver includes it in its reports to
+   * the next leader, because it may have become a voter after the earlier grants were made (N5).
    */
   readonly closedMs: number | null;
-  /** At most MAX_LOCK_ROWS, each name once. */
+  /** At most MAX_LOCK_ROWS, with unique names. */
   readonly rows: readonly LockUpdateRow[];
-  /** Revision 3. Sets of which the receiver asks for a share. Together with `rows`, at most MAX_LOCK_ROWS. */
+  /** Revision 3. The sets of which the receiver requests a share. At most MAX_LOCK_ROWS together with `rows`. */
   readonly shares?: readonly ShareUpdateRow[];
 }
 
 export interface ShareUpdateRow {
   readonly set: string;
-  /** Into how many locks it is shared out. Who wants another number gets nothing; null: it is not shared out yet. */
+  /** The partition count, or null if it is undecided. Clients that use another count are assigned nothing. */
   readonly of: number | null;
-  /** The group has no room for so many locks (MAX_LOCKS). */
+  /** The partitions do not fit into the table (MAX_LOCKS). */
   readonly refused: boolean;
 }
 
 export interface LockUpdateRow {
   readonly name: string;
-  /** The pod that has the lock; null: nobody. */
+  /** The pod that holds the lock, if any. */
   readonly holder: string | null;
-  /** The receiver has it under this token; null: it has not. */
+  /** The token under which the receiver holds the lock, or null if the receiver is not the holder. */
   readonly token: FencingToken | null;
-  /** The group has no room for another lock (MAX_LOCKS). */
+  /** The table is full (MAX_LOCKS). */
   readonly refused: boolean;
-  /** Revision 3. Who of the receiver has it as a part of a share; missing: who has asked for this lock. */
+  /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
   readonly seat?: Assignee;
-  /** Revision 3. P2: the receiver is to give it back when that suits. */
+  /** Revision 3. Cooperative revocation: the holder should release the lock when it is ready, to rebalance the set. */
   readonly wanted?: true;
 }
 
-/** A leader to its successor, right behind the `handover`: the whole table, in parts. */
+/** One chunk of the lock table, which a leader sends to its successor directly after the `handover`. */
 export interface LockTableChunk {
   readonly kind: "lockTable";
   readonly term: Term;
-  /** The sender's last round, as the `handover` has it. */
+  /** The sender's last round, as in the `handover`. */
   readonly round: number;
-  /** From 0, of `parts`. */
+  /** The zero-based index of this chunk among `parts` chunks. */
   readonly part: number;
   readonly parts: number;
-  /** For how long nobody gets what no member has reported (N5), in ms; null: nobody knows yet. */
+  /** The remainder of the sender's grace period (N5), or null if the sender does not know it yet. */
   readonly closedMs: number | null;
-  /** Processes of members that the rows of this part name, by their place in this list. At most MAX_LOCK_PEERS. */
+  /** The sidecar processes to which this chunk's rows refer by index. At most MAX_LOCK_PEERS. */
   readonly peers: readonly LockTablePeer[];
-  /** At most MAX_LOCK_ROWS, each name once in all parts. */
+  /** At most MAX_LOCK_ROWS. Names are unique across all chunks. */
   readonly rows: readonly LockTableRow[];
 }
 
 export interface LockTablePeer {
   readonly member: Member;
-  /** As its words have it: of which process (N8). */
+  /** The boot ID, which distinguishes the member's sidecar processes (N8). */
   readonly life: number;
 }
 
 export interface LockTableRow {
   readonly name: string;
-  /** Null: nobody has it. */
   readonly holder: LockTableHolder | null;
-  /** The pod that gave it back last and wanted it kept, and for how long nobody is to have it; null: no such wish. */
+  /** The pod that released the lock with a keep time, and the remainder of that time. */
   readonly kept: { readonly by: string; readonly forMs: number } | null;
-  /** Those that wait longest, in that order, at most MAX_LOCK_HEADS. The successor hears of all soon. */
+  /** The first MAX_TRANSFERRED_WAITERS waiters, in order. The successor learns of the others from reports. */
   readonly waiting: readonly { readonly peer: number; readonly waitedMs: number }[];
 }
 
 export interface LockTableHolder {
   readonly peer: number;
   readonly token: FencingToken;
-  /** Revision 3. Null: who has it has asked for this lock. Missing: the sender does not know. */
+  /** Revision 3. Null if the lock was requested by name, and absent if the sender does not know. */
   readonly seat?: Assignee | null;
 }
 
 export type LockMessage = LockReport | LockUpdate | LockTableChunk;
 
-/** The same, for a peer of revision 2. It knows locks alone, and who has one of a share keeps it. */
+/** Downgrades a message for a peer of revision 2, which treats partitions as ordinary locks. Holders keep them. */
 export function withoutShares(message: LockMessage): LockMessage {
   switch (message.kind) {
     case "lockAsk": {

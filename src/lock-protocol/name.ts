@@ -1,34 +1,34 @@
 /**
- * What a lock may be called: any text without control characters, up to MAX_LOCK_NAME_BYTES in UTF-8. Its set is what
- * stands before the last `/`.
+ * The names of locks and sets. A lock name is any non-empty text without control characters, of at most
+ * MAX_LOCK_NAME_BYTES in UTF-8. Locks whose names are equal up to the last `/` form a set.
  */
 import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 
 const CONTROL = /\p{Cc}|\p{Cs}/u;
 const SHARE = /^(?<set>.*)\/\n(?<of>\d+)$/su;
-const NUMBER = /\/(?<number>0|[1-9]\d{0,8})$/u;
+const PARTITION_SUFFIX = /\/(?<number>0|[1-9]\d{0,8})$/u;
 
-/** What a UTF-16 unit takes in UTF-8, at most. */
+/** The maximum UTF-8 length of one UTF-16 code unit. */
 const MAX_UNIT_BYTES = 3;
 
 export function isLockName(name: string): boolean {
-  const isShort = name.length * MAX_UNIT_BYTES <= MAX_LOCK_NAME_BYTES || bytesOf(name) <= MAX_LOCK_NAME_BYTES;
+  const isShort = name.length * MAX_UNIT_BYTES <= MAX_LOCK_NAME_BYTES || utf8Length(name) <= MAX_LOCK_NAME_BYTES;
   return name !== "" && isShort && !CONTROL.test(name);
 }
 
-/** With its `/`. A lock without one is a set of its own. */
+/** Returns the name of the lock's set, including the trailing `/`. A lock without a `/` is a set of its own. */
 export function setOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1) || name;
 }
 
-/** Its place in a set that is shared out, from 0; Infinity: it has none. */
+/** Returns the zero-based partition number at the end of the name, or Infinity if there is none. */
 export function partitionOf(name: string): number {
-  return Number(NUMBER.exec(name)?.groups?.["number"] ?? Infinity);
+  return Number(PARTITION_SUFFIX.exec(name)?.groups?.["number"] ?? Infinity);
 }
 
-/** The largest set of that name has names that a lock may have. */
-export function isSetName(set: string, of: number): boolean {
-  return set !== "" && isLockName(`${set}/${of - 1}`);
+/** Whether all partitions of the set have valid lock names. `set` has no trailing `/`. */
+export function isSetName(set: string, size: number): boolean {
+  return set !== "" && isLockName(`${set}/${size - 1}`);
 }
 
 /** What a process asks for that wants a share of a set. No lock has such a name. */
@@ -42,8 +42,7 @@ export function readShareName(name: string): { readonly set: string; readonly of
   return set === undefined ? null : { set: `${set}/`, of: Number(of) };
 }
 
-/** In UTF-8. */
-function bytesOf(text: string): number {
+function utf8Length(text: string): number {
   let bytes = 0;
   for (const character of text) {
     const code = character.codePointAt(0) ?? 0;

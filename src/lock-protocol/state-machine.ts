@@ -1,8 +1,9 @@
 /**
- * Named locks: one object beside the core, for one life as a member of a group. It joins the member's side with the
- * leader's side, which is there while this node leads.
+ * The named-lock state machine of one replica (docs/internals/named-locks.md). It runs beside the Raft core and
+ * combines the member's side, which every node has, with the leader's side, which exists only while the node leads.
  *
- * Pure, as the core: the same steps beside the same core have the same effects. No vote and no heartbeat waits for it.
+ * Like the core, it is deterministic and performs no I/O: the same inputs and the same core state produce the same
+ * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { MAX_LOCKS } from "../base/limits.ts";
@@ -10,16 +11,23 @@ import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } f
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
-import type { LocalHold, LockEffects, LockInput, LockStatus, ShareStatus, TableLine } from "./effect.ts";
+import {
+  type LocalHold,
+  type LockEffects,
+  type LockInput,
+  type LockListing,
+  LockOutbox,
+  type LockStatus,
+  type ShareStatus,
+} from "./effect.ts";
 import { LockLeader } from "./leader/leader.ts";
+import { TableAssembler } from "./leader/table-transfer.ts";
 import { LockMember } from "./member/member.ts";
 import type { LockMessage } from "./message.ts";
-import { LockOutbox } from "./effect.ts";
 import { type LockTiming, lockTimingOf } from "./timing.ts";
-import { TableAssembler } from "./leader/table-transfer.ts";
 
-export interface LocksOptions {
-  /** Asked at every use, so that no answer rests on a lease of yesterday. */
+export interface LockStateMachineOptions {
+  /** Queried at every step, so that no grant depends on a stale view of the lease. */
   readonly core: Pick<Core, "leadershipView" | "tokenOf">;
   readonly self: Member;
   readonly timing: LeaseTiming;
@@ -29,52 +37,52 @@ export interface LocksOptions {
 }
 
 export class LockStateMachine {
-  readonly #options: LocksOptions;
-  readonly #spans: LockTiming;
+  readonly #options: LockStateMachineOptions;
+  readonly #timing: LockTiming;
   readonly #member: LockMember;
-  readonly #inheritance = new TableAssembler();
-  /** While this node leads. */
+  readonly #assembler = new TableAssembler();
+  /** Null unless this node leads. */
   #leader: LockLeader | null = null;
 
-  constructor(options: LocksOptions) {
+  constructor(options: LockStateMachineOptions) {
     this.#options = options;
-    this.#spans = lockTimingOf(options.timing);
-    this.#member = new LockMember(this.#spans, options.startedAt);
+    this.#timing = lockTimingOf(options.timing);
+    this.#member = new LockMember(this.#timing, options.startedAt);
   }
 
   step(input: LockInput, now: Now): LockEffects {
     const { core, self } = this.#options;
     const view = core.leadershipView();
-    const out = new LockOutbox(self);
-    this.#member.tick(view, now, out);
-    this.#lead(view, now, out);
-    this.#dispatch(input, view, now, out);
-    this.#flush(view, now, out);
-    return out.finish(view.leads === null ? 0 : (this.#leader?.missingTokens(view.leads, now) ?? 0));
+    const outbox = new LockOutbox(self);
+    this.#member.tick(view, now, outbox);
+    this.#syncLeadership(view, now, outbox);
+    this.#dispatch(input, view, now, outbox);
+    this.#flush(view, now, outbox);
+    return outbox.finish(view.leads === null ? 0 : (this.#leader?.missingTokens(view.leads, now) ?? 0));
   }
 
-  /** What that process is told; a deadline that it is told counts until it has passed. */
+  /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
   issueStatus(name: string, client: string, now: Now): LockStatus {
     return this.#member.issueStatus(name, client, now);
   }
 
-  /** The same of a share. Null: that process has not asked for it. */
+  /** Like `issueStatus`, for a share. Returns null if the client has not requested the share. */
   issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
     return this.#member.shares.issueStatus(name, client, now);
   }
 
-  /** The next instant at which a `look` would do something; null: none. A late one delays, it never endangers. */
+  /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
   wakeAt(now: Now): MonotonicMs | null {
-    const ends = [this.#member.wakeAt(now), this.#leader?.wakeAt(now) ?? null].filter((end) => end !== null);
-    return ends.length === 0 ? null : monotonicMs(Math.min(...ends));
+    const times = [this.#member.wakeAt(now), this.#leader?.wakeAt(now) ?? null].filter((time) => time !== null);
+    return times.length === 0 ? null : monotonicMs(Math.min(...times));
   }
 
-  /** What processes of this pod have, but not what is kept for nobody. */
+  /** The locks that this pod's clients hold, excluding released locks within their keep time. */
   get holds(): readonly LocalHold[] {
     return this.#member.holds;
   }
 
-  /** The process of this pod that has the lock; null: none. */
+  /** Returns the hold on this lock, if a client in this pod has one. */
   holdOf(name: string): LocalHold | null {
     return this.#member.holdOf(name);
   }
@@ -89,36 +97,36 @@ export class LockStateMachine {
     return this.#member.isRefused(name);
   }
 
-  /** Nothing is held or kept here, and the leader knows: after `stop`, this process may end. */
+  /** Whether no lock is held or kept here and the leader has acknowledged that. After `stop`, the sidecar may exit. */
   get isIdle(): boolean {
     return this.#member.isIdle;
   }
 
-  /** All locks of the group; null where this node does not lead. */
-  table(now: Now): readonly TableLine[] | null {
-    return this.#leader?.lines(now) ?? null;
+  /** Lists the locks of the whole group, or returns null if this node does not lead. */
+  table(now: Now): readonly LockListing[] | null {
+    return this.#leader?.list(now) ?? null;
   }
 
-  /** Begins and ends the leader's side with the leadership of the core. */
-  #lead(view: LeadershipView, now: Now, out: LockOutbox): void {
-    const { term, leads, handedOverTo, round } = view;
-    const old = this.#leader;
-    const isSame = leads !== null && old?.term === term && old.firstRound === leads.firstRound;
-    if (old !== null && !isSame) {
+  /** Creates and discards the leader's side as the core gains and loses leadership, and transfers the table. */
+  #syncLeadership(view: LeadershipView, now: Now, outbox: LockOutbox): void {
+    const { term, leads: leading, handedOverTo, round } = view;
+    const previous = this.#leader;
+    const isSameLeadership = leading !== null && previous?.term === term && previous.firstRound === leading.firstRound;
+    if (previous !== null && !isSameLeadership) {
       this.#leader = null;
-      const isHandedOver = leads === null && handedOverTo !== null && old.term === term;
-      if (isHandedOver) for (const part of old.exportTable(round, now)) out.send(handedOverTo, part);
+      const isHandedOver = leading === null && handedOverTo !== null && previous.term === term;
+      if (isHandedOver) for (const chunk of previous.exportTable(round, now)) outbox.send(handedOverTo, chunk);
     }
-    if (leads === null) return;
+    if (leading === null) return;
     const { self, core, maxLocks = MAX_LOCKS } = this.#options;
-    const options = { self, spans: this.#spans, maxLocks, tokenOf: (index: LogIndex) => core.tokenOf(index) };
-    const leader = isSame && old !== null ? old : new LockLeader(options, view, leads, now);
+    const options = { self, timing: this.#timing, maxLocks, tokenOf: (index: LogIndex) => core.tokenOf(index) };
+    const leader = isSameLeadership && previous !== null ? previous : new LockLeader(options, view, leading, now);
     this.#leader = leader;
-    const table = leads.tookOver ? this.#inheritance.complete(term, leads.firstRound - 1) : null;
+    const table = leading.tookOver ? this.#assembler.complete(term, leading.firstRound - 1) : null;
     if (table !== null) leader.importTable(table, now);
   }
 
-  #dispatch(input: LockInput, view: LeadershipView, now: Now, out: LockOutbox): void {
+  #dispatch(input: LockInput, view: LeadershipView, now: Now, outbox: LockOutbox): void {
     const member = this.#member;
     switch (input.kind) {
       case "look":
@@ -126,45 +134,45 @@ export class LockStateMachine {
         return;
       case "message":
         assert(input.from.id !== this.#options.self.id, "a node sends nothing to itself");
-        return this.#receive(input.from, input.message, view, now, out);
-      case "ask":
+        return this.#receive(input.from, input.message, view, now, outbox);
+      case "request":
         return member.request(input.name, input.client, input.wants, now);
       case "suspend":
         return member.suspend(input.name, input.client);
-      case "leave":
+      case "cancel":
         return member.cancel(input.name, input.client);
-      case "giveBack":
-        return member.release(input.name, input.token, input.keepMs, now, out);
+      case "release":
+        return member.release(input.name, input.token, input.keepMs, now, outbox);
       case "setEligible":
-        return member.setEligible(input.eligible, out);
+        return member.setEligible(input.eligible, outbox);
       case "stop":
-        return member.stop(now, out);
+        return member.stop(now, outbox);
       default:
         unreachable(input);
     }
   }
 
-  #receive(from: Member, message: LockMessage, view: LeadershipView, now: Now, out: LockOutbox): void {
+  #receive(from: Member, message: LockMessage, view: LeadershipView, now: Now, outbox: LockOutbox): void {
     switch (message.kind) {
       case "lockAsk":
         return this.#leader?.onReport(from, message, now);
       case "lockTell":
-        return this.#member.onUpdate(from, message, view, now, out);
+        return this.#member.onUpdate(from, message, view, now, outbox);
       case "lockTable":
-        return this.#inheritance.take(message);
+        return this.#assembler.add(message);
       default:
         unreachable(message);
     }
   }
 
-  /** Says and answers what is due. What this node says to itself is heard at once. */
-  #flush(view: LeadershipView, now: Now, out: LockOutbox): void {
+  /** Sends the reports and updates that are due. Messages to the local node are delivered within the same step. */
+  #flush(view: LeadershipView, now: Now, outbox: LockOutbox): void {
     do {
-      for (let message = out.next(); message !== undefined; message = out.next()) {
-        this.#receive(this.#options.self, message, view, now, out);
+      for (let message = outbox.takeLoopback(); message !== undefined; message = outbox.takeLoopback()) {
+        this.#receive(this.#options.self, message, view, now, outbox);
       }
-      this.#member.sendReport(view, now, out);
-      if (view.leads !== null) this.#leader?.grantAndRenew(view.leads, now, out);
-    } while (out.hasNext);
+      this.#member.sendReport(view, now, outbox);
+      if (view.leads !== null) this.#leader?.grantAndRenew(view.leads, now, outbox);
+    } while (outbox.hasLoopback);
   }
 }

@@ -1,47 +1,52 @@
 /**
- * The spans of named locks, in ms, all made from the settings of the lease.
- *
- * When a leader may answer about named locks, and for how long its answers count (N2 and N3).
- *
- * Both are computed from the core's state at that very moment, and never kept.
+ * The timing rules of named locks: the durations that derive from the lease settings, when a leader may grant and renew
+ * (N2), and for how long (N3). Both rules are evaluated against the current state of the Raft core at every use, and
+ * their results are never cached.
  */
 import type { HolderMs, Now } from "../base/types.ts";
 import { type LeaseTiming, namedLockTtlMs, usableLeaseMs } from "../lease/timing.ts";
 import type { LeadingView } from "../raft/leadership-view.ts";
 
-/** N2: while its own lease and the group lease run, its wait (L5) is over, and an entry of its own is committed. */
-export function mayGrant(leads: LeadingView, now: Now): boolean {
-  const { waitUntil, leaseEnd, groupLeaseEnd, commitIndex, firstIndex, acceptedAt } = leads;
+export interface LockTiming {
+  /** The lease duration, D. */
+  readonly leaseDurationMs: number;
+  /** The heartbeat interval, H. */
+  readonly heartbeatMs: number;
+  /** The named-lock TTL, S: how long a leader waits for a grant to expire. */
+  readonly ttlMs: number;
+  /** The part of the TTL that a holder may use, after the margin for clock drift. */
+  readonly usableTtlMs: number;
+}
+
+export function lockTimingOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): LockTiming {
+  const ttlMs = namedLockTtlMs(leaseDurationMs);
+  return { leaseDurationMs, heartbeatMs: heartbeatIntervalMs, ttlMs, usableTtlMs: usableLeaseMs(ttlMs, clockDrift) };
+}
+
+/**
+ * A leader may grant and renew only while it is known to be current: its leader lease and the group lease are valid,
+ * its wait for earlier leases (L5) is over, and an entry of its own leadership is committed (N2).
+ */
+export function mayGrant(leading: LeadingView, now: Now): boolean {
+  const { waitUntil, leaseEnd, groupLeaseEnd, commitIndex, firstIndex, acceptedAt } = leading;
   if (now.monotonicMs < waitUntil || commitIndex < firstIndex || acceptedAt === null) return false;
   return leaseEnd !== null && now.holderMs < leaseEnd && groupLeaseEnd !== null && now.holderMs < groupLeaseEnd;
 }
 
 /**
- * N3: for how long an answer may count, in ms from the word that it answers. Not longer than the promises of the
- * majority that accepted the newest round, by which the next leader waits (N5); and not longer than the group lease.
+ * Returns the TTL of an update, counted from the origin timestamp that the update echoes (N3). A grant outlasts neither
+ * the usable TTL after the newest round that a quorum has acknowledged, because the next leader derives its grace
+ * period from that round (N5), nor the group lease.
  *
- * The word was said before it was heard, so counted from there every end comes earlier.
+ * The TTL is computed from the arrival of the timestamp. The member counts from its earlier send time, which is safe.
  *
- * @param heardAt when the leader heard that word
- * @param usableMs what may be used of S
+ * @param receivedAt when the leader received the origin timestamp.
  */
-export function grantTtlMs({ acceptedAt, groupLeaseEnd }: LeadingView, heardAt: HolderMs, usableMs: number): number {
+export function grantTtlMs(
+  { acceptedAt, groupLeaseEnd }: LeadingView,
+  receivedAt: HolderMs,
+  usableTtlMs: number,
+): number {
   if (acceptedAt === null || groupLeaseEnd === null) return 0;
-  return Math.min(heardAt + usableMs, acceptedAt + usableMs, groupLeaseEnd) - heardAt;
-}
-
-export interface LockTiming {
-  /** D. */
-  readonly leaseDurationMs: number;
-  /** H. */
-  readonly heartbeatMs: number;
-  /** S: how long a leader waits for an answer to end. */
-  readonly spanMs: number;
-  /** What the receiver of an answer may use of S. */
-  readonly usableMs: number;
-}
-
-export function lockTimingOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): LockTiming {
-  const spanMs = namedLockTtlMs(leaseDurationMs);
-  return { leaseDurationMs, heartbeatMs: heartbeatIntervalMs, spanMs, usableMs: usableLeaseMs(spanMs, clockDrift) };
+  return Math.min(receivedAt + usableTtlMs, acceptedAt + usableTtlMs, groupLeaseEnd) - receivedAt;
 }

@@ -1,101 +1,106 @@
 /**
- * What the node offers to the APIs of named locks. As for the group's own lock, an answer is computed from the clocks
- * at every call, never cached; a doubt is "not the leader".
+ * The port through which the HTTP API uses named locks and shares. As for the default lock, every response is computed
+ * from the clocks at the time of the call and is never cached. In case of doubt, the client is not the holder.
+ *
+ * The response types are serialized directly, so their property names and reasons are frozen.
  */
 import type { FencingToken, Term } from "../base/types.ts";
 import { type LeaderResponse, REASONS } from "./application.ts";
 
-/** Why a process has, or has not, a named lock. */
+/** Why a client does or does not hold a named lock. */
 export const LOCK_REASONS = [...REASONS, "free", "kept", "old-version"] as const;
 export type LockReason = (typeof LOCK_REASONS)[number];
 
-/** The answer of `/locks/NAME/leader`: that of `/leader`, with reasons of its own. */
+/** The response of `/locks/NAME/leader`: that of `/leader`, with additional reasons. */
 export type LockResponse = Omit<LeaderResponse, "reason"> & { readonly reason: LockReason };
 
-/** Why a process has, or has not, a share of a set. */
+/** Why a client does or does not hold partitions of a set. */
 export const SHARE_REASONS = [...REASONS, "old-version", "other-size"] as const;
 export type ShareReason = (typeof SHARE_REASONS)[number];
 
-/** The answer of `/shares/SET`: what one process has of the set. */
+/** The response of `/shares/SET`: the partitions that one client holds. */
 export interface ShareResponse {
-  /** `wanted`: the group wants it back, when that suits. */
+  /** `wanted` means that the client should release the lock when it is ready, to rebalance the set. */
   readonly locks: readonly { readonly name: string; readonly token: FencingToken; readonly wanted: boolean }[];
   readonly self: string;
   readonly group: string;
   readonly term: Term;
-  /** For all of them, as in the answer of `/leader`. */
+  /** Applies to all the locks, and has the same meaning as in the response of `/leader`. */
   readonly remainingMs: number;
   readonly deadlineMonotonicNs: string | null;
   readonly reason: ShareReason;
-  /** Rises with each change of this answer, but for the time that is left. */
+  /** Increases whenever the response changes in anything but the remaining time. */
   readonly index: number;
 }
 
-/** One process, and the lock that it asks for. */
+/** A client's request for a lock or a share. */
 export interface LockRequest {
-  /** See `isLockName`; or that of a share, see `shareName`. */
+  /** A lock name (see `isLockName`), or the result of `shareName`. */
   readonly name: string;
-  /** The name that the process has given itself; null: all that have none count as one. */
+  /** The client ID. All clients without one count as a single client. */
   readonly client: string | null;
-  /** Whether it wants the lock, or to know who has it. Of a share: whether it takes more locks than it has. */
+  /** Whether the client acquires the lock or only watches it. For a share: whether it accepts more partitions. */
   readonly wants: "lock" | "look";
 }
 
-/** The answer of `/locks`. */
+/** The response of `/locks`. */
 export interface LockListResponse {
   readonly group: string;
   readonly self: string;
-  /** The pod whose answer has all locks; null: none is known. */
+  /** The Raft leader, whose response lists all locks of the group. Null if no leader is known. */
   readonly leader: string | null;
   readonly held: readonly { readonly name: string; readonly token: FencingToken; readonly client: string | null }[];
   readonly waiting: readonly { readonly name: string; readonly client: string | null; readonly waitedMs: number }[];
-  /** Null unless this pod leads. */
+  /** Null unless this pod is the Raft leader. */
   readonly locks: readonly GroupLock[] | null;
 }
 
 export interface GroupLock {
   readonly name: string;
-  /** The pod that has it. */
+  /** The pod that holds the lock. */
   readonly holder: string | null;
   readonly token: FencingToken | null;
-  /** For how long nobody may have it yet. */
+  /** The remaining keep time. */
   readonly keptMs: number;
-  /** The longest first. */
+  /** The waiting pods, longest wait first. */
   readonly waiting: readonly { readonly name: string; readonly waitedMs: number }[];
 }
 
 /**
- * What a waiting client is notified of: it holds the lock, the lock's state has changed, a client has its first
- * response from the leader, or the leader has no room for the lock.
+ * The reason for notifying a waiting client: it has acquired the lock, the lock's status has changed, some request has
+ * received its first response from the leader, or the leader's table is full.
  */
 export type LockNotification = "turn" | "change" | "answer" | "refusal";
 
 export interface NamedLocks {
   /**
-   * A process asks. `isAnswered`: the leader has said who has the lock since this process began to ask. Throws
-   * `too_many_locks`, also when a request is repeated, and the client is then no longer in the queue.
+   * Registers or repeats a request, and returns the current status. `isAnswered` is true once the leader has reported
+   * the lock's status since the client's first request.
+   *
+   * Throws `too_many_locks`, also when a request is repeated, and the client is then no longer in the queue.
    */
-  ask(question: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean };
-  /** The same for a share. */
-  share(question: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean };
-  /** A connection of that process is open until the returned function is called, once. */
+  ask(request: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean };
+  /** The equivalent for a share. */
+  share(request: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean };
+  /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
   connects(client: string): () => void;
   /**
-   * A question waits for its answer until the returned function is called, once. `tell`: there may be another one.
+   * Tracks a pending request, and calls `notify` whenever its response may have changed. Call the returned function
+   * once, when the request ends.
    */
-  waits(question: LockRequest, tell: (news: LockNotification) => void): () => void;
+  waits(request: LockRequest, notify: (notification: LockNotification) => void): () => void;
   /**
    * The client has stopped waiting. It keeps its place in the queue but is passed over until its next request, and a
    * grant that it has not received is released. Has no effect while the client has another request pending for the
    * lock.
    */
-  suspend(question: LockRequest): void;
-  /** The same, and the client also loses its place. */
-  leave(question: LockRequest): void;
+  suspend(request: LockRequest): void;
+  /** Like `suspend`, but the client also loses its place in the queue. */
+  leave(request: LockRequest): void;
   /**
-   * "I have stopped; the next one may have it." For `keepMs`, nobody may.
+   * Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. Throws `not_holder`.
    *
-   * @param token the one that it gives up; null: whichever it has. Throws `not_holder`
+   * @param token the token to release, or null for whichever token the client holds.
    */
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void;
   list(): LockListResponse;

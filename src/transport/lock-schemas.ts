@@ -1,4 +1,6 @@
-/** What each message about named locks must look like, field by field. Lists name each lock once. */
+/**
+ * Validation schemas for the named-lock messages in src/lock-protocol/message.ts. Lock names are unique per message.
+ */
 import * as v from "valibot";
 import {
   MAX_CLIENT_LENGTH,
@@ -27,31 +29,34 @@ import { isLockName } from "../lock-protocol/name.ts";
 import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../schemas/state.ts";
 import { instant, durationUpTo, word } from "./time-schemas.ts";
 
-const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be the name of a lock");
+const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();
-/** "" for those without one. */
-const CLIENT = new RegExp(`^[\\w.-]{0,${MAX_CLIENT_LENGTH}}$`, "u");
-const lockSpan = durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS));
+/** The empty string stands for clients without an ID. */
+const CLIENT_ID = new RegExp(`^[\\w.-]{0,${MAX_CLIENT_LENGTH}}$`, "u");
+const ttlMs = durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS));
 const keepMs = durationUpTo(MAX_LOCK_KEEP_MS);
 const waitedMs = durationUpTo(Number.MAX_SAFE_INTEGER);
 
-const seatFields = {
-  client: v.custom<string>((value) => typeof value === "string" && CLIENT.test(value), "must be the name of a process"),
+const assigneeFields = {
+  client: v.custom<string>((value) => typeof value === "string" && CLIENT_ID.test(value), "must be a valid client ID"),
   of: v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
 };
-const seat: Schema<Assignee> = v.object(seatFields);
+const assignee: Schema<Assignee> = v.object(assigneeFields);
 const set = v.custom<string>(
   (value) => typeof value === "string" && value.endsWith("/") && isLockName(`${value}0`),
-  "must be the name of a set",
+  "must be a valid set name",
 );
 
 const rowsOf = <Row extends { readonly name: string }>(row: Schema<Row>): Schema<readonly Row[]> =>
   v.pipe(
     list(row, 0, MAX_LOCK_ROWS),
-    v.check((rows) => new Set(rows.map((each) => each.name)).size === rows.length, "must name each lock once"),
+    v.check(
+      (rows) => new Set(rows.map((each) => each.name)).size === rows.length,
+      "must not contain duplicate lock names",
+    ),
   );
 
-const askRow: Schema<LockReportRow> = v.object({
+const reportRow: Schema<LockReportRow> = v.object({
   name,
   token: v.nullable(token),
   held: flag,
@@ -59,10 +64,10 @@ const askRow: Schema<LockReportRow> = v.object({
   keepMs,
   waitedMs: v.nullable(waitedMs),
   looks: flag,
-  seat: v.exactOptional(seat),
+  seat: v.exactOptional(assignee),
 });
 
-const shareAskRow: Schema<ShareReportRow> = v.object({ set, ...seatFields, waitedMs: v.nullable(waitedMs) });
+const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
 
 export const lockAsk: Schema<LockReport> = v.object({
   kind: v.literal("lockAsk"),
@@ -70,21 +75,21 @@ export const lockAsk: Schema<LockReport> = v.object({
   round: count,
   heard: count,
   word,
-  promisedMs: lockSpan,
-  rows: rowsOf(askRow),
-  shares: v.exactOptional(list(shareAskRow, 0, MAX_LOCK_ROWS)),
+  promisedMs: ttlMs,
+  rows: rowsOf(reportRow),
+  shares: v.exactOptional(list(shareReportRow, 0, MAX_LOCK_ROWS)),
 });
 
-const tellRow: Schema<LockUpdateRow> = v.object({
+const updateRow: Schema<LockUpdateRow> = v.object({
   name,
   holder: v.nullable(nameSchema),
   token: v.nullable(token),
   refused: flag,
-  seat: v.exactOptional(seat),
+  seat: v.exactOptional(assignee),
   wanted: v.exactOptional(v.literal(true)),
 });
 
-const shareTellRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
+const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
 
 export const lockTell: Schema<LockUpdate> = v.object({
   kind: v.literal("lockTell"),
@@ -94,17 +99,17 @@ export const lockTell: Schema<LockUpdate> = v.object({
   since: count,
   heard: v.nullable(instant),
   word,
-  goodForMs: lockSpan,
-  closedMs: v.nullable(lockSpan),
-  rows: rowsOf(tellRow),
-  shares: v.exactOptional(list(shareTellRow, 0, MAX_LOCK_ROWS)),
+  goodForMs: ttlMs,
+  closedMs: v.nullable(ttlMs),
+  rows: rowsOf(updateRow),
+  shares: v.exactOptional(list(shareUpdateRow, 0, MAX_LOCK_ROWS)),
 });
 
 const tablePeer: Schema<LockTablePeer> = v.object({ member: memberSchema, life: count });
 
 const tableRow: Schema<LockTableRow> = v.object({
   name,
-  holder: v.nullable(v.object({ peer: count, token, seat: v.exactOptional(v.nullable(seat)) })),
+  holder: v.nullable(v.object({ peer: count, token, seat: v.exactOptional(v.nullable(assignee)) })),
   kept: v.nullable(v.object({ by: nameSchema, forMs: keepMs })),
   waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_TRANSFERRED_WAITERS),
 });
@@ -116,16 +121,16 @@ export const lockTable: Schema<LockTableChunk> = v.pipe(
     round: count,
     part: count,
     parts: v.pipe(count, v.minValue(1), v.maxValue(MAX_LOCKS)),
-    closedMs: v.nullable(lockSpan),
+    closedMs: v.nullable(ttlMs),
     peers: list(tablePeer, 0, MAX_LOCK_PEERS),
     rows: rowsOf(tableRow),
   }),
-  v.check(({ part, parts }) => part < parts, "must be one of its parts"),
+  v.check(({ part, parts }) => part < parts, "must have a chunk index below the chunk count"),
   v.check(
     ({ peers, rows }) =>
       rows.every(({ holder, waiting }) =>
         [...(holder === null ? [] : [holder]), ...waiting].every(({ peer }) => peer < peers.length),
       ),
-    "must name the processes of its rows",
+    "must list every peer that its rows refer to",
   ),
 );

@@ -1,4 +1,4 @@
-/** The lock API for named locks: who waits, for how long, and what is refused. */
+/** The HTTP API of named locks and shares: responses, long polls, cancellation and validation. */
 import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
@@ -10,20 +10,20 @@ import { startBench } from "../support/lock-api.ts";
 const asJson = { "content-type": "application/json" };
 const put = (path: string) => ({ method: "PUT", path });
 
-describe("asking for a named lock", () => {
-  it("answers as /leader does, with the token and the time as headers", async () => {
+describe("requesting a named lock", () => {
+  it("responds like /leader, with the token and the remaining time as headers", async () => {
     const { ask } = await startBench();
-    const answer = await ask(put("/locks/report/leader?client=a"));
-    const { token, remainingMs } = json(answer) as { token: number; remainingMs: number };
-    expect(answer.status).toBe(200);
-    expect(answer.headers).toMatchObject({ "fencing-token": `${token}`, "remaining-ms": `${remainingMs}` });
+    const response = await ask(put("/locks/report/leader?client=a"));
+    const { token, remainingMs } = json(response) as { token: number; remainingMs: number };
+    expect(response.status).toBe(200);
+    expect(response.headers).toMatchObject({ "fencing-token": `${token}`, "remaining-ms": `${remainingMs}` });
     expect(json(await ask(put("/locks/report/leader?client=b")))).toMatchObject({
       reason: "other-process",
       client: "a",
     });
   });
 
-  it("takes any text as a name, also with a / that is not encoded", async () => {
+  it("accepts any text as a name, including unencoded slashes", async () => {
     const { ask, locks } = await startBench();
     const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "nightly.report:v2?"];
     for (const name of names) {
@@ -34,7 +34,7 @@ describe("asking for a named lock", () => {
     expect(locks.list().held.map(({ name }) => name)).toEqual(names);
   });
 
-  it("waits in line until it has the lock", async () => {
+  it("holds a long poll until the client acquires the lock", async () => {
     const { ask, locks } = await startBench();
     locks.giveTo("report", "app-2");
     const first = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
@@ -43,24 +43,24 @@ describe("asking for a named lock", () => {
     expect((await waiting).status).toBe(200);
   });
 
-  it("hears at once that it has the lock, and later that it went from one to another", async () => {
+  it("reports a grant immediately, and a change between other holders after a delay", async () => {
     const { ask, locks } = await startBench();
     locks.giveTo("report", "app-2");
     let { index } = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
     const wait = () => ask(put(`/locks/report/leader?client=a&index=${index}&wait=1m`));
     const startedAt = performance.now();
     locks.giveTo("report", "app-3");
-    const answer = await wait();
+    const response = await wait();
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(WAITER_NOTIFY_DELAY_MS - 1);
-    expect(json(answer)).toMatchObject({ isLeader: false, name: "app-3" });
-    ({ index } = json(answer) as { index: number });
+    expect(json(response)).toMatchObject({ isLeader: false, name: "app-3" });
+    ({ index } = json(response) as { index: number });
     const waiting = wait();
     locks.giveTo("report", "app-2");
     locks.giveTo("report", null);
     expect((await waiting).status).toBe(200);
   });
 
-  it("gives no answer before somebody can say who has the lock", async () => {
+  it("delays the response until the lock's status is known", async () => {
     const { ask, locks } = await startBench();
     locks.knowNothing("no-quorum");
     const waiting = ask(put("/locks/report/leader?client=a&try=1m"));
@@ -69,18 +69,18 @@ describe("asking for a named lock", () => {
     expect(performance.now() - started).toBeGreaterThanOrEqual(49);
     locks.giveTo("report", "app-2");
     locks.knowNothing(null);
-    const answer = await waiting;
-    expect([answer.status, json(answer)]).toEqual([503, expect.objectContaining({ name: "app-2" })]);
-    expect(locks.heard, "a try never stands in line").toContain("a leaves report");
+    const response = await waiting;
+    expect([response.status, json(response)]).toEqual([503, expect.objectContaining({ name: "app-2" })]);
+    expect(locks.heard, "a try-lock does not stay in the queue").toContain("a leaves report");
   });
 
-  it("only looks with GET", async () => {
+  it("does not acquire the lock on GET", async () => {
     const { ask, locks } = await startBench();
     expect(json(await ask("/locks/report/leader"))).toMatchObject({ isLeader: false, reason: "free" });
     expect(locks.list().held).toEqual([]);
   });
 
-  it("ends with the present state when the sidecar stops", async () => {
+  it("ends a long poll with the current status when the sidecar stops", async () => {
     const { ask, api, locks } = await startBench();
     locks.giveTo("report", "app-2");
     const { index } = json(await ask(put("/locks/report/leader"))) as { index: number };
@@ -103,14 +103,14 @@ describe.each([
     const { ask, api, locks, faults } = await startBench();
     locks.knowNothing("no-quorum");
     const subscribe = locks.waits.bind(locks);
-    locks.waits = (question, notify) => {
+    locks.waits = (lockRequest, notify) => {
       locks.breakWith(new TenureError("too_many_locks", "the table is full"));
       if (trigger === "a notification") setImmediate(() => locks.giveTo(name, "app-2"));
       if (trigger === "shutdown") setImmediate(() => void api.close());
-      return subscribe(question, notify);
+      return subscribe(lockRequest, notify);
     };
-    const answer = await ask(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
-    expect([answer.status, json(answer)]).toMatchObject([503, { error: { code: "too_many_locks" } }]);
+    const response = await ask(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
+    expect([response.status, json(response)]).toMatchObject([503, { error: { code: "too_many_locks" } }]);
     expect(faults).toEqual([]);
   });
 });
@@ -137,17 +137,17 @@ describe("a client that stops waiting", () => {
     expect(locks.heard.filter((each) => each.includes("suspended"))).toEqual(["b is suspended for report"]);
   });
 
-  it("because there is no room for another waiter is suspended", async () => {
+  it("because the limit of waiters is reached is suspended", async () => {
     const { ask, locks } = await startBench({ maxLockWaiters: 0 });
     locks.giveTo("report", "app-2");
-    const answer = await ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
-    expect(json(answer)).toMatchObject({ error: { code: "too_many_waiters" } });
+    const response = await ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
+    expect(json(response)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(locks.heard).toContain("a is suspended for report");
   });
 });
 
 describe("pending requests for named locks", () => {
-  it("do not take the room of long polls of /leader", async () => {
+  it("do not count toward the limit for long polls of /leader", async () => {
     const { ask, locks } = await startBench({ maxWaiters: 1, maxLockWaiters: 1 });
     locks.giveTo("report", "app-2");
     const pending = ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
@@ -181,41 +181,41 @@ describe("a connection that carries many client names", () => {
   });
 });
 
-describe("giving back a named lock", () => {
-  it("needs the process that has it, and its token", async () => {
+describe("releasing a named lock", () => {
+  it("requires the holder's client ID and token", async () => {
     const { ask, locks } = await startBench();
     const { token } = json(await ask(put("/locks/report/leader?client=a"))) as { token: number };
-    const give = (client: string, body: object) =>
+    const resign = (client: string, body: object) =>
       ask({
         method: "POST",
         path: `/locks/report/resign?client=${client}`,
         headers: asJson,
         body: JSON.stringify(body),
       });
-    expect((await give("b", {})).status).toBe(409);
-    expect((await give("a", { token: token - 1 })).status).toBe(409);
-    expect(json(await give("a", { token, keepMs: 20_000 }))).toEqual({ released: true });
+    expect((await resign("b", {})).status).toBe(409);
+    expect((await resign("a", { token: token - 1 })).status).toBe(409);
+    expect(json(await resign("a", { token, keepMs: 20_000 }))).toEqual({ released: true });
     expect(locks.heard).toContain("a gives back report, kept for 20000 ms");
   });
 });
 
-describe("a request that makes no sense", () => {
+describe("an invalid request", () => {
   it.each([
     ["a name that is too long", put(`/locks/${"ä".repeat(MAX_LOCK_NAME_BYTES / 2)}x/leader`), "lock_invalid"],
     ["no name", put("/locks//leader"), "lock_invalid"],
     ["a control character", put("/locks/a%00b/leader"), "lock_invalid"],
     ["a broken encoding", put("/locks/100%/leader"), "lock_invalid"],
-    ["a span without a unit", put("/locks/a/leader?try=10"), "query_invalid"],
-    ["a try that waits in line", put("/locks/a/leader?try=10s&index=1"), "query_invalid"],
-    ["a client that is none", put("/locks/a/leader?client=a%20b"), "query_invalid"],
-    ["another order", put("/locks/a/transfer"), "not_found"],
-    ["another method", { method: "DELETE", path: "/locks/a/leader" }, "method_not_allowed"],
+    ["a duration without a unit", put("/locks/a/leader?try=10"), "query_invalid"],
+    ["a try-lock combined with an index", put("/locks/a/leader?try=10s&index=1"), "query_invalid"],
+    ["an invalid client ID", put("/locks/a/leader?client=a%20b"), "query_invalid"],
+    ["an unknown action", put("/locks/a/transfer"), "not_found"],
+    ["an unsupported method", { method: "DELETE", path: "/locks/a/leader" }, "method_not_allowed"],
     [
       "a page of another origin",
       { ...put("/locks/a/leader"), headers: { origin: "http://evil.example" } },
       "host_forbidden",
     ],
-  ])("%s is refused by name", async (_what, request, code) => {
+  ])("with %s is rejected with a specific error code", async (_what, request, code) => {
     const { ask, faults } = await startBench();
     const path = encodeURI(request.path).replaceAll("%25", "%");
     expect(json(await ask({ ...request, path }))).toMatchObject({ error: { code } });
@@ -223,23 +223,23 @@ describe("a request that makes no sense", () => {
   });
 });
 
-describe("asking for a share", () => {
-  const ask = (path: string, body: string) => ({ method: "PUT", path, headers: asJson, body });
+describe("requesting a share", () => {
+  const putJson = (path: string, body: string) => ({ method: "PUT", path, headers: asJson, body });
 
-  it("answers with all locks of the process, and the time as a header", async () => {
+  it("responds with all locks of the client, and the remaining time as a header", async () => {
     const bench = await startBench();
-    const answer = await bench.ask(ask("/shares/orders?client=a", '{"of":64}'));
-    expect(answer.status).toBe(200);
-    expect(json(answer)).toMatchObject({ locks: [{ name: "orders/0", wanted: false }], reason: "holder" });
-    expect(answer.headers["remaining-ms"]).toBe(`${(json(answer) as { remainingMs: number }).remainingMs}`);
-    expect((await bench.ask(ask("/shares/a%2Fb%20c?client=a", '{"of":1}'))).status).toBe(200);
+    const response = await bench.ask(putJson("/shares/orders?client=a", '{"of":64}'));
+    expect(response.status).toBe(200);
+    expect(json(response)).toMatchObject({ locks: [{ name: "orders/0", wanted: false }], reason: "holder" });
+    expect(response.headers["remaining-ms"]).toBe(`${(json(response) as { remainingMs: number }).remainingMs}`);
+    expect((await bench.ask(putJson("/shares/a%2Fb%20c?client=a", '{"of":1}'))).status).toBe(200);
     expect(bench.locks.heard).toEqual(["a asks for orders/ of 64", "a asks for a/b c/ of 1"]);
   });
 
-  it("waits for news with index and wait", async () => {
+  it("supports long polling with index and wait", async () => {
     const { ask: send, locks } = await startBench();
-    const { index } = json(await send(ask("/shares/orders?client=a", '{"of":64}'))) as { index: number };
-    const waiting = send(ask(`/shares/orders?client=a&index=${index}&wait=1m`, '{"of":64}'));
+    const { index } = json(await send(putJson("/shares/orders?client=a", '{"of":64}'))) as { index: number };
+    const waiting = send(putJson(`/shares/orders?client=a&index=${index}&wait=1m`, '{"of":64}'));
     await expect.poll(() => locks.heard.length).toBe(2);
     locks.giveTo(shareName("orders", 64), "app-2");
     expect((await waiting).status).toBe(503);
@@ -255,7 +255,7 @@ describe("asking for a share", () => {
     [`/shares/${"x".repeat(MAX_LOCK_NAME_BYTES - 2)}`, '{"of":64}', "lock_invalid"],
   ])("refuses %s %s", async (path, body, code) => {
     const { ask: send } = await startBench();
-    const answer = await send(ask(path, body));
-    expect([answer.status, json(answer)]).toEqual([400, { error: expect.objectContaining({ code }) as unknown }]);
+    const response = await send(putJson(path, body));
+    expect([response.status, json(response)]).toEqual([400, { error: expect.objectContaining({ code }) as unknown }]);
   });
 });

@@ -6,14 +6,17 @@ import { D } from "../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
 
 const NAME = "account";
-/** A few round trips: far less than the time after which a silent client leaves the queue. */
+/** A few round trips: far less than the time after which an idle client leaves the queue. */
 const PROMPT_MS = 30;
 const GONE = requestFor(NAME, "gone");
 
-const WAYS: readonly { readonly how: string; readonly stop: (locks: NodeLocks, disconnect: () => void) => void }[] = [
+const CANCELLATIONS: readonly {
+  readonly how: string;
+  readonly stop: (locks: NodeLocks, disconnect: () => void) => void;
+}[] = [
   { how: "disconnects", stop: (_, disconnect) => disconnect() },
   { how: "times out", stop: (locks) => locks.suspend(GONE) },
-  { how: "abandons a try", stop: (locks) => locks.leave(GONE) },
+  { how: "abandons a try-lock", stop: (locks) => locks.leave(GONE) },
 ];
 
 /** The leader holds the lock. The client "gone" is first in the queue, on a follower; "next" is second. */
@@ -32,7 +35,7 @@ async function queue(nextIsOn: "the same pod" | "another pod" = "another pod") {
   return { pods, world: pods.world, locks, follower, nextPod, disconnect, release };
 }
 
-describe.each(WAYS)("when the first waiter $how", ({ stop }) => {
+describe.each(CANCELLATIONS)("when the first waiter $how", ({ stop }) => {
   it.each(["the same pod", "another pod"] as const)("the lock goes straight to the next one on %s", async (where) => {
     const { pods, world, locks, nextPod, disconnect, release } = await queue(where);
     stop(locks, disconnect);
@@ -44,7 +47,7 @@ describe.each(WAYS)("when the first waiter $how", ({ stop }) => {
   });
 
   it.each([
-    ["is on its way", 0],
+    ["is in flight", 0],
     ["has not been delivered", PROMPT_MS],
   ])("a grant that %s is passed on", async (_, afterMs) => {
     const { pods, world, locks, nextPod, disconnect, release } = await queue();

@@ -33,12 +33,12 @@ function send(pods: LockPods, pod: number, request: LockRequest): string {
 
 /** Polls until the outcome is the expected one. The request is never granted before. */
 async function expectOutcome(pods: LockPods, pod: number, request: LockRequest, outcome: string, withinMs = PROMPT_MS) {
-  const isThere = (): boolean => {
+  const hasOutcome = (): boolean => {
     const actual = send(pods, pod, request);
     if (actual !== outcome) expect(actual).not.toBe("holder");
     return actual === outcome;
   };
-  await pods.world.until(`the outcome is ${outcome}`, isThere, withinMs);
+  await pods.world.until(`the outcome is ${outcome}`, hasOutcome, withinMs);
 }
 
 async function fullGroup() {
@@ -81,11 +81,11 @@ describe.each(REQUESTS)("in a group with a full table, a request for $kind", ({ 
 describe("in a group with a full table", () => {
   it("a pending request on a follower is notified of the refusal", async () => {
     const { pods, world, follower } = await fullGroup();
-    const news: LockNotification[] = [];
+    const notifications: LockNotification[] = [];
     send(pods, follower, LOCK);
-    pods.locks(follower).waits(LOCK, (each) => news.push(each));
+    pods.locks(follower).waits(LOCK, (each) => notifications.push(each));
     await world.run(PROMPT_MS);
-    expect(news).toEqual(["refusal"]);
+    expect(notifications).toEqual(["refusal"]);
     expect(send(pods, follower, LOCK)).toBe(REFUSED);
   });
 
@@ -102,13 +102,13 @@ describe("in a group with a full table", () => {
     for (const seen of outcomes) expect([seen.has(REFUSED), seen.has("holder")]).toEqual([true, false]);
   });
 
-  it("a set that is held stays shared out after a failover", async () => {
+  it("a set that is held stays assigned after a failover", async () => {
     const pods = await LockPods.start(3, { limits: { maxLocks: MAX_LOCKS } });
     const { world } = pods;
     const [leader = 0, ...followers] = pods.byRole;
     const share = requestFor(shareName("orders", MAX_LOCKS), "worker");
     const poll = (): number[] => followers.map((pod) => pods.locks(pod).share(share).answer.locks.length);
-    await world.until("the set is shared out", () => poll().join() === "2,2");
+    await world.until("all partitions are assigned", () => poll().join() === "2,2");
     await world.kill(leader);
     for (const end = world.clock.nowMs + 5 * D; world.clock.nowMs < end; await world.run(10)) {
       expect(poll()).toEqual([2, 2]);

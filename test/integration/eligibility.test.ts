@@ -63,19 +63,19 @@ describe("a change of eligibility while the pod is in no group", () => {
     await world.add(5);
     const node = world.node(5);
     const application = new NodeApplication(node);
-    await world.until("it has joined", () => world.configuration().learners.length === 1 && node.replica !== null);
+    await world.until("the pod has joined", () => world.configuration().learners.length === 1 && node.replica !== null);
     void application.setEligible(!eligible);
     world.cutOff(5);
-    await world.until("it is evicted", () => world.configuration().learners.length === 0, 200_000);
+    await world.until("the pod is evicted", () => world.configuration().learners.length === 0, 200_000);
     world.syncMs = (pod) => (pod === 5 ? 500 : 0);
     world.heal();
-    await world.until("it has left the group", () => node.replica === null);
+    await world.until("the pod has left the group", () => node.replica === null);
     void application.setEligible(eligible);
     expect(world.events.findLast(({ event }) => event.kind === "eligibilityChanged")?.event).toMatchObject({
       eligible,
     });
     world.syncMs = () => 0;
-    await world.until("it has rejoined", () => node.replica !== null);
+    await world.until("the pod has rejoined", () => node.replica !== null);
     return new LockPods(world);
   }
 

@@ -10,8 +10,8 @@ const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
 /** Returns a function that counts the holds that the pod has looked up since this call. */
 function countVisits(pods: LockPods): () => number {
-  const room = present(pods.world.node(0).pod.lockRequests.driver, "the pod is in a group");
-  const [all, some] = [vi.spyOn(room, "holds", "get"), vi.spyOn(room, "holdsOf")];
+  const driver = present(pods.world.node(0).pod.lockRequests.driver, "the pod is in a group");
+  const [all, some] = [vi.spyOn(driver, "holds", "get"), vi.spyOn(driver, "holdsOf")];
   return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;
 }
 
@@ -38,7 +38,7 @@ it("a client that opens a connection for each request visits only the requested 
   expect(visits()).toBeLessThanOrEqual(2 * NAMES.length);
 });
 
-it("the locks of a silent client are released as soon as it disconnects", async () => {
+it("the locks of an idle client are released as soon as it disconnects", async () => {
   const pods = await LockPods.start(1);
   const disconnect = pods.locks(0).connects("a");
   await pods.acquire(0, "report", "a");
@@ -48,17 +48,17 @@ it("the locks of a silent client are released as soon as it disconnects", async 
   expect(pods.held(0)).toEqual([]);
 });
 
-it("a request does not rebalance a set that has a client on a silent pod", async () => {
+it("a request does not rebalance a set that has a client on an unresponsive pod", async () => {
   const pods = await LockPods.start(3);
   const [leader = 0, follower = 0] = pods.byRole;
   const share = requestFor(shareName("orders", 4), "worker");
   const poll = (pod: number): number => pods.locks(pod).share(share).answer.locks.length;
   pods.locks(leader).connects("worker");
-  await pods.world.until("the set is shared out", () => poll(leader) + poll(follower) === 4);
+  await pods.world.until("all partitions are assigned", () => poll(leader) + poll(follower) === 4);
   await pods.world.kill(follower);
   await pods.world.until("the leader holds the whole set", () => poll(leader) === 4);
-  const spread = vi.spyOn(LockSet.prototype, "rebalance");
-  onTestFinished(() => spread.mockRestore());
+  const rebalance = vi.spyOn(LockSet.prototype, "rebalance");
+  onTestFinished(() => rebalance.mockRestore());
   for (const name of NAMES) expect(pods.request(leader, name, "a").isLeader).toBe(true);
-  expect(spread).not.toHaveBeenCalled();
+  expect(rebalance).not.toHaveBeenCalled();
 });

@@ -44,7 +44,7 @@ async function releaseAndStart(world: NodeWorld, leaving: readonly number[], nex
 }
 
 /** Each returns the pod that requests the lock next. */
-const SEQUELS: Record<string, (world: NodeWorld) => Promise<number>> = {
+const SCENARIOS: Record<string, (world: NodeWorld) => Promise<number>> = {
   "a second handover": async (world) => {
     await world.moveTo(3);
     return 3;
@@ -82,9 +82,9 @@ const SEQUELS: Record<string, (world: NodeWorld) => Promise<number>> = {
 };
 
 describe("a named lock granted under a longer lease", () => {
-  it.each(Object.entries(SEQUELS))("is not granted again early after %s", async (_, sequel) => {
+  it.each(Object.entries(SCENARIOS))("is not granted again early after %s", async (_, scenario) => {
     const { world, oldDeadlineMs } = await rollOut();
-    const newHolder = lockClient(world, await sequel(world));
+    const newHolder = lockClient(world, await scenario(world));
     expect(oldDeadlineMs - world.clock.nowMs, "the old grant outlasts a short one").toBeGreaterThan(25_000);
     await world.until("another pod acquires the lock", () => newHolder().isLeader, 3 * LONG_LEASE_MS);
     expect(world.clock.nowMs).toBeGreaterThanOrEqual(oldDeadlineMs);

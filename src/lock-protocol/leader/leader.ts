@@ -1,8 +1,15 @@
 /**
- * The leader's side of named locks, for one leadership: it hears what members have and ask for, gives free locks to
- * those who wait longest, and answers.
+ * The leader's side of the named-lock protocol, for one leadership. It applies the members' reports to the lock table,
+ * grants free locks, and renews each member's locks with one update per heartbeat.
  *
- * All of it ends with the leadership. The next leader gets the table with a handover, or asks the members.
+ * Its state is in memory only, and ends with the leadership. After a handover, the successor imports the table. After a
+ * crash, the next leader rebuilds the table from reports: surviving holders report their locks and have them renewed
+ * before they expire, while unreported locks stay unavailable during the grace period (grace-period.ts).
+ *
+ * Invariants:
+ * - Updates are sent only while this node is known to be the current leader (N2).
+ * - A lock is reassigned only after its holder has released it, or every update to that holder has expired (N4).
+ * - During the grace period, a free lock is granted only if no earlier grant of it can still be valid (N5).
  */
 import { MAX_TRANSFERRED_WAITERS } from "../../base/limits.ts";
 import {
@@ -19,17 +26,17 @@ import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../raft/leadership-view.ts";
 import { grantTtlMs, mayGrant } from "../timing.ts";
 import { GracePeriod } from "../grace-period.ts";
-import type { LockOutbox, TableLine } from "../effect.ts";
+import type { LockOutbox, LockListing } from "../effect.ts";
 import type { LockReport, LockReportRow, LockTableChunk, LockUpdateRow } from "../message.ts";
 import { MemberSession } from "./member-session.ts";
 import type { LockTiming } from "../timing.ts";
-import { readTable, writeTable } from "./table-transfer.ts";
+import { decodeTable, encodeTable } from "./table-transfer.ts";
 import { type LockEntry, LockTable } from "./lock-table.ts";
 import { TokenAllocator } from "./token-allocator.ts";
 
 export interface LeaderOptions {
   readonly self: Member;
-  readonly spans: LockTiming;
+  readonly timing: LockTiming;
   readonly maxLocks: number;
   readonly tokenOf: (index: LogIndex) => FencingToken;
 }
@@ -43,107 +50,112 @@ export class LockLeader {
   readonly #tokens: TokenAllocator;
   readonly #gracePeriod: GracePeriod;
   #isGraceOver = false;
-  /** The leader before this one has handed over, and its table may still come; null: it has, or nobody waits for it. */
+  /** After a handover, the time until which the predecessor's table is awaited. Null once that wait is over. */
   #awaitsTableUntil: MonotonicMs | null;
-  /** By identity and life. */
+  /** By member ID and boot ID. */
   readonly #sessions = new Map<string, MemberSession>();
-  /** The present process of each member that has asked. */
+  /** The session of the running sidecar process of each member that has reported. */
   readonly #currentSessions = new Map<MemberId, MemberSession>();
-  /** To be told something at once. */
+  /** The sessions that get an update in this step. */
   readonly #due = new Set<MemberSession>();
-  /** Somebody may get them now. */
+  /** The locks that may have become grantable since they were last examined. */
   readonly #grantable = new Set<LockEntry>();
-  /** What was asked before the table came. */
-  readonly #bufferedReports: { readonly from: Member; readonly ask: LockReport; readonly at: Now }[] = [];
-  /** N4, for those who may have had an answer of an earlier leader. */
+  /** The reports that arrived while the predecessor's table was awaited. */
+  readonly #bufferedReports: { readonly from: Member; readonly report: LockReport; readonly at: Now }[] = [];
+  /** The initial lease expiry of every session, because the member may hold a grant of an earlier leader (N4). */
   readonly #priorGrantsExpireAt: MonotonicMs;
 
-  constructor(options: LeaderOptions, view: LeadershipView, leads: LeadingView, now: Now) {
-    const { leaseDurationMs } = options.spans;
+  constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {
+    const { leaseDurationMs } = options.timing;
     this.#options = options;
     this.#table = new LockTable(options.maxLocks);
     this.#bootId = view.bootId;
     this.term = view.term;
-    this.firstRound = leads.firstRound;
-    this.#tokens = new TokenAllocator(leads);
+    this.firstRound = leading.firstRound;
+    this.#tokens = new TokenAllocator(leading);
     const longestMs = namedLockTtlMs(Math.max(leaseDurationMs, view.largestPromiseMs));
     this.#priorGrantsExpireAt = monotonicMs(now.monotonicMs + longestMs);
-    this.#gracePeriod = new GracePeriod(leads, this.#priorGrantsExpireAt);
-    this.#awaitsTableUntil = leads.tookOver ? monotonicMs(now.monotonicMs + leaseDurationMs / 2) : null;
+    this.#gracePeriod = new GracePeriod(leading, this.#priorGrantsExpireAt);
+    this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + leaseDurationMs / 2) : null;
   }
 
-  /** The whole table of the leader before. */
-  importTable(parts: readonly LockTableChunk[], now: Now): void {
+  /** Imports the predecessor's complete table, unless this leader has stopped waiting for it. */
+  importTable(chunks: readonly LockTableChunk[], now: Now): void {
     if (!this.#awaitsTable) return;
-    const closedMs = parts[0]?.closedMs ?? null;
-    if (closedMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + closedMs));
-    readTable(parts, this.#table, ({ member, life }) => this.#sessionOf(member, life), now);
-    for (const peer of this.#sessions.values()) for (const lock of peer.holds) peer.enqueue(lock);
-    this.#begin();
+    const graceMs = chunks[0]?.closedMs ?? null;
+    if (graceMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + graceMs));
+    decodeTable(chunks, this.#table, (member, bootId) => this.#sessionOf(member, bootId), now);
+    for (const session of this.#sessions.values()) for (const lock of session.holds) session.enqueue(lock);
+    this.#stopAwaitingTable();
   }
 
-  /** The table for a successor. Its sender answers nobody any more. */
+  /** Encodes the table for a successor. This leader must send no updates afterwards. */
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
-    return this.#awaitsTable ? [] : writeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, now);
+    return this.#awaitsTable ? [] : encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, now);
   }
 
-  /** @param at when it came in */
-  onReport(from: Member, ask: LockReport, at: Now): void {
-    const { word, rows } = ask;
-    if (ask.term !== this.term || ask.round < this.firstRound) return;
-    if (this.#awaitsTable) return void this.#bufferedReports.push({ from, ask, at });
-    const peer = this.#sessionOf(from, word.life);
-    // N7: it was said before something that is known already.
-    if (peer.lastReportAt !== null && word.at < peer.lastReportAt) return;
-    peer.lastReportAt = word.at;
-    peer.recordContact(word, at.holderMs);
-    peer.onAck(ask.heard);
-    const wasKnown = this.#gracePeriod.until !== null;
-    this.#gracePeriod.report(from.id, ask.promisedMs, at);
-    // Everybody hears how long it takes, and tells the next leader.
-    if (!wasKnown && this.#gracePeriod.until !== null)
-      for (const each of this.#currentSessions.values()) this.#due.add(each);
-    for (const row of rows) this.#applyRow(peer, row, at);
-    for (const row of ask.shares ?? []) peer.enqueue(this.#table.ask(peer, row, at));
-    this.#due.add(peer);
+  /** @param at when the report arrived. */
+  onReport(from: Member, report: LockReport, at: Now): void {
+    const { word: origin, heard: ackedSeq, rows } = report;
+    if (report.term !== this.term || report.round < this.firstRound) return;
+    if (this.#awaitsTable) return void this.#bufferedReports.push({ from, report, at });
+    const session = this.#sessionOf(from, origin.life);
+    // A report that was overtaken by a newer one could revive a released grant (N7).
+    if (session.lastReportAt !== null && origin.at < session.lastReportAt) return;
+    session.lastReportAt = origin.at;
+    session.recordContact(origin, at.holderMs);
+    session.onAck(ackedSeq);
+    const wasGraceEndKnown = this.#gracePeriod.until !== null;
+    this.#gracePeriod.report(from.id, report.promisedMs, at);
+    // Announce the end of the grace period to all members, which pass it on to the next leader.
+    if (!wasGraceEndKnown && this.#gracePeriod.until !== null)
+      for (const other of this.#currentSessions.values()) this.#due.add(other);
+    for (const row of rows) this.#applyRow(session, row, at);
+    for (const row of report.shares ?? []) session.enqueue(this.#table.applyShareReport(session, row, at));
+    this.#due.add(session);
   }
 
-  /** What time and the core have changed. */
-  tick(leads: LeadingView, now: Now): void {
-    if (this.#awaitsTableUntil !== null && now.monotonicMs >= this.#awaitsTableUntil) this.#begin();
-    this.#gracePeriod.setVoters(leads.voters);
-    this.#table.endKept(now);
+  /** Handles timeouts and changes in the core's state: heartbeat replies, membership and expiries. */
+  tick(leading: LeadingView, now: Now): void {
+    if (this.#awaitsTableUntil !== null && now.monotonicMs >= this.#awaitsTableUntil) this.#stopAwaitingTable();
+    this.#gracePeriod.setVoters(leading.voters);
+    this.#table.expireKeepTimes(now);
     this.#table.refuseExcess(now);
-    for (const peer of this.#sessions.values()) this.#tickSession(peer, leads, now);
-    for (const lock of this.#table.forgetIdle(monotonicMs(now.monotonicMs - this.#options.spans.spanMs))) {
+    for (const session of this.#sessions.values()) this.#tickSession(session, leading, now);
+    for (const lock of this.#table.evictIdle(monotonicMs(now.monotonicMs - this.#options.timing.ttlMs))) {
       // A later request creates a new entry for the name. Granting the old entry too would give the lock two holders.
       this.#grantable.delete(lock);
-      if (lock.index !== null) this.#tokens.forget(lock.index);
+      if (lock.index !== null) this.#tokens.onEvicted(lock.index);
     }
-    for (const lock of this.#table.wanted) this.#grantable.add(lock);
+    for (const lock of this.#table.awaited) this.#grantable.add(lock);
     this.#table.retryIncomplete();
   }
 
-  /** Answers all that wait for it, if that is allowed at this moment (N2). */
-  grantAndRenew(leads: LeadingView, now: Now, out: LockOutbox): void {
-    if (this.#awaitsTable || !mayGrant(leads, now)) return;
+  /** Grants free locks and sends the updates that are due, provided that this leader is known to be current (N2). */
+  grantAndRenew(leading: LeadingView, now: Now, outbox: LockOutbox): void {
+    if (this.#awaitsTable || !mayGrant(leading, now)) return;
     if (!this.#isGraceOver && this.#gracePeriod.isOver(now)) this.#endGracePeriod();
-    for (const set of this.#table.resolveSetSizes(this.#isGraceOver, (peer) => this.#isHere(peer, now), now)) {
-      for (const { peer } of set.requesters) peer.enqueue(set);
+    for (const set of this.#table.resolveSetSizes(
+      this.#isGraceOver,
+      (session) => this.#isResponsive(session, now),
+      now,
+    )) {
+      for (const { session } of set.requesters) session.enqueue(set);
       for (const lock of set.locks) this.#grantable.add(lock);
     }
-    for (const lock of this.#grantable) this.#grant(lock, leads, now);
+    for (const lock of this.#grantable) this.#grant(lock, leading, now);
     this.#grantable.clear();
-    for (const lock of this.#table.rebalance((peer) => this.#isHere(peer, now), now)) lock.holder?.peer.enqueue(lock);
-    for (const peer of this.#due) this.#sendUpdate(peer, leads, now, out);
+    for (const lock of this.#table.rebalance((session) => this.#isResponsive(session, now), now))
+      lock.holder?.session.enqueue(lock);
+    for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
     this.#due.clear();
   }
 
-  missingTokens(leads: LeadingView, now: Now): number {
-    return this.#tokens.missing(leads, now);
+  missingTokens(leading: LeadingView, now: Now): number {
+    return this.#tokens.entriesToAppend(leading, now);
   }
 
-  /** The next instant at which time alone frees a lock; null: none. */
+  /** The next time at which a timeout can make a lock available, if any. */
   wakeAt(now: Now): MonotonicMs | null {
     let next = Infinity;
     const consider = (end: MonotonicMs | null): void => {
@@ -151,151 +163,160 @@ export class LockLeader {
     };
     consider(this.#awaitsTableUntil);
     if (!this.#isGraceOver) consider(this.#gracePeriod.until);
-    for (const { holds, leaseExpiresAt: freeAt } of this.#sessions.values()) if (holds.size > 0) consider(freeAt);
-    consider(this.#table.nextKeptUntil);
-    consider(this.#table.nextRestAt);
+    for (const { holds, leaseExpiresAt } of this.#sessions.values()) if (holds.size > 0) consider(leaseExpiresAt);
+    consider(this.#table.nextKeepExpiry);
+    consider(this.#table.nextRebalanceAt);
     return next === Infinity ? null : monotonicMs(next);
   }
 
-  lines(now: Now): readonly TableLine[] {
-    const lines: TableLine[] = [];
+  list(now: Now): readonly LockListing[] {
+    const listings: LockListing[] = [];
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, interests } = lock;
-      // Who asks for a share waits for the free locks of its set.
-      const askers = set.isAskedFor(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
-      const waiting = [...interests, ...askers.map(({ peer, since }) => [peer, since] as const)]
+      // A client that requests a share counts as a waiter for every free partition of the set.
+      const requesters =
+        set.isRequested(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
+      const waiting = [...interests, ...requesters.map(({ session, since }) => [session, since] as const)]
         .flatMap(([{ member }, since]) => (since === null ? [] : [{ name: member.name, since }]))
         .toSorted((a, b) => a.since - b.since);
       const keptMs = kept === null ? 0 : Math.max(0, kept.until - now.monotonicMs);
       if (holder === null && keptMs === 0 && waiting.length === 0) continue;
-      lines.push({
+      listings.push({
         name,
-        holder: holder === null || token === null ? null : { name: holder.peer.member.name, token },
+        holder: holder === null || token === null ? null : { name: holder.session.member.name, token },
         keptMs,
         waiting: waiting.map((each) => ({ name: each.name, waitedMs: now.monotonicMs - each.since })),
       });
     }
-    return lines;
+    return listings;
   }
 
   get #awaitsTable(): boolean {
     return this.#awaitsTableUntil !== null;
   }
 
-  /** The table has come, or nobody waits for it any more. */
-  #begin(): void {
+  /** Called when the predecessor's table has arrived or the wait has timed out. */
+  #stopAwaitingTable(): void {
     this.#awaitsTableUntil = null;
-    for (const { from, ask, at } of this.#bufferedReports.splice(0)) this.onReport(from, ask, at);
+    for (const { from, report, at } of this.#bufferedReports.splice(0)) this.onReport(from, report, at);
   }
 
-  /** N8: another life is another process, and takes the place of the one before. */
-  #sessionOf(member: Member, life: number): MemberSession {
-    const key = `${member.id}/${life}`;
-    const peer = this.#sessions.get(key) ?? new MemberSession(member, life, this.#priorGrantsExpireAt);
-    this.#sessions.set(key, peer);
-    this.#currentSessions.set(member.id, peer);
-    return peer;
+  /** A new boot ID means that the sidecar has restarted. It gets a new session, which becomes the current one (N8). */
+  #sessionOf(member: Member, bootId: number): MemberSession {
+    const key = `${member.id}/${bootId}`;
+    const session = this.#sessions.get(key) ?? new MemberSession(member, bootId, this.#priorGrantsExpireAt);
+    this.#sessions.set(key, session);
+    this.#currentSessions.set(member.id, session);
+    return session;
   }
 
-  #applyRow(peer: MemberSession, row: LockReportRow, now: Now): void {
-    const { name, held, looks, waitedMs } = row;
+  #applyRow(session: MemberSession, row: LockReportRow, now: Now): void {
+    const { name, held, looks: isSubscribed, waitedMs } = row;
     const lock = this.#table.admit(name, held);
-    if (lock === null && (looks || waitedMs !== null)) return peer.enqueueRefusal(name);
-    peer.withdrawRefusal(name);
+    if (lock === null && (isSubscribed || waitedMs !== null)) return session.enqueueRefusal(name);
+    session.withdrawRefusal(name);
     if (lock === null) return;
-    if (this.#table.applyReport(lock, peer, row, now)) this.#announce(lock);
-    peer.enqueue(lock);
+    if (this.#table.applyReport(lock, session, row, now)) this.#announce(lock);
+    session.enqueue(lock);
     this.#grantable.add(lock);
   }
 
-  #tickSession(peer: MemberSession, leads: LeadingView, now: Now): void {
-    const { self, spans } = this.#options;
-    const { member } = peer;
-    const isPresent = peer === this.#currentSessions.get(member.id);
-    if (isPresent) {
-      const said = { word: { life: this.#bootId, at: now.holderMs }, at: now.holderMs };
-      const newest = member.id === self.id ? said : leads.lastContactOf(member.id);
-      if (newest !== null) peer.recordContact(newest.word, newest.at);
-      peer.checkAckTimeout(now, 2 * spans.heartbeatMs);
-      if (peer.isUpdateDue(now, spans.heartbeatMs)) this.#due.add(peer);
+  #tickSession(session: MemberSession, leading: LeadingView, now: Now): void {
+    const { self, timing } = this.#options;
+    const { member } = session;
+    const isCurrent = session === this.#currentSessions.get(member.id);
+    if (isCurrent) {
+      const local = { word: { life: this.#bootId, at: now.holderMs }, at: now.holderMs };
+      const contact = member.id === self.id ? local : leading.lastContactOf(member.id);
+      if (contact !== null) session.recordContact(contact.word, contact.at);
+      session.checkAckTimeout(now, 2 * timing.heartbeatMs);
+      if (session.isUpdateDue(now, timing.heartbeatMs)) this.#due.add(session);
     }
-    // N4: also when it is no member any more. Until the table is open, an earlier leader's answer may last longer.
-    if (this.#isGraceOver && now.monotonicMs >= peer.leaseExpiresAt) {
-      for (const lock of this.#table.freeAll(peer, now)) this.#announce(lock);
+    // The lease must expire even if the member has been removed (N4). During the grace period, a grant of an earlier
+    // leader may outlast it.
+    if (this.#isGraceOver && now.monotonicMs >= session.leaseExpiresAt) {
+      for (const lock of this.#table.freeAll(session, now)) this.#announce(lock);
     }
-    if (peer.holds.size > 0 || now.monotonicMs < peer.leaseExpiresAt || (isPresent && leads.hasMember(member.id)))
+    if (
+      session.holds.size > 0 ||
+      now.monotonicMs < session.leaseExpiresAt ||
+      (isCurrent && leading.hasMember(member.id))
+    )
       return;
-    this.#table.forget(peer, now);
-    this.#sessions.delete(`${member.id}/${peer.bootId}`);
-    if (isPresent) this.#currentSessions.delete(member.id);
-    this.#due.delete(peer);
+    this.#table.removeInterests(session, now);
+    this.#sessions.delete(`${member.id}/${session.bootId}`);
+    if (isCurrent) this.#currentSessions.delete(member.id);
+    this.#due.delete(session);
   }
 
-  /** Every answer of earlier leaders has ended: who has nothing of what is here has nothing (N5). */
+  /** All grants of earlier leaders have expired, so every lock without a known holder is free (N5). */
   #endGracePeriod(): void {
     this.#isGraceOver = true;
-    this.#table.open();
+    this.#table.onGracePeriodEnd();
     for (const lock of this.#table.locks) if (lock.holder === null) this.#announce(lock);
-    for (const lock of this.#table.wanted) this.#grantable.add(lock);
+    for (const lock of this.#table.awaited) this.#grantable.add(lock);
   }
 
-  /** Its row is another than before, for all who want to know. */
+  /** Queues the lock's new state for all members that wait for it or watch it. */
   #announce(lock: LockEntry): void {
-    for (const peer of lock.interests.keys()) peer.enqueue(lock);
+    for (const session of lock.interests.keys()) session.enqueue(lock);
   }
 
-  /** A free lock goes to who is next (P1), under a token that no holder has had. */
-  #grant(lock: LockEntry, leads: LeadingView, now: Now): void {
+  /** If the lock is free, grants it to the waiter that its set chooses, under a new token. */
+  #grant(lock: LockEntry, leading: LeadingView, now: Now): void {
     const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
-    const next = isFree ? lock.set.next(lock, (peer) => this.#isHere(peer, now), now) : null;
-    const index = next === null ? null : this.#tokens.next(lock.index, leads);
+    const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
+    const index = next === null ? null : this.#tokens.allocate(lock.index, leading);
     if (next === null || index === null) return;
-    this.#table.hold(lock, next, this.#options.tokenOf(index), index);
-    // Its process that waited has it. Whether another one waits there, it says soon.
-    if (next.seat === null) lock.interests.set(next.peer, null);
+    this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
+    // The pod's longest waiter now holds the lock. The next report shows whether another client waits there.
+    if (next.seat === null) lock.interests.set(next.session, null);
     this.#announce(lock);
-    next.peer.enqueueGrant(lock);
-    this.#due.add(next.peer);
+    next.session.enqueueGrant(lock);
+    this.#due.add(next.session);
   }
 
-  /** One that is silent would have the lock for S, and nobody would use it. */
-  #isHere(peer: MemberSession, now: Now): boolean {
-    const { lastContact: word, member } = peer;
-    const isRecent = word !== null && now.holderMs - word.at < this.#options.spans.leaseDurationMs;
-    return isRecent && peer === this.#currentSessions.get(member.id);
+  /** An unresponsive member is passed over, because a lock granted to it would go unused for a whole TTL. */
+  #isResponsive(session: MemberSession, now: Now): boolean {
+    const { lastContact, member } = session;
+    const isRecent =
+      lastContact !== null && now.holderMs - lastContact.receivedAt < this.#options.timing.leaseDurationMs;
+    return isRecent && session === this.#currentSessions.get(member.id);
   }
 
-  #sendUpdate(peer: MemberSession, leads: LeadingView, now: Now, out: LockOutbox): void {
-    const { lastContact: word } = peer;
-    if (word === null) return;
-    const { spanMs, usableMs } = this.#options.spans;
-    const span = grantTtlMs(leads, word.at, usableMs);
-    if (span <= 0) return;
+  #sendUpdate(session: MemberSession, leading: LeadingView, now: Now, outbox: LockOutbox): void {
+    if (session.lastContact === null) return;
+    const { origin, receivedAt } = session.lastContact;
+    const { ttlMs, usableTtlMs } = this.#options.timing;
+    const grantMs = grantTtlMs(leading, receivedAt, usableTtlMs);
+    if (grantMs <= 0) return;
     const { term, firstRound } = this;
     const until = this.#isGraceOver ? now.monotonicMs : this.#gracePeriod.until;
     const closedMs = until === null ? null : Math.max(0, until - now.monotonicMs);
     do {
-      const news = peer.nextUpdate(word.word, (name) => this.#rowOf(name, peer), now);
-      const answer = { heard: peer.lastReportAt, word: word.word, goodForMs: span, closedMs };
-      out.send(peer.member, { kind: "lockTell", term, firstRound, ...news, ...answer });
-    } while (peer.hasSendable);
-    peer.leaseExpiresAt = monotonicMs(Math.max(peer.leaseExpiresAt, now.monotonicMs + spanMs));
+      const payload = session.nextUpdate(origin, (name) => this.#rowOf(name, session), now);
+      const renewal = { heard: session.lastReportAt, word: origin, goodForMs: grantMs, closedMs };
+      outbox.send(session.member, { kind: "lockTell", term, firstRound, ...payload, ...renewal });
+    } while (session.hasSendable);
+    session.leaseExpiresAt = monotonicMs(Math.max(session.leaseExpiresAt, now.monotonicMs + ttlMs));
   }
 
-  /** Null: nobody can say yet who has it, or this peer is about to get it. */
-  #rowOf(name: string, peer: MemberSession): LockUpdateRow | null {
+  /**
+   * Builds the lock's row for one member. Returns null if the holder is unknown, or the lock is about to be granted.
+   */
+  #rowOf(name: string, session: MemberSession): LockUpdateRow | null {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
     const { holder, token, kept, interests, isKnown } = lock;
     const row = { name, token: null, refused: false };
     if (holder !== null) {
-      const of = { ...row, holder: holder.peer.member.name };
-      if (holder.peer !== peer) return of;
-      const { seat = null, wanted } = holder;
-      return { ...of, token, ...(seat !== null && { seat }), ...(wanted.has(lock) && { wanted: true }) };
+      const heldRow = { ...row, holder: holder.session.member.name };
+      if (holder.session !== session) return heldRow;
+      const { seat = null, revoking } = holder;
+      return { ...heldRow, token, ...(seat !== null && { seat }), ...(revoking.has(lock) && { wanted: true }) };
     }
     if (kept !== null) return { ...row, holder: kept.by };
-    const isWaiting = (interests.get(peer) ?? null) !== null;
+    const isWaiting = (interests.get(session) ?? null) !== null;
     return isWaiting || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
   }
 }

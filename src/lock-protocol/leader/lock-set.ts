@@ -47,28 +47,28 @@ export function surplusOf(has: readonly number[], free: number): readonly number
 
 /** Who gets a lock. */
 export interface Grantee {
-  readonly peer: MemberSession;
+  readonly session: MemberSession;
   /** Null: somebody of this pod who asks for that lock. Undefined: an earlier version has given it, and cannot say. */
   readonly seat: Assignee | null | undefined;
 }
 
 /** What one process has of a set and asks for. Those of a pod that ask for single locks count as one. */
-export interface Share extends Grantee {
+export interface Allocation extends Grantee {
   /** When it began to ask for a share; null: it does not. */
   since: MonotonicMs | null;
   readonly holds: Set<LockEntry>;
   /** P2: those that it is to give back when that suits. */
-  readonly wanted: Set<LockEntry>;
+  readonly revoking: Set<LockEntry>;
 }
 
 export class LockSet {
   readonly name: string;
   readonly locks = new Set<LockEntry>();
   /** Into how many locks it is shared out; null: nobody asks for a share. */
-  of: number | null = null;
+  size: number | null = null;
   /** There is no room for so many locks. */
   isRefused = false;
-  readonly #shares: Share[] = [];
+  readonly #shares: Allocation[] = [];
   /** Somebody has had a lock of it since it is shared out. */
   #hasBegun = false;
   /** Since when processes come, and when the last one came; null: it was spread evenly since. */
@@ -83,40 +83,40 @@ export class LockSet {
   }
 
   /** Those that ask for a share, also under another number. */
-  get requesters(): readonly Share[] {
+  get requesters(): readonly Allocation[] {
     return this.#shares.filter(({ since }) => since !== null);
   }
 
   /** Somebody goes by the number of this set; or nobody asks for a share, and it has none. */
-  get isAgreed(): boolean {
-    const { of } = this;
-    return of === null
+  get isSizeResolved(): boolean {
+    const { size } = this;
+    return size === null
       ? this.#shares.every(({ seat }) => seat === null)
-      : this.#shares.some(({ seat }) => seat?.of === of);
+      : this.#shares.some(({ seat }) => seat?.of === size);
   }
 
   /**
    * Only unresponsive pods that hold nothing use the current partition count, while a responsive pod requests another.
    * They would otherwise block the set until they are evicted from the group.
    */
-  isBlockedBySilentPods(isHere: (peer: MemberSession) => boolean): boolean {
-    const users = this.#shares.filter(({ seat }) => seat?.of === this.of);
-    const isInUse = users.some(({ peer, holds }) => holds.size > 0 || isHere(peer));
-    return this.of !== null && !isInUse && this.requesters.some(({ peer }) => isHere(peer));
+  isBlockedByUnresponsivePods(isResponsive: (session: MemberSession) => boolean): boolean {
+    const users = this.#shares.filter(({ seat }) => seat?.of === this.size);
+    const isInUse = users.some(({ session, holds }) => holds.size > 0 || isResponsive(session));
+    return this.size !== null && !isInUse && this.requesters.some(({ session }) => isResponsive(session));
   }
 
   /** Whether the lock is one of those into which the set is shared out. */
   includes({ partition: place }: LockEntry): boolean {
-    return this.of !== null && place < this.of;
+    return this.size !== null && place < this.size;
   }
 
-  isAskedFor(lock: LockEntry): boolean {
+  isRequested(lock: LockEntry): boolean {
     return this.includes(lock) && this.#shares.some((share) => this.#counts(share));
   }
 
   /** A process asks for a share since then; null: no more. */
-  ask(peer: MemberSession, seat: Assignee, since: MonotonicMs | null, now: Now): void {
-    const share = this.#shareOf(peer, seat);
+  setRequest(session: MemberSession, seat: Assignee, since: MonotonicMs | null, now: Now): void {
+    const share = this.#shareOf(session, seat);
     const isNew = share.since === null && share.holds.size === 0 && since !== null;
     if (isNew) this.#joinWindow = { since: this.#joinWindow?.since ?? now.monotonicMs, last: now.monotonicMs };
     share.since = since;
@@ -124,8 +124,8 @@ export class LockSet {
   }
 
   /** That process of the member is gone, or asks for nothing any more. */
-  forget(peer: MemberSession): boolean {
-    const gone = this.#shares.filter((share) => share.peer === peer && share.since !== null);
+  cancelRequests(session: MemberSession): boolean {
+    const gone = this.#shares.filter((share) => share.session === session && share.since !== null);
     for (const share of gone) {
       share.since = null;
       this.#drop(share);
@@ -133,16 +133,16 @@ export class LockSet {
     return gone.length > 0;
   }
 
-  assign(lock: LockEntry, peer: MemberSession, seat: Assignee | null | undefined): Share {
-    const share = this.#shareOf(peer, seat);
+  assign(lock: LockEntry, session: MemberSession, seat: Assignee | null | undefined): Allocation {
+    const share = this.#shareOf(session, seat);
     share.holds.add(lock);
     if (seat !== null) this.#hasBegun = true;
     return share;
   }
 
-  release(lock: LockEntry, share: Share): void {
+  release(lock: LockEntry, share: Allocation): void {
     share.holds.delete(lock);
-    share.wanted.delete(lock);
+    share.revoking.delete(lock);
     this.#drop(share);
   }
 
@@ -153,35 +153,35 @@ export class LockSet {
    * @param hasRoom whether there can be so many
    */
   resolveSize(
-    isOpen: boolean,
-    isHere: (peer: MemberSession) => boolean,
-    hasRoom: (of: number, isHeld: boolean) => boolean,
+    isGraceOver: boolean,
+    isResponsive: (session: MemberSession) => boolean,
+    hasCapacity: (of: number, isHeld: boolean) => boolean,
   ): void {
-    if (this.isAgreed && !this.isBlockedBySilentPods(isHere)) return;
+    if (this.isSizeResolved && !this.isBlockedByUnresponsivePods(isResponsive)) return;
     const held = this.#shares.filter(({ seat, holds }) => seat !== null && holds.size > 0);
     const isUnsaid = held.some(({ seat }) => seat === undefined);
     const known = held.find(({ seat }) => seat !== undefined);
-    const queue = isOpen && !isUnsaid ? this.requesters.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
-    const first = queue.find(({ peer }) => isHere(peer)) ?? queue[0];
+    const queue = isGraceOver && !isUnsaid ? this.requesters.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
+    const first = queue.find(({ session }) => isResponsive(session)) ?? queue[0];
     const of = (known ?? first)?.seat?.of ?? null;
-    this.isRefused = of !== null && !hasRoom(of, known !== undefined);
-    this.of = this.isRefused ? null : of;
+    this.isRefused = of !== null && !hasCapacity(of, known !== undefined);
+    this.size = this.isRefused ? null : of;
     this.#hasBegun = held.length > 0;
   }
 
   /** P1: who is to have this lock; null: nobody who may. */
-  next(lock: LockEntry, mayGet: (peer: MemberSession) => boolean, now: Now): Grantee | null {
+  chooseGrantee(lock: LockEntry, mayGet: (session: MemberSession) => boolean, now: Now): Grantee | null {
     let next: (Grantee & Contender) | null = null;
-    for (const [peer, since] of lock.interests) {
-      if (since === null || !mayGet(peer)) continue;
-      const one = { peer, seat: null, has: this.#find(peer, null)?.holds.size ?? 0, since };
+    for (const [session, since] of lock.interests) {
+      if (since === null || !mayGet(session)) continue;
+      const one = { session, seat: null, has: this.#find(session, null)?.holds.size ?? 0, since };
       if (next === null || isBefore(one, next)) next = one;
     }
-    if (this.of === null || lock.partition >= this.of || !(this.#hasBegun || this.isStable(now))) return next;
+    if (this.size === null || lock.partition >= this.size || !(this.#hasBegun || this.isStable(now))) return next;
     for (const share of this.#shares) {
-      const { peer, seat = null, since, holds, wanted } = share;
-      if (since === null || !this.#counts(share) || !mayGet(peer)) continue;
-      const one = { peer, seat, has: holds.size - wanted.size, since };
+      const { session, seat = null, since, holds, revoking } = share;
+      if (since === null || !this.#counts(share) || !mayGet(session)) continue;
+      const one = { session, seat, has: holds.size - revoking.size, since };
       if (next === null || isBefore(one, next)) next = one;
     }
     return next;
@@ -198,48 +198,48 @@ export class LockSet {
   }
 
   /** P2. @returns locks of which their holder is to hear something else than before */
-  rebalance(isHere: (peer: MemberSession) => boolean): readonly LockEntry[] {
+  rebalance(isResponsive: (session: MemberSession) => boolean): readonly LockEntry[] {
     this.#joinWindow = null;
-    const askers = this.#shares.filter((share) => this.#counts(share) && isHere(share.peer));
+    const askers = this.#shares.filter((share) => this.#counts(share) && isResponsive(share.session));
     // Who was asked for more before is asked again. Else each lock that is given back could change who keeps one more.
-    const shares = askers.toSorted((one, other) => one.wanted.size - other.wanted.size);
+    const shares = askers.toSorted((one, other) => one.revoking.size - other.revoking.size);
     const has = shares.map(({ holds }) => holds.size);
     const inUse = this.#shares.filter(({ seat }) => seat === null).flatMap(({ holds }) => [...holds]);
-    const others = inUse.filter(({ partition: place }) => place < (this.of ?? 0)).length;
-    const free = (this.of ?? 0) - others - has.reduce((sum, count) => sum + count, 0);
+    const others = inUse.filter(({ partition: place }) => place < (this.size ?? 0)).length;
+    const free = (this.size ?? 0) - others - has.reduce((sum, count) => sum + count, 0);
     const surplus = new Map(surplusOf(has, free).map((count, at) => [shares[at], count]));
     return this.#shares.flatMap((share) => {
       const tooMany = surplus.get(share) ?? 0;
-      const { holds, wanted } = share;
-      const newest = [...holds].toReversed().toSorted((a, b) => Number(wanted.has(b)) - Number(wanted.has(a)));
+      const { holds, revoking } = share;
+      const newest = [...holds].toReversed().toSorted((a, b) => Number(revoking.has(b)) - Number(revoking.has(a)));
       const asked = new Set(newest.slice(0, tooMany));
-      const changed = [...holds].filter((lock) => asked.has(lock) !== wanted.has(lock));
-      wanted.clear();
-      for (const lock of asked) wanted.add(lock);
+      const changed = [...holds].filter((lock) => asked.has(lock) !== revoking.has(lock));
+      revoking.clear();
+      for (const lock of asked) revoking.add(lock);
       return changed;
     });
   }
 
   /** It asks for a share by the number that all go by. */
-  #counts({ since, seat }: Share): boolean {
-    return since !== null && seat?.of === this.of;
+  #counts({ since, seat }: Allocation): boolean {
+    return since !== null && seat?.of === this.size;
   }
 
-  #find(peer: MemberSession, seat: Assignee | null | undefined): Share | undefined {
+  #find(session: MemberSession, seat: Assignee | null | undefined): Allocation | undefined {
     const isSame = (other: Assignee | null | undefined): boolean =>
       seat && other ? seat.client === other.client && seat.of === other.of : seat === other;
-    return this.#shares.find((share) => share.peer === peer && isSame(share.seat));
+    return this.#shares.find((share) => share.session === session && isSame(share.seat));
   }
 
-  #shareOf(peer: MemberSession, seat: Assignee | null | undefined): Share {
-    const known = this.#find(peer, seat);
+  #shareOf(session: MemberSession, seat: Assignee | null | undefined): Allocation {
+    const known = this.#find(session, seat);
     if (known !== undefined) return known;
-    const share: Share = { peer, seat, since: null, holds: new Set(), wanted: new Set() };
+    const share: Allocation = { session, seat, since: null, holds: new Set(), revoking: new Set() };
     this.#shares.push(share);
     return share;
   }
 
-  #drop(share: Share): void {
+  #drop(share: Allocation): void {
     if (share.since === null && share.holds.size === 0) this.#shares.splice(this.#shares.indexOf(share), 1);
   }
 }

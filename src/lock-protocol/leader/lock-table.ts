@@ -1,8 +1,11 @@
 /**
- * The leader's table: who has each lock, and who waits for it since when.
+ * The leader's in-memory lock table: the holder and the waiters of each lock, and the sets that the locks belong to.
  *
- * A lock moves when its holder has given it back, or when every answer to the holder has ended (N4). Its set says who
- * is next (P1).
+ * A lock has at most one holder, and its tokens rise. It becomes free only when the holder releases it or the holder's
+ * lease has expired (N4); its set then chooses the next holder (lock-set.ts).
+ *
+ * The table maintains indexes of the locks and sets that need attention, so that the cost of a request does not depend
+ * on the table's size.
  */
 import { assert } from "../../base/assert.ts";
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
@@ -10,23 +13,23 @@ import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type N
 import type { LockReportRow, Assignee, ShareReportRow } from "../message.ts";
 import { partitionOf, setOf } from "../name.ts";
 import type { MemberSession } from "./member-session.ts";
-import { LockSet, type Share, type Grantee } from "./lock-set.ts";
+import { LockSet, type Allocation, type Grantee } from "./lock-set.ts";
 
 export interface LockEntry {
   readonly name: string;
   readonly set: LockSet;
-  /** See `placeOf`. */
+  /** See `partitionOf`. */
   readonly partition: number;
-  holder: Share | null;
-  /** Of the holder, or of the one before; null: none that this table knows. */
+  holder: Allocation | null;
+  /** The token of the current or previous holder, or null if this table has seen none. */
   token: FencingToken | null;
-  /** The entry behind `token`, if this leadership has given it. */
+  /** The log index behind `token`, if this leadership has granted it. */
   index: LogIndex | null;
-  /** Nobody has had it without the leader's knowledge (N5). */
+  /** Whether no grant of an earlier leader can still be valid, which exempts the lock from the grace period (N5). */
   isKnown: boolean;
-  /** Given back by this pod, which wants it to be nobody's until then. */
+  /** The pod that released the lock with a keep time, and the end of that time. */
   kept: { readonly by: string; readonly until: MonotonicMs } | null;
-  /** Who wants to hear of it, and since when each waits; null: it only looks. */
+  /** The members that subscribe to the lock, with the time at which each began to wait, or null if it only watches. */
   readonly interests: Map<MemberSession, MonotonicMs | null>;
 }
 
@@ -34,18 +37,20 @@ export class LockTable {
   readonly #maxLocks: number;
   readonly #locks = new Map<string, LockEntry>();
   readonly #sets = new Map<string, LockSet>();
-  /** Others ask for a share of them than before. */
-  readonly #touched = new Set<LockSet>();
-  /** They may be uneven (P2). */
+  /** The sets whose requests or holders have changed, so that their partition count must be checked. */
+  readonly #unresolved = new Set<LockSet>();
+  /** The sets that may need rebalancing. */
   readonly #unbalanced = new Set<LockSet>();
-  /** Uneven sets that clients have joined recently, by when they are at rest. */
-  readonly #settling = new DeadlineQueue<LockSet>();
-  /** Sets that were spread without a silent pod, which may come back without a word about its share. */
+  /** The sets whose rebalancing is delayed because clients have joined recently, by the end of the delay. */
+  readonly #delayed = new DeadlineQueue<LockSet>();
+  /** The sets that were rebalanced without an unresponsive pod, which may return without reporting its share again. */
   readonly #incomplete = new Set<LockSet>();
-  /** Somebody waits for them, and nobody has them. */
-  readonly #wanted = new Set<LockEntry>();
+  /** The locks that have waiters but no holder. */
+  readonly #awaited = new Set<LockEntry>();
   readonly #kept = new DeadlineQueue<LockEntry>();
-  /** Nobody has them or asks for them; their tokens are remembered (N7). */
+  /**
+   * The locks that are not in use, oldest first. They are retained for their tokens, to recognize stale reports (N7).
+   */
   readonly #idle = new Map<LockEntry, MonotonicMs>();
 
   constructor(maxLocks: number) {
@@ -56,8 +61,8 @@ export class LockTable {
     return this.#locks.values();
   }
 
-  get wanted(): ReadonlySet<LockEntry> {
-    return this.#wanted;
+  get awaited(): ReadonlySet<LockEntry> {
+    return this.#awaited;
   }
 
   get(name: string): LockEntry | undefined {
@@ -66,7 +71,7 @@ export class LockTable {
 
   /** Returns null if the lock is not in use and the table is full. A lock that is already held is always admitted. */
   admit(name: string, isHeld: boolean): LockEntry | null {
-    if (!isHeld && !this.#isInUse(name) && this.#room <= 0) return null;
+    if (!isHeld && !this.#isInUse(name) && this.#freeCapacity <= 0) return null;
     return this.#locks.get(name) ?? this.add(name);
   }
 
@@ -75,22 +80,22 @@ export class LockTable {
    * limit, the newest requests for locks without a holder are refused after all.
    */
   refuseExcess(now: Now): void {
-    if (this.#room >= 0) return;
-    for (const lock of [...this.#wanted].toReversed()) {
-      if (this.#room >= 0) return;
+    if (this.#freeCapacity >= 0) return;
+    for (const lock of [...this.#awaited].toReversed()) {
+      if (this.#freeCapacity >= 0) return;
       if (lock.kept !== null || lock.set.includes(lock)) continue;
-      for (const peer of lock.interests.keys()) {
-        peer.interests.delete(lock);
-        peer.enqueueRefusal(lock.name);
+      for (const session of lock.interests.keys()) {
+        session.interests.delete(lock);
+        session.enqueueRefusal(lock.name);
       }
       lock.interests.clear();
       this.#reindex(lock, now);
     }
   }
 
-  /** One that somebody has already gets its place, whatever the limit. */
+  /** Creates an entry regardless of the capacity limit. */
   add(name: string): LockEntry {
-    const set = this.#findSet(setOf(name));
+    const set = this.#getOrCreateSet(setOf(name));
     const lock: LockEntry = {
       name,
       set,
@@ -107,52 +112,52 @@ export class LockTable {
     return lock;
   }
 
-  /** It waits since then; null: it only looks. */
-  interest(lock: LockEntry, peer: MemberSession, since: MonotonicMs | null, now: Now): void {
-    lock.interests.set(peer, since);
-    peer.interests.add(lock);
+  /** Subscribes the member to the lock. `since` is when it began to wait, or null if it only watches. */
+  addInterest(lock: LockEntry, session: MemberSession, since: MonotonicMs | null, now: Now): void {
+    lock.interests.set(session, since);
+    session.interests.add(lock);
     this.#reindex(lock, now);
   }
 
-  /** Takes in what a member says of a lock. True if its holder has changed. */
-  applyReport(lock: LockEntry, peer: MemberSession, row: LockReportRow, now: Now): boolean {
-    const { token, held, renewed, keepMs, waitedMs, looks } = row;
-    if (waitedMs === null && !looks) {
-      lock.interests.delete(peer);
-      peer.interests.delete(lock);
-    } else this.interest(lock, peer, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
+  /** Applies one row of a member's report. Returns true if the lock's holder has changed. */
+  applyReport(lock: LockEntry, session: MemberSession, row: LockReportRow, now: Now): boolean {
+    const { token, held, renewed, keepMs, waitedMs, looks: isSubscribed } = row;
+    if (waitedMs === null && !isSubscribed) {
+      lock.interests.delete(session);
+      session.interests.delete(lock);
+    } else this.addInterest(lock, session, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
     let hasChanged = false;
-    // N7: it names the token. A row that was said before the grant was heard gives nothing back.
-    if (lock.holder?.peer === peer && !held && token !== null && token >= (lock.token ?? 0)) {
+    // A release must name the current token. A row that predates the grant releases nothing (N7).
+    if (lock.holder?.session === session && !held && token !== null && token >= (lock.token ?? 0)) {
       if (renewed) lock.isKnown = true;
       this.#free(lock);
-      if (keepMs > 0) this.keep(lock, peer.member.name, monotonicMs(now.monotonicMs + keepMs));
+      if (keepMs > 0) this.keep(lock, session.member.name, monotonicMs(now.monotonicMs + keepMs));
       hasChanged = true;
     }
-    // N5: it has this from an earlier leader. A token that is known here was given back before.
+    // The member holds a grant of an earlier leader (N5). A token that the table has already seen was released since.
     if (lock.holder === null && held && token !== null && token > (lock.token ?? 0)) {
-      this.hold(lock, { peer, seat: row.seat ?? null }, token, null);
+      this.setHolder(lock, { session, seat: row.seat ?? null }, token, null);
       hasChanged = true;
     }
-    this.#learnSeat(lock, peer, row);
+    this.#learnRecipient(lock, session, row);
     this.#reindex(lock, now);
     return hasChanged;
   }
 
-  hold(lock: LockEntry, { peer, seat }: Grantee, token: FencingToken, index: LogIndex | null): void {
-    assert(lock.holder === null, "a lock has one holder");
-    assert(lock.token === null || token > lock.token, "tokens of a lock rise");
+  setHolder(lock: LockEntry, { session, seat }: Grantee, token: FencingToken, index: LogIndex | null): void {
+    assert(lock.holder === null, "a lock must be free before it is granted");
+    assert(lock.token === null || token > lock.token, "the tokens of a lock must increase");
     Object.assign(lock, { token, index, kept: null });
-    this.#seat(lock, peer, seat);
-    peer.holds.add(lock);
-    this.#wanted.delete(lock);
+    this.#assign(lock, session, seat);
+    session.holds.add(lock);
+    this.#awaited.delete(lock);
     this.#kept.delete(lock);
     this.#idle.delete(lock);
   }
 
-  /** N4: every answer to that process has ended. */
-  freeAll(peer: MemberSession, now: Now): readonly LockEntry[] {
-    const freed = [...peer.holds];
+  /** Frees and returns the locks of a session whose lease has expired (N4). */
+  freeAll(session: MemberSession, now: Now): readonly LockEntry[] {
+    const freed = [...session.holds];
     for (const lock of freed) {
       this.#free(lock);
       this.#reindex(lock, now);
@@ -160,103 +165,107 @@ export class LockTable {
     return freed;
   }
 
-  /** The wishes that have ended by now. */
-  endKept(now: Now): void {
+  /** Makes locks grantable again once their keep time has elapsed. */
+  expireKeepTimes(now: Now): void {
     for (const lock of this.#kept.takeDue(now.monotonicMs)) {
       lock.kept = null;
       this.#reindex(lock, now);
     }
   }
 
-  /** Nobody is to have it until then. */
+  /** Makes a released lock unavailable until the given time. */
   keep(lock: LockEntry, by: string, until: MonotonicMs): void {
     lock.kept = { by, until };
     this.#kept.add(lock, until);
   }
 
   /** When the next keep time ends; null if no lock is kept. */
-  get nextKeptUntil(): MonotonicMs | null {
+  get nextKeepExpiry(): MonotonicMs | null {
     return this.#kept.next;
   }
 
-  /** It asks for nothing any more. */
-  forget(peer: MemberSession, now: Now): void {
-    for (const lock of peer.interests) {
-      lock.interests.delete(peer);
+  /** Withdraws all lock and share requests of the session. */
+  removeInterests(session: MemberSession, now: Now): void {
+    for (const lock of session.interests) {
+      lock.interests.delete(session);
       this.#reindex(lock, now);
     }
-    peer.interests.clear();
-    for (const set of this.#sets.values()) if (set.forget(peer)) this.#touched.add(set);
+    session.interests.clear();
+    for (const set of this.#sets.values()) if (set.cancelRequests(session)) this.#unresolved.add(set);
   }
 
-  /** A process asks for a share of a set, or does so no more. */
-  ask(peer: MemberSession, { set: name, of, client, waitedMs }: ShareReportRow, now: Now): LockSet {
-    const set = this.#findSet(name);
-    set.ask(peer, { client, of }, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
-    this.#touched.add(set);
+  /** Registers or withdraws a share request, and returns its set. */
+  applyShareReport(session: MemberSession, { set: name, of, client, waitedMs }: ShareReportRow, now: Now): LockSet {
+    const set = this.#getOrCreateSet(name);
+    set.setRequest(session, { client, of }, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
+    this.#unresolved.add(set);
     return set;
   }
 
-  /** Settles into how many locks each set is shared out. @returns those that others ask for than before */
-  resolveSetSizes(isOpen: boolean, isHere: (peer: MemberSession) => boolean, now: Now): readonly LockSet[] {
-    if (this.#touched.size === 0) return [];
-    const touched = [...this.#touched];
-    this.#touched.clear();
-    for (const set of touched) {
-      set.resolveSize(isOpen, isHere, (of, isHeld) => this.#allocateLocks(set, of, isHeld));
+  /** Decides the partition count of the sets that have changed, and returns those sets. */
+  resolveSetSizes(
+    isGraceOver: boolean,
+    isResponsive: (session: MemberSession) => boolean,
+    now: Now,
+  ): readonly LockSet[] {
+    if (this.#unresolved.size === 0) return [];
+    const sets = [...this.#unresolved];
+    this.#unresolved.clear();
+    for (const set of sets) {
+      set.resolveSize(isGraceOver, isResponsive, (size, isHeld) => this.#allocateLocks(set, size, isHeld));
       for (const lock of set.locks) this.#reindex(lock, now);
-      if (set.of !== null) this.#unbalanced.add(set);
+      if (set.size !== null) this.#unbalanced.add(set);
       this.#dropIfUnused(set);
     }
-    return touched;
+    return sets;
   }
 
-  /** Every answer of earlier leaders has ended: a set may be shared out by another number. */
-  open(): void {
-    for (const set of this.#sets.values()) if (set.requesters.length > 0) this.#touched.add(set);
+  /** All grants of earlier leaders have expired, so a set may now adopt a partition count that was not seen in use. */
+  onGracePeriodEnd(): void {
+    for (const set of this.#sets.values()) if (set.requesters.length > 0) this.#unresolved.add(set);
   }
 
-  /** P2, for sets to which nobody has come for a while. @returns locks that are wanted back now, or not any more */
-  rebalance(isHere: (peer: MemberSession) => boolean, now: Now): readonly LockEntry[] {
-    for (const set of this.#settling.takeDue(now.monotonicMs)) this.#unbalanced.add(set);
+  /** Rebalances the sets whose delay has elapsed. Returns the locks whose revocation was requested or withdrawn. */
+  rebalance(isResponsive: (session: MemberSession) => boolean, now: Now): readonly LockEntry[] {
+    for (const set of this.#delayed.takeDue(now.monotonicMs)) this.#unbalanced.add(set);
     if (this.#unbalanced.size === 0) return [];
     const sets = [...this.#unbalanced];
     this.#unbalanced.clear();
     return sets.flatMap((set) => {
-      const { rebalanceAt: restsAt } = set;
-      if (restsAt !== null && !set.isStable(now)) {
-        this.#settling.add(set, restsAt);
+      const { rebalanceAt } = set;
+      if (rebalanceAt !== null && !set.isStable(now)) {
+        this.#delayed.add(set, rebalanceAt);
         return [];
       }
-      if (!set.requesters.every(({ peer }) => isHere(peer))) this.#incomplete.add(set);
-      if (set.isBlockedBySilentPods(isHere)) this.#touched.add(set);
-      return set.rebalance(isHere);
+      if (!set.requesters.every(({ session }) => isResponsive(session))) this.#incomplete.add(set);
+      if (set.isBlockedByUnresponsivePods(isResponsive)) this.#unresolved.add(set);
+      return set.rebalance(isResponsive);
     });
   }
 
-  /** The next `spread` includes the sets that had a silent pod. This is periodic work, and no part of each request. */
+  /** Includes the sets with an unresponsive pod in the next `rebalance`. Called per tick, to keep requests cheap. */
   retryIncomplete(): void {
     for (const set of this.#incomplete) this.#unbalanced.add(set);
     this.#incomplete.clear();
   }
 
-  /** When the next set that clients have joined is at rest; null if there is none. */
-  get nextRestAt(): MonotonicMs | null {
-    return this.#settling.next;
+  /** When the next delayed rebalancing is due, if any. */
+  get nextRebalanceAt(): MonotonicMs | null {
+    return this.#delayed.next;
   }
 
-  /** Forgets locks that were idle since before then, and tells what they have had. */
-  forgetIdle(before: MonotonicMs): readonly LockEntry[] {
-    const gone: LockEntry[] = [];
+  /** Removes and returns the locks that have been idle since before the given time. */
+  evictIdle(before: MonotonicMs): readonly LockEntry[] {
+    const evicted: LockEntry[] = [];
     for (const [lock, since] of this.#idle) {
       if (since >= before) break;
       this.#idle.delete(lock);
       this.#locks.delete(lock.name);
       lock.set.locks.delete(lock);
       this.#dropIfUnused(lock.set);
-      gone.push(lock);
+      evicted.push(lock);
     }
-    return gone;
+    return evicted;
   }
 
   /** A set that was dropped earlier may still be queued for work, while a new set has taken its name. */
@@ -264,7 +273,7 @@ export class LockTable {
     if (set.isUnused && this.#sets.get(set.name) === set) this.#sets.delete(set.name);
   }
 
-  #findSet(name: string): LockSet {
+  #getOrCreateSet(name: string): LockSet {
     const set = this.#sets.get(name) ?? new LockSet(name);
     this.#sets.set(name, set);
     return set;
@@ -274,31 +283,31 @@ export class LockTable {
     const { holder, set } = lock;
     if (holder === null) return;
     lock.holder = null;
-    holder.peer.holds.delete(lock);
+    holder.session.holds.delete(lock);
     set.release(lock, holder);
-    this.#change(set);
+    this.#onHolderChange(set);
   }
 
-  /** The leader before could not say who of that pod has the lock. */
-  #learnSeat(lock: LockEntry, peer: MemberSession, { held, token, seat }: LockReportRow): void {
-    const isHolder = lock.holder?.peer === peer && held && token === lock.token;
-    if (isHolder && lock.holder?.seat === undefined) this.#seat(lock, peer, seat ?? null);
+  /** A table from version 0.3.0 does not show whether a lock is part of a share. The holder's report does. */
+  #learnRecipient(lock: LockEntry, session: MemberSession, { held, token, seat }: LockReportRow): void {
+    const isHolder = lock.holder?.session === session && held && token === lock.token;
+    if (isHolder && lock.holder?.seat === undefined) this.#assign(lock, session, seat ?? null);
   }
 
-  /** Has the lock counted as a part of what that process has of the set. */
-  #seat(lock: LockEntry, peer: MemberSession, seat: Assignee | null | undefined): void {
+  /** Attributes the lock to one of the member's allocations in the set. */
+  #assign(lock: LockEntry, session: MemberSession, seat: Assignee | null | undefined): void {
     if (lock.holder !== null) lock.set.release(lock, lock.holder);
-    lock.holder = lock.set.assign(lock, peer, seat);
-    this.#change(lock.set);
+    lock.holder = lock.set.assign(lock, session, seat);
+    this.#onHolderChange(lock.set);
   }
 
-  #change(set: LockSet): void {
-    if (set.of !== null) this.#unbalanced.add(set);
-    if (!set.isAgreed) this.#touched.add(set);
+  #onHolderChange(set: LockSet): void {
+    if (set.size !== null) this.#unbalanced.add(set);
+    if (!set.isSizeResolved) this.#unresolved.add(set);
   }
 
   /** How many more locks may be in use. Idle locks do not count. */
-  get #room(): number {
+  get #freeCapacity(): number {
     return this.#maxLocks - (this.#locks.size - this.#idle.size);
   }
 
@@ -308,21 +317,21 @@ export class LockTable {
   }
 
   /** Adds the locks of the set. Returns false if they do not fit; a set that is already held is always admitted. */
-  #allocateLocks({ name }: LockSet, of: number, isHeld: boolean): boolean {
-    const names = Array.from({ length: of }, (_, place) => `${name}${place}`);
-    const needed = names.filter((each) => !this.#isInUse(each));
-    if (!isHeld && needed.length > this.#room) return false;
-    for (const each of needed) if (!this.#locks.has(each)) this.add(each);
+  #allocateLocks({ name }: LockSet, size: number, isHeld: boolean): boolean {
+    const names = Array.from({ length: size }, (_, partition) => `${name}${partition}`);
+    const needed = names.filter((lockName) => !this.#isInUse(lockName));
+    if (!isHeld && needed.length > this.#freeCapacity) return false;
+    for (const lockName of needed) if (!this.#locks.has(lockName)) this.add(lockName);
     return true;
   }
 
-  /** Is it wanted, or idle? */
+  /** Updates the lock's membership in #awaited and #idle. */
   #reindex(lock: LockEntry, now: Now): void {
     const { holder, kept, interests, set } = lock;
-    const isAskedFor = holder === null && set.isAskedFor(lock);
-    const isWaitedFor = isAskedFor || (holder === null && [...interests.values()].some((since) => since !== null));
-    if (isWaitedFor) this.#wanted.add(lock);
-    else this.#wanted.delete(lock);
+    const isRequested = holder === null && set.isRequested(lock);
+    const isWaitedFor = isRequested || (holder === null && [...interests.values()].some((since) => since !== null));
+    if (isWaitedFor) this.#awaited.add(lock);
+    else this.#awaited.delete(lock);
     // A set keeps all its locks while it is shared out, because a client that joins it is not admitted again.
     const isIdle = holder === null && kept === null && interests.size === 0 && !set.includes(lock);
     if (!isIdle) this.#idle.delete(lock);

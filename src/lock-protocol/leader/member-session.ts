@@ -1,8 +1,11 @@
 /**
- * One process of a member, as the leader knows it: what it holds, its newest word, and what it was told.
+ * The leader's end of the session with one member; member/leader-session.ts is the other end.
  *
- * A sidecar that restarts is another process. It gets nothing back, and what the earlier one held stays closed until
- * the last answer to that one has ended (N8).
+ * Updates use a sliding window with cumulative acknowledgements. On a timeout, every unacknowledged item is queued
+ * again. Rows are built at send time, so a retransmission carries the item's current state.
+ *
+ * There is one session per sidecar process. A restarted sidecar has a new boot ID and therefore a new session. It does
+ * not recover the locks of its old session, which remain held until that session's lease has expired (N8).
  */
 import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../../base/types.ts";
@@ -11,72 +14,72 @@ import type { LockUpdate, LockUpdateRow, ShareUpdateRow } from "../message.ts";
 import { LockSet } from "./lock-set.ts";
 import type { LockEntry } from "./lock-table.ts";
 
-/** Rows that may be on their way to one peer at once, but for those that give it a lock. */
+/** The size of the send window, in rows. Grants are sent even when the window is full. */
 const MAX_UNACKED_ROWS = 4 * MAX_LOCK_ROWS;
 
-/** A set, or a lock by its name: a refused lock has no entry in the table, and a forgotten one may get a new entry. */
-type Subject = string | LockSet;
+/** A set, or the name of a lock: a refused lock has no table entry, and an evicted one may get a new entry. */
+type UpdateItem = string | LockSet;
 
 export class MemberSession {
   readonly member: Member;
   readonly bootId: number;
   readonly holds = new Set<LockEntry>();
-  /** Locks that it waits for or looks at. */
+  /** The locks that the member waits for or watches. */
   readonly interests = new Set<LockEntry>();
-  /** The newest, and when the leader heard it; null: none in this leadership. */
-  lastContact: { readonly word: OriginTimestamp; readonly at: HolderMs } | null = null;
-  /** N4: the last answer to it has ended by then. */
+  /** The member's latest timestamp and its arrival time on the leader's clock. An update echoes `origin` (N1). */
+  lastContact: { readonly origin: OriginTimestamp; readonly receivedAt: HolderMs } | null = null;
+  /** By this time every update sent to the member has expired, and its locks can be granted again (N4). */
   leaseExpiresAt: MonotonicMs;
-  /** When its newest `lockAsk` was said; null: none. */
+  /** The send time of the member's latest report, on the member's clock. It is echoed to acknowledge that report. */
   lastReportAt: HolderMs | null = null;
-  /** The word that it was answered last, and when. */
-  #lastRenewal: { readonly word: OriginTimestamp; readonly at: MonotonicMs } | null = null;
-  /** Locks that it has just got: somebody waits for them. */
+  #lastRenewal: { readonly origin: OriginTimestamp; readonly sentAt: MonotonicMs } | null = null;
+  /** Sent ahead of #pending, because a client is blocked on each of them. */
   readonly #pendingGrants = new Set<string>();
-  readonly #pending = new Set<Subject>();
-  /** What it was told and has not confirmed, in that order: by which tell, and when. */
-  readonly #unacked = new Map<Subject, { readonly number: number; readonly at: MonotonicMs }>();
-  /** Names of locks for which there was no room, until the peer has confirmed the refusal or sent the name again. */
+  readonly #pending = new Set<UpdateItem>();
+  /** The items that were sent but not acknowledged. Invariant: iteration is in ascending order of `seq`. */
+  readonly #unacked = new Map<UpdateItem, { readonly seq: number; readonly sentAt: MonotonicMs }>();
+  /** The locks that did not fit into the table, until the member acknowledges the refusal or reports them again. */
   readonly #refused = new Set<string>();
+  /** The sequence number of the last non-empty update. Invariant: #ackedSeq <= #sentSeq. */
   #sentSeq = 0;
   #ackedSeq = 0;
-  /** Something was lost, and the next tell has it again. */
+  /** Whether the next non-empty update is based on #ackedSeq instead of #sentSeq, which closes the member's gap. */
   #isRetransmitting = false;
 
-  constructor(member: Member, life: number, freeAt: MonotonicMs) {
+  constructor(member: Member, bootId: number, leaseExpiresAt: MonotonicMs) {
     this.member = member;
-    this.bootId = life;
-    this.leaseExpiresAt = freeAt;
+    this.bootId = bootId;
+    this.leaseExpiresAt = leaseExpiresAt;
   }
 
-  recordContact(word: OriginTimestamp, at: HolderMs): void {
-    if (word.life === this.bootId && (this.lastContact === null || word.at > this.lastContact.word.at))
-      this.lastContact = { word, at };
+  /** Records the timestamp of a report or heartbeat reply, unless it is stale or has another boot ID (`life`). */
+  recordContact(origin: OriginTimestamp, receivedAt: HolderMs): void {
+    if (origin.life !== this.bootId) return;
+    if (this.lastContact === null || origin.at > this.lastContact.origin.at) this.lastContact = { origin, receivedAt };
   }
 
-  /** It has heard all tells up to this one; or it talks with this leader from the beginning, and hears all again. */
-  onAck(number: number): void {
-    if (number < this.#ackedSeq) this.#requeueUnacked();
-    this.#ackedSeq = Math.min(number, this.#sentSeq);
-    for (const [subject, told] of this.#unacked) {
-      if (told.number > this.#ackedSeq) return;
-      this.#unacked.delete(subject);
-      if (typeof subject === "string" && !this.#pending.has(subject)) this.#refused.delete(subject);
+  /** Handles a cumulative acknowledgement. One that moves backwards means that the member has reset its session. */
+  onAck(seq: number): void {
+    if (seq < this.#ackedSeq) this.#requeueUnacked();
+    this.#ackedSeq = Math.min(seq, this.#sentSeq);
+    for (const [item, sent] of this.#unacked) {
+      if (sent.seq > this.#ackedSeq) return;
+      this.#unacked.delete(item);
+      if (typeof item === "string" && !this.#pending.has(item)) this.#refused.delete(item);
     }
   }
 
-  /** The row of this lock or set is another than it was told, or than it knows. */
-  enqueue(news: LockEntry | LockSet): void {
-    this.#pending.add(news instanceof LockSet ? news : news.name);
+  /** Queues an item of which the member's view may be out of date. */
+  enqueue(item: LockEntry | LockSet): void {
+    this.#pending.add(item instanceof LockSet ? item : item.name);
   }
 
-  /** It has got this lock. */
   enqueueGrant(lock: LockEntry): void {
     this.#pendingGrants.add(lock.name);
     this.withdrawRefusal(lock.name);
   }
 
-  /** There is no room for a lock of this name. A refusal is batched and retransmitted like any other row. */
+  /** The lock does not fit into the table. A refusal is batched and retransmitted like any other row. */
   enqueueRefusal(name: string): void {
     this.#refused.add(name);
     this.#pending.add(name);
@@ -87,19 +90,21 @@ export class MemberSession {
   }
 
   /**
-   * Whether to answer its newest heartbeat: it holds something, or there is news. Rounds may follow each other closely,
-   * and one answer serves several.
+   * Whether the member's latest heartbeat reply calls for an update, because the member holds locks or rows are queued.
+   * Raft rounds can come in bursts, so these updates are limited to two per heartbeat interval.
    */
   isUpdateDue(now: Now, heartbeatMs: number): boolean {
     const last = this.#lastRenewal;
     if (this.lastContact === null || (this.holds.size === 0 && !this.hasSendable)) return false;
-    return last === null || (this.lastContact.word.at > last.word.at && now.monotonicMs - last.at >= heartbeatMs / 2);
+    return (
+      last === null || (this.lastContact.origin.at > last.origin.at && now.monotonicMs - last.sentAt >= heartbeatMs / 2)
+    );
   }
 
-  /** What was told so long ago, and is not confirmed, is lost. */
-  checkAckTimeout(now: Now, afterMs: number): void {
+  /** Schedules a retransmission if the oldest unacknowledged item was sent at least `timeoutMs` ago. */
+  checkAckTimeout(now: Now, timeoutMs: number): void {
     const [oldest] = this.#unacked.values();
-    if (oldest !== undefined && now.monotonicMs - oldest.at >= afterMs) this.#requeueUnacked();
+    if (oldest !== undefined && now.monotonicMs - oldest.sentAt >= timeoutMs) this.#requeueUnacked();
   }
 
   get hasSendable(): boolean {
@@ -107,12 +112,14 @@ export class MemberSession {
   }
 
   /**
-   * What the next tell says: as much of the news as fits into a message. A lock that it has got goes first.
+   * Dequeues as many items as fit into one update, grants first, and marks them as unacknowledged.
    *
-   * @param rowOf null: nobody can say yet; the lock comes again when that changes
+   * @param origin the timestamp that the update echoes.
+   * @param rowOf returns null to skip a lock whose state is undecided. The caller enqueues it again once it is known.
+   * @returns the payload. On the wire, `number` is the sequence number and `since` the base sequence number.
    */
   nextUpdate(
-    word: OriginTimestamp,
+    origin: OriginTimestamp,
     rowOf: (name: string) => LockUpdateRow | null,
     now: Now,
   ): Pick<LockUpdate, "number" | "since" | "rows" | "shares"> {
@@ -120,21 +127,23 @@ export class MemberSession {
     const shares: ShareUpdateRow[] = [];
     const last = this.#sentSeq;
     while (rows.length + shares.length < MAX_LOCK_ROWS && this.hasSendable) {
-      const news = this.#dequeue();
-      if (news === null) continue;
-      if (news instanceof LockSet) {
+      const item = this.#dequeue();
+      if (item === null) continue;
+      if (item instanceof LockSet) {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
-        if (news.isUnused) continue;
-        shares.push({ set: news.name, of: news.of, refused: news.isRefused });
+        if (item.isUnused) continue;
+        shares.push({ set: item.name, of: item.size, refused: item.isRefused });
       } else {
-        const row = this.#refused.has(news) ? { name: news, holder: null, token: null, refused: true } : rowOf(news);
+        const row = this.#refused.has(item) ? { name: item, holder: null, token: null, refused: true } : rowOf(item);
         if (row === null) continue;
         rows.push(row);
       }
-      this.#unacked.delete(news);
-      this.#unacked.set(news, { number: last + 1, at: now.monotonicMs });
+      // Deleting first moves the item to the end of the map, which keeps #unacked ordered.
+      this.#unacked.delete(item);
+      this.#unacked.set(item, { seq: last + 1, sentAt: now.monotonicMs });
     }
-    this.#lastRenewal = { word, at: now.monotonicMs };
+    this.#lastRenewal = { origin, sentAt: now.monotonicMs };
+    // An empty update only renews the lease, and consumes no sequence number.
     if (rows.length + shares.length === 0) return { number: last, since: last, rows, shares };
     this.#sentSeq = last + 1;
     const since = this.#isRetransmitting ? this.#ackedSeq : last;
@@ -143,16 +152,16 @@ export class MemberSession {
   }
 
   #requeueUnacked(): void {
-    for (const subject of this.#unacked.keys()) this.#pending.add(subject);
+    for (const item of this.#unacked.keys()) this.#pending.add(item);
     this.#unacked.clear();
     this.#isRetransmitting = true;
   }
 
-  #dequeue(): Subject | null {
-    const [given] = this.#pendingGrants;
-    const [news = null] = given === undefined ? this.#pending : [given];
-    if (given !== undefined) this.#pendingGrants.delete(given);
-    if (news !== null) this.#pending.delete(news);
-    return news;
+  #dequeue(): UpdateItem | null {
+    const [grant] = this.#pendingGrants;
+    const [item = null] = grant === undefined ? this.#pending : [grant];
+    if (grant !== undefined) this.#pendingGrants.delete(grant);
+    if (item !== null) this.#pending.delete(item);
+    return item;
   }
 }

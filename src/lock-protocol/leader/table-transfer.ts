@@ -1,99 +1,103 @@
 /**
- * The table on its way from a leader to its successor, in parts. It comes right behind the `handover`, and may be lost:
- * then the successor does as if it had been elected.
+ * State transfer of the lock table from a leader to its successor, in chunks that follow the `handover` message.
+ *
+ * The transfer is an optimization. If a chunk is lost, the successor proceeds as if it had been elected: it rebuilds
+ * the table from reports and observes a full grace period.
  */
 import { MAX_TRANSFERRED_WAITERS, MAX_LOCK_PEERS, MAX_LOCK_ROWS } from "../../base/limits.ts";
 import { present } from "../../base/assert.ts";
-import { monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
-import type { LockTableHolder, LockTablePeer as PartPeer, LockTableChunk as Part, LockTableRow } from "../message.ts";
+import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
+import type { LockTableHolder, LockTableChunk, LockTableRow } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
 import type { Grantee } from "./lock-set.ts";
 import type { LockEntry, LockTable } from "./lock-table.ts";
 
 /**
- * @param closedUntil see Closing; null: no majority has reported yet
- * @returns nothing where it would name more processes than a group can have: then it is as if it were lost
+ * @param graceEnd the end of the sender's grace period, or null if no quorum has reported yet.
+ * @returns no chunks if one would refer to more than MAX_LOCK_PEERS processes. The successor treats that as a loss.
  */
-export function writeTable(
+export function encodeTable(
   table: LockTable,
-  closedUntil: MonotonicMs | null,
+  graceEnd: MonotonicMs | null,
   from: { readonly term: Term; readonly round: number },
   now: Now,
-): readonly Part[] {
+): readonly LockTableChunk[] {
   const locks = [...table.locks].filter(({ holder, kept, interests }) => holder ?? kept ?? interests.size > 0);
   const parts = Math.max(1, Math.ceil(locks.length / MAX_LOCK_ROWS));
-  const closedMs = closedUntil === null ? null : Math.max(0, closedUntil - now.monotonicMs);
-  const messages = Array.from({ length: parts }, (_, part): Part => {
-    const rowsOfPart = locks.slice(part * MAX_LOCK_ROWS, (part + 1) * MAX_LOCK_ROWS);
-    return { kind: "lockTable", ...from, part, parts, closedMs, ...writeRows(rowsOfPart, now) };
+  const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
+  const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
+    const chunkLocks = locks.slice(part * MAX_LOCK_ROWS, (part + 1) * MAX_LOCK_ROWS);
+    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, now) };
   });
-  return messages.some(({ peers }) => peers.length > MAX_LOCK_PEERS) ? [] : messages;
+  return chunks.some(({ peers }) => peers.length > MAX_LOCK_PEERS) ? [] : chunks;
 }
 
-function writeRows(locks: readonly LockEntry[], now: Now): Pick<Part, "peers" | "rows"> {
-  const peers = new Map<MemberSession, number>();
-  const placeOf = (peer: MemberSession): number => {
-    const place = peers.get(peer) ?? peers.size;
-    peers.set(peer, place);
-    return place;
+function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk, "peers" | "rows"> {
+  const indexes = new Map<MemberSession, number>();
+  const indexOf = (session: MemberSession): number => {
+    const index = indexes.get(session) ?? indexes.size;
+    indexes.set(session, index);
+    return index;
   };
   const rows = locks.map(({ name, holder, token, kept, interests }): LockTableRow => {
-    const waiting = [...interests].flatMap(([peer, since]) => (since === null ? [] : [{ peer, since }]));
-    const heads = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
+    const waiting = [...interests].flatMap(([session, since]) => (since === null ? [] : [{ session, since }]));
+    const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
     return {
       name,
-      holder: holder === null || token === null ? null : { peer: placeOf(holder.peer), token, ...seatOf(holder) },
+      holder: holder === null || token === null ? null : { peer: indexOf(holder.session), token, ...seatOf(holder) },
       kept: kept === null ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
-      waiting: heads.map(({ peer, since }) => ({ peer: placeOf(peer), waitedMs: now.monotonicMs - since })),
+      waiting: longest.map(({ session, since }) => ({ peer: indexOf(session), waitedMs: now.monotonicMs - since })),
     };
   });
-  return { peers: [...peers.keys()].map(({ member, bootId: life }) => ({ member, life })), rows };
+  return { peers: [...indexes.keys()].map(({ member, bootId }) => ({ member, life: bootId })), rows };
 }
 
 function seatOf({ seat }: Grantee): Pick<LockTableHolder, "seat"> {
   return seat === undefined ? {} : { seat };
 }
 
-/** What has come of the newest table. */
+/** Reassembles the newest table from its chunks. */
 export class TableAssembler {
-  #parts: (Part | undefined)[] = [];
+  #chunks: (LockTableChunk | undefined)[] = [];
 
-  take(part: Part): void {
-    const known = this.#parts.find((each) => each !== undefined);
+  add(chunk: LockTableChunk): void {
+    const known = this.#chunks.find((received) => received !== undefined);
     const isNewer =
-      known === undefined || part.term > known.term || (part.term === known.term && part.round > known.round);
-    if (isNewer) this.#parts = Array.from({ length: part.parts });
-    else if (part.term !== known.term || part.round !== known.round || part.parts !== known.parts) return;
-    if (part.part < part.parts) this.#parts[part.part] = part;
+      known === undefined || chunk.term > known.term || (chunk.term === known.term && chunk.round > known.round);
+    if (isNewer) this.#chunks = Array.from({ length: chunk.parts });
+    else if (chunk.term !== known.term || chunk.round !== known.round || chunk.parts !== known.parts) return;
+    if (chunk.part < chunk.parts) this.#chunks[chunk.part] = chunk;
   }
 
-  /** All parts of the table that the leader of that round has left; null: some are missing. */
-  complete(term: Term, round: number): readonly Part[] | null {
-    const parts = this.#parts.filter((part) => part !== undefined);
-    const [first] = parts;
+  /** Returns the table of the leadership that ended in the given round, or null if a chunk is missing. */
+  complete(term: Term, round: number): readonly LockTableChunk[] | null {
+    const chunks = this.#chunks.filter((chunk) => chunk !== undefined);
+    const [first] = chunks;
     if (first === undefined || first.term !== term || first.round !== round) return null;
-    return parts.length === first.parts ? parts : null;
+    return chunks.length === first.parts ? chunks : null;
   }
 }
 
-/** Fills an empty table. The peer that a row names is in the list of its part: the codec has checked that. */
-export function readTable(
-  parts: readonly Part[],
+/** Fills an empty table. The codec has verified that each row refers to a peer of its chunk. */
+export function decodeTable(
+  chunks: readonly LockTableChunk[],
   table: LockTable,
-  peerOf: (from: PartPeer) => MemberSession,
+  sessionOf: (member: Member, bootId: number) => MemberSession,
   now: Now,
 ): void {
-  for (const part of parts) {
-    const peers = part.peers.map(peerOf);
-    const at = (place: number): MemberSession => present(peers[place], "a row names a peer of its part");
-    for (const { name, holder, kept, waiting } of part.rows) {
+  for (const chunk of chunks) {
+    const sessions = chunk.peers.map(({ member, life: bootId }) => sessionOf(member, bootId));
+    const sessionAt = (index: number): MemberSession =>
+      present(sessions[index], "a row must refer to a peer of its chunk");
+    for (const { name, holder, kept, waiting } of chunk.rows) {
       // A lock that was only watched is added when a watcher reports it. Otherwise it would occupy the table for good.
       if (holder === null && kept === null && waiting.length === 0) continue;
       const lock = table.add(name);
-      if (holder !== null) table.hold(lock, { peer: at(holder.peer), seat: holder.seat }, holder.token, null);
+      if (holder !== null)
+        table.setHolder(lock, { session: sessionAt(holder.peer), seat: holder.seat }, holder.token, null);
       if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
       for (const { peer, waitedMs } of waiting) {
-        table.interest(lock, at(peer), monotonicMs(now.monotonicMs - waitedMs), now);
+        table.addInterest(lock, sessionAt(peer), monotonicMs(now.monotonicMs - waitedMs), now);
       }
     }
   }

@@ -1,40 +1,16 @@
 /**
- * What this member and one leadership have said to each other: which rows are still to be said, and up to where the
- * leader was heard.
+ * The member's end of the session with the leader; leader/member-session.ts is the other end.
  *
- * One `lockAsk` is under way at a time. What comes meanwhile goes with the next, and what was lost is said again.
+ * A member sends reports (the locks that it holds and requests) and receives updates (grants and renewals). Reports are
+ * stop-and-wait: at most one is in flight, changes made in the meantime are batched into the next, and a report that is
+ * not acknowledged within one heartbeat interval is retransmitted.
  *
- * When the answers of one leadership end. Each counts for what was confirmed before or with it, and for nothing that is
- * confirmed later (N6). Kept once for all locks, because thousands may be held, and answers come all the time.
+ * A session lasts for one leadership. When the leader changes, the member opens a new one and reports everything again.
  */
 import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
 import type { LockUpdate } from "../message.ts";
 import type { LocalLock, LocalShare } from "./local-lock.ts";
-
-export class RenewalExpiries {
-  #count = 0;
-  /** In the order in which they came, without those that a later one outlives: so the last one ends first. */
-  readonly #ends: { readonly number: number; readonly end: HolderMs }[] = [];
-
-  /** How many have come. */
-  get count(): number {
-    return this.#count;
-  }
-
-  add(end: HolderMs): void {
-    while ((this.#ends.at(-1)?.end ?? Infinity) <= end) this.#ends.pop();
-    this.#count += 1;
-    this.#ends.push({ number: this.#count, end });
-  }
-
-  /** When the last one ends of those that came after the first `count`; null: none did. */
-  after(count: number): HolderMs | null {
-    const [first] = this.#ends;
-    if (first === undefined || first.number > count) return first?.end ?? null;
-    return this.#ends[this.#ends.findLastIndex(({ number }) => number <= count) + 1]?.end ?? null;
-  }
-}
 
 /** What a row is about. */
 export type ReportItem = LocalLock | LocalShare;
@@ -42,23 +18,30 @@ export type ReportItem = LocalLock | LocalShare;
 export class LeaderSession {
   readonly leader: Member;
   readonly term: Term;
-  /** Of the leadership; null: it has not said anything yet. */
+  /** Identifies the leadership, since a handover keeps the term. Null until the first update arrives. */
   firstRound: number | null = null;
   readonly renewals = new RenewalExpiries();
-  /** The newest tell up to which none is missing. */
+  /** Cumulative acknowledgement: the contents of all updates up to this sequence number have been received. */
   receivedSeq = 0;
-  /** The newest tell with rows. */
+  /**
+   * The highest sequence number among the non-empty updates received. It exceeds `receivedSeq` while there is a gap.
+   */
   #highestSeq = 0;
-  /** What `heard` was as the leader was last told. */
+  /** The value of `receivedSeq` in the last report. */
   #ackedSeq = 0;
-  /** To be said at once, and with whatever is said next. */
+  /** Changes that trigger a report. Invariant: disjoint from #deferred, because the codec rejects duplicate rows. */
   readonly #urgent = new Set<ReportItem>();
+  /** Changes that piggyback on the next report, or are sent once a heartbeat interval has passed without one. */
   readonly #deferred = new Set<ReportItem>();
-  #inFlight: { readonly at: HolderMs; readonly topics: readonly ReportItem[] } | null = null;
+  /** The unacknowledged report. Its send time doubles as its ID, which the leader echoes to acknowledge it. */
+  #inFlight: { readonly sentAt: HolderMs; readonly items: readonly ReportItem[] } | null = null;
   #lastSentAt: HolderMs | null = null;
-  /** The leader has taken in something of this member: a report of its promises, too (N5). */
+  /**
+   * Whether the leader has acknowledged any report. Until it has, even an empty report is sent, because a new leader
+   * needs reports from a quorum to end its grace period (N5).
+   */
   #isEstablished = false;
-  /** The last tell was full, and more may follow once it is confirmed. */
+  /** Set by a full update: the leader's send window may be exhausted, so the acknowledgement must not be delayed. */
   #mustAckNow = false;
 
   constructor(leader: Member, term: Term) {
@@ -66,66 +49,103 @@ export class LeaderSession {
     this.term = term;
   }
 
-  enqueue(topic: ReportItem): void {
-    this.#deferred.delete(topic);
-    this.#urgent.add(topic);
+  enqueue(item: ReportItem): void {
+    this.#deferred.delete(item);
+    this.#urgent.add(item);
   }
 
-  enqueueDeferred(topic: ReportItem): void {
-    if (!this.#urgent.has(topic)) this.#deferred.add(topic);
+  enqueueDeferred(item: ReportItem): void {
+    if (!this.#urgent.has(item)) this.#deferred.add(item);
   }
 
-  /** Nothing of it is to be said, or on its way. */
-  isSynced(topic: ReportItem): boolean {
-    return !this.#urgent.has(topic) && !this.#deferred.has(topic) && this.#inFlight?.topics.includes(topic) !== true;
+  /** Whether the leader has acknowledged the item's latest state. */
+  isSynced(item: ReportItem): boolean {
+    return !this.#urgent.has(item) && !this.#deferred.has(item) && this.#inFlight?.items.includes(item) !== true;
   }
 
   get unacknowledged(): readonly ReportItem[] {
-    return [...(this.#inFlight?.topics ?? []), ...this.#urgent, ...this.#deferred];
+    return [...(this.#inFlight?.items ?? []), ...this.#urgent, ...this.#deferred];
   }
 
   get isIdle(): boolean {
     return this.#urgent.size === 0 && this.#deferred.size === 0 && this.#inFlight === null;
   }
 
-  /** What is to be said now; null: nothing. */
+  /**
+   * Dequeues the items for the next report, and marks that report as in flight.
+   *
+   * @returns null if no report is due. An empty batch must still be sent: it opens the session or acknowledges updates.
+   */
   nextBatch(now: Now, heartbeatMs: number): readonly ReportItem[] | null {
-    const isLate = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
+    const hasIntervalElapsed = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
     if (this.#inFlight !== null) {
-      if (!isLate) return null;
-      for (const topic of this.#inFlight.topics) this.enqueue(topic);
+      if (!hasIntervalElapsed) return null;
+      for (const item of this.#inFlight.items) this.enqueue(item);
       this.#inFlight = null;
     }
-    const hasMore = this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq;
-    if (this.#urgent.size === 0 && this.#isEstablished && !this.#mustAckNow && !(isLate && hasMore)) return null;
-    const topics: ReportItem[] = [];
+    const hasDeferredWork = this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq;
+    if (this.#urgent.size === 0 && this.#isEstablished && !this.#mustAckNow && !(hasIntervalElapsed && hasDeferredWork))
+      return null;
+    const items: ReportItem[] = [];
     for (const queue of [this.#urgent, this.#deferred]) {
-      for (const topic of queue) {
-        if (topics.length === MAX_LOCK_ROWS) break;
-        queue.delete(topic);
-        topics.push(topic);
+      for (const item of queue) {
+        if (items.length === MAX_LOCK_ROWS) break;
+        queue.delete(item);
+        items.push(item);
       }
     }
-    this.#inFlight = { at: now.holderMs, topics };
+    this.#inFlight = { sentAt: now.holderMs, items };
     this.#lastSentAt = now.holderMs;
     this.#ackedSeq = this.receivedSeq;
     this.#mustAckNow = false;
-    return topics;
+    return items;
   }
 
-  /** False: it comes late, and a newer one has said more. */
-  onUpdate({ number, since, heard, rows, shares = [] }: LockUpdate): boolean {
-    const said = rows.length + shares.length;
-    if (said > 0) {
-      if (number <= this.#highestSeq) return false;
-      this.#highestSeq = number;
+  /** Processes an update's sequence number and acknowledgement. Returns false if the update is stale or a duplicate. */
+  onUpdate(update: LockUpdate): boolean {
+    const { number: seq, since: baseSeq, heard: ackedReportAt, rows, shares = [] } = update;
+    const rowCount = rows.length + shares.length;
+    // An empty update only renews the lease, and repeats the previous sequence number.
+    if (rowCount > 0) {
+      if (seq <= this.#highestSeq) return false;
+      this.#highestSeq = seq;
     }
-    if (since <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, number);
-    if (said === MAX_LOCK_ROWS) this.#mustAckNow = true;
-    if (this.#inFlight !== null && heard !== null && heard >= this.#inFlight.at) {
+    // An update that follows a gap is applied but not acknowledged, which makes the leader retransmit.
+    if (baseSeq <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, seq);
+    if (rowCount === MAX_LOCK_ROWS) this.#mustAckNow = true;
+    if (this.#inFlight !== null && ackedReportAt !== null && ackedReportAt >= this.#inFlight.sentAt) {
       this.#inFlight = null;
       this.#isEstablished = true;
     }
     return true;
+  }
+}
+
+/**
+ * The expiry times of the renewals in one session. A renewal extends the holds that were confirmed before or with it,
+ * but none that is confirmed later (N6). The times are stored once per session, in a monotonic queue, because updating
+ * thousands of holds at every heartbeat would be too slow.
+ */
+export class RenewalExpiries {
+  #count = 0;
+  /** In order of arrival, without the renewals that a later one outlasts. Expiry times are therefore descending. */
+  readonly #expiries: { readonly ordinal: number; readonly expiresAt: HolderMs }[] = [];
+
+  /** The number of renewals received so far. */
+  get count(): number {
+    return this.#count;
+  }
+
+  add(expiresAt: HolderMs): void {
+    while ((this.#expiries.at(-1)?.expiresAt ?? Infinity) <= expiresAt) this.#expiries.pop();
+    this.#count += 1;
+    this.#expiries.push({ ordinal: this.#count, expiresAt });
+  }
+
+  /** Returns the latest expiry among the renewals after the first `count`, or null if there were none. */
+  after(count: number): HolderMs | null {
+    const [first] = this.#expiries;
+    if (first === undefined || first.ordinal > count) return first?.expiresAt ?? null;
+    return this.#expiries[this.#expiries.findLastIndex(({ ordinal }) => ordinal <= count) + 1]?.expiresAt ?? null;
   }
 }

@@ -1,7 +1,9 @@
 /**
- * One lock as this pod knows it: which of its processes has it or waits for it, and what the leader has said of it.
+ * A member's state of one lock (LocalLock) and of one client's share of a set (LocalShare): the local holder and
+ * waiters, and the leader's latest response. LockMember drives the transitions.
  *
- * What one process of this pod has of a set, and what the leader has said to its question.
+ * A hold expires on the holder clock (N1). Every deadline that is issued to a client is recorded, because the client
+ * may act until then even if the hold ends earlier.
  */
 import {
   type FencingToken,
@@ -11,105 +13,26 @@ import {
   type MonotonicMs,
   type Now,
 } from "../../base/types.ts";
-import type { LocalHold, LockReason, LockStatus, ShareStatus } from "../effect.ts";
+import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
 import type { Assignee, LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
 
-export class LocalShare {
-  readonly client: string;
-  /** See `shareName`. */
-  readonly name: string;
-  readonly set: string;
-  readonly seat: Assignee;
-  readonly holds = new Set<LocalLock>();
-  /** When it began to ask; null: it does not. */
-  since: MonotonicMs | null = null;
-  /** When the leader was first told so, and the newest ask that the leader had heard as it answered. */
-  #reportedAt: HolderMs | null = null;
-  #answeredAt: HolderMs | null = null;
-  /** What the leader has said of the set; null: nothing yet. */
-  #row: ShareUpdateRow | null = null;
-
-  constructor(name: string, set: string, seat: Assignee) {
-    this.name = name;
-    this.set = set;
-    this.seat = seat;
-    this.client = seat.client;
-  }
-
-  /** False: it has asked the same before. */
-  ask(now: Now): boolean {
-    if (this.since !== null) return false;
-    this.since = now.monotonicMs;
-    this.#reportedAt = null;
-    this.#row = null;
-    return true;
-  }
-
-  /** @param heard the newest ask that the leader has taken in. @returns what is new to the process; null: nothing */
-  applyUpdate(row: ShareUpdateRow, heard: HolderMs | null): "change" | "answer" | null {
-    const [reason, wasAnswered] = [this.#reason, this.#isAnswered];
-    this.#row = row;
-    if (heard !== null) this.#answeredAt = holderMs(Math.max(this.#answeredAt ?? heard, heard));
-    if (this.#reason !== reason) return "change";
-    return this.#isAnswered && !wasAnswered ? "answer" : null;
-  }
-
-  /** There is no leader who could say it again. */
-  forgetAnswer(): void {
-    this.#row = null;
-  }
-
-  /** How things are, for the leader; they are said now. */
-  toReportRow(mayHold: boolean, now: Now): ShareReportRow {
-    this.#reportedAt ??= now.holderMs;
-    const waitedMs = this.since === null || !mayHold ? null : now.monotonicMs - this.since;
-    return { set: this.set, ...this.seat, waitedMs };
-  }
-
-  /** What its process hears. One deadline holds for all its locks, and is noted. */
-  issueStatus(isEligible: boolean, now: Now): ShareStatus {
-    const held = [...this.holds].flatMap(({ name, token, hold }) =>
-      token !== null && hold?.isDraining === false && now.holderMs < endOf(hold) ? [{ name, token, hold }] : [],
-    );
-    if (held.length === 0) {
-      const otherwise = isEligible ? this.#reason : "ineligible";
-      const reason = [...this.holds].some(({ hold }) => hold?.isDraining === true) ? "draining" : otherwise;
-      return { locks: [], remainingMs: 0, deadline: null, reason, isAnswered: this.#isAnswered };
-    }
-    const leftMs = held.reduce((least, { hold }) => Math.min(least, endOf(hold) - now.holderMs), Infinity);
-    const deadline = monotonicMs(now.monotonicMs + leftMs);
-    for (const { hold } of held) hold.toldUntil = monotonicMs(Math.max(hold.toldUntil ?? deadline, deadline));
-    const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isWanted }));
-    return { locks, remainingMs: Math.floor(leftMs), deadline, reason: "holder", isAnswered: true };
-  }
-
-  get #isAnswered(): boolean {
-    return this.#row !== null && this.#reportedAt !== null && (this.#answeredAt ?? -Infinity) >= this.#reportedAt;
-  }
-
-  get #reason(): ShareStatus["reason"] {
-    if (this.#row === null) return "unknown";
-    if (this.#row.refused) return "too-many-locks";
-    return this.#row.of === null || this.#row.of === this.seat.of ? "waiting" : "other-size";
-  }
-}
-
 export interface Hold {
-  /** Null: kept for nobody. */
+  /** Null during the keep time, when the client has released the lock but the pod retains it. */
   client: string | null;
-  /** N6: the leadership that has confirmed it by name, after so many answers. */
+  /** The session that last confirmed the hold by name. Only its later renewals extend the hold (N6). */
   confirmedBy: LeaderSession;
+  /** The number of renewals that the session had received before the confirmation. */
   confirmedAfter: number;
-  /** It does not end before then, whatever that one says. */
+  /** The expiry that the hold had reached when it was last confirmed. */
   until: HolderMs;
   keptUntil: MonotonicMs | null;
-  /** The last deadline that its process was told. */
-  toldUntil: MonotonicMs | null;
-  /** Its process has it as a part of this one. */
+  /** The latest deadline issued to the client. */
+  issuedDeadline: MonotonicMs | null;
+  /** The share to which the lock belongs, or null if it was requested by name. */
   readonly share: LocalShare | null;
-  /** P2: the leader wants it back. */
-  isWanted: boolean;
+  /** The leader has requested the release of the lock, to rebalance its set. */
+  isRevoking: boolean;
   /**
    * The pod became ineligible during this hold, so its client may already have sent a release. The hold never gets
    * another deadline, even if the pod becomes eligible again.
@@ -117,49 +40,49 @@ export interface Hold {
   isDraining: boolean;
 }
 
-/** N1: when it ends, unless an answer prolongs it before. */
-export function endOf({ until, confirmedBy, confirmedAfter }: Hold): HolderMs {
+/** When the hold expires unless it is renewed first (N1). */
+export function expiryOf({ until, confirmedBy, confirmedAfter }: Hold): HolderMs {
   return holderMs(Math.max(until, confirmedBy.renewals.after(confirmedAfter) ?? until));
 }
 
-/** The process that gets the lock. */
+/** The client to which a grant is passed. */
 export interface LocalGrantee {
   readonly client: string;
-  /** When it began to wait. */
+  /** When the client began to wait. */
   readonly since: MonotonicMs;
-  /** It gets the lock as a part of this one; null: it has asked for the lock. */
+  /** The share to which the lock will belong, or null if it was requested by name. */
   readonly share: LocalShare | null;
 }
 
-/** A process that waits for the lock or looks at it. */
+/** A client that waits for the lock or watches it. */
 interface Waiter {
   readonly wants: "lock" | "look";
   readonly since: MonotonicMs;
-  /** When the leader was first told so; null: not yet. */
+  /** The send time of the first report that contained the request, or null if none has been sent. */
   reportedAt: HolderMs | null;
-  /** It keeps its place in the queue but is passed over. */
+  /** A suspended waiter keeps its place in the queue but is passed over. */
   isSuspended: boolean;
 }
 
 export class LocalLock {
   readonly name: string;
-  /** N7: the newest that this pod has had. */
+  /** The latest token that this pod has received. A grant with this or a lower token is a duplicate (N7). */
   token: FencingToken | null = null;
   hold: Hold | null = null;
-  /** When the last hold ended, and which leadership had confirmed that one. */
+  /** When the last hold ended, and the session that had confirmed it. */
   ended: { readonly at: HolderMs; readonly confirmedBy: LeaderSession } | null = null;
-  /** After a lapse, its process may still act by what it was told. Nobody here asks for the lock before then. */
+  /** The client of an expired hold may act until its issued deadline. The pod does not request the lock before then. */
   blockedUntil: MonotonicMs | null = null;
-  /** The leader is to keep it for nobody until then. */
+  /** The end of a keep time that the leader must enforce, because this sidecar is shutting down. */
   keepUntil: MonotonicMs | null = null;
-  /** What the leader has said: the pod that has it; null: nobody, or unknown. */
+  /** The pod that holds the lock according to the leader, or null if the lock is free or its holder is unknown. */
   holder: string | null = null;
   isKnown = false;
   isRefused = false;
-  /** The newest ask that the leader had heard as it last said something of this lock. */
+  /** The send time of the latest report that the leader had processed when it sent a row for this lock. */
   answeredAt: HolderMs | null = null;
   version = 0;
-  /** In the order in which they came. */
+  /** The wait queue, in order of arrival. */
   readonly #waiters = new Map<string, Waiter>();
 
   constructor(name: string) {
@@ -172,7 +95,7 @@ export class LocalLock {
     if (known?.wants === wants) {
       if (!known.isSuspended) return false;
       known.isSuspended = false;
-      if (this.first?.client !== client) return false;
+      if (this.firstWaiter?.client !== client) return false;
       known.reportedAt = null;
       return true;
     }
@@ -184,9 +107,9 @@ export class LocalLock {
 
   /** Returns true if the client was first in the queue, which is the only one that the leader knows of. */
   suspend(client: string): boolean {
-    const wasFirst = this.first?.client === client;
-    const asker = this.#waiters.get(client);
-    if (asker !== undefined) asker.isSuspended = true;
+    const wasFirst = this.firstWaiter?.client === client;
+    const waiter = this.#waiters.get(client);
+    if (waiter !== undefined) waiter.isSuspended = true;
     return wasFirst;
   }
 
@@ -198,52 +121,52 @@ export class LocalLock {
     return this.#waiters.size > 0;
   }
 
-  /** The process that waits longest, and since when; null: none. */
-  get first(): LocalGrantee | null {
+  /** The longest-waiting client that is not suspended, if any. */
+  get firstWaiter(): LocalGrantee | null {
     for (const [client, { wants, since, isSuspended }] of this.#waiters) {
       if (wants === "lock" && !isSuspended) return { client, since, share: null };
     }
     return null;
   }
 
-  /** Null: no process has it. */
+  /** Null unless a client in this pod holds the lock. */
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, toldUntil, isDraining } = hold;
-    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline: toldUntil, isDraining };
+    const { client, issuedDeadline, isDraining } = hold;
+    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline, isDraining };
   }
 
   isBlocked(now: Now): boolean {
     return this.blockedUntil !== null && now.monotonicMs < this.blockedUntil;
   }
 
-  /** The leader has heard that ask, and says who has the lock. True: for somebody this is the first answer. */
-  applyUpdate({ holder, refused }: LockUpdateRow, heard: HolderMs | null): boolean {
+  /** Records the holder that the leader has reported. Returns true if this is the first response to some request. */
+  applyUpdate({ holder, refused }: LockUpdateRow, ackedReportAt: HolderMs | null): boolean {
     Object.assign(this, { holder, isKnown: !refused, isRefused: refused });
     const before = this.answeredAt ?? -Infinity;
-    if (heard === null || heard <= before) return false;
-    this.answeredAt = heard;
+    if (ackedReportAt === null || ackedReportAt <= before) return false;
+    this.answeredAt = ackedReportAt;
     return [...this.#waiters.values()].some(
-      ({ reportedAt: saidAt }) => saidAt !== null && saidAt > before && saidAt <= heard,
+      ({ reportedAt }) => reportedAt !== null && reportedAt > before && reportedAt <= ackedReportAt,
     );
   }
 
-  /** What its processes hear of it, but for the time that is left. */
-  get news(): string {
-    return `${this.holder} ${this.isKnown} ${this.isRefused} ${this.token} ${this.hold?.isWanted}`;
+  /** A digest of the state that clients can observe, except for the remaining time. Used to detect changes. */
+  get visibleState(): string {
+    return `${this.holder} ${this.isKnown} ${this.isRefused} ${this.token} ${this.hold?.isRevoking}`;
   }
 
-  /** How things are, for the leader; they are said now. */
-  toReportRow(talk: LeaderSession, isEligible: boolean, now: Now): LockReportRow {
-    for (const asker of this.#waiters.values()) asker.reportedAt ??= now.holderMs;
+  /** Builds the row for a report that is being sent now. */
+  toReportRow(session: LeaderSession, isEligible: boolean, now: Now): LockReportRow {
+    for (const waiter of this.#waiters.values()) waiter.reportedAt ??= now.holderMs;
     const { name, token, hold, ended, keepUntil } = this;
-    const since = isEligible && !this.isBlocked(now) ? this.first?.since : undefined;
+    const since = isEligible && !this.isBlocked(now) ? this.firstWaiter?.since : undefined;
     return {
       name,
       token,
       held: hold !== null,
-      renewed: (hold ?? ended)?.confirmedBy === talk,
+      renewed: (hold ?? ended)?.confirmedBy === session,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
       waitedMs: since === undefined ? null : now.monotonicMs - since,
       looks: this.#waiters.size > 0,
@@ -251,29 +174,37 @@ export class LocalLock {
     };
   }
 
-  /** What that process hears. A deadline that it is told is noted. */
+  /** Returns the client's status, and records the deadline in it. */
   issueStatus(client: string, isEligible: boolean, now: Now): LockStatus {
-    const hold = this.hold !== null && now.holderMs < endOf(this.hold) ? this.hold : null;
-    const saidAt = this.#waiters.get(client)?.reportedAt ?? null;
-    const isAnswered = hold !== null || (saidAt !== null && this.answeredAt !== null && this.answeredAt >= saidAt);
-    const about = { holder: this.holder, client: hold?.client ?? null, isAnswered, version: this.version };
+    const hold = this.hold !== null && now.holderMs < expiryOf(this.hold) ? this.hold : null;
+    const reportedAt = this.#waiters.get(client)?.reportedAt ?? null;
+    const isAnswered =
+      hold !== null || (reportedAt !== null && this.answeredAt !== null && this.answeredAt >= reportedAt);
+    const common = { holder: this.holder, client: hold?.client ?? null, isAnswered, version: this.version };
     if (hold === null || hold.client !== client || hold.isDraining) {
-      const otherwise = isEligible ? this.#reason(hold, isAnswered) : "ineligible";
-      const reason = hold?.client === client ? "draining" : otherwise;
-      return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...about };
+      const fallback = isEligible ? this.#reason(hold, isAnswered) : "ineligible";
+      const reason = hold?.client === client ? "draining" : fallback;
+      return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...common };
     }
-    const leftMs = endOf(hold) - now.holderMs;
+    const leftMs = expiryOf(hold) - now.holderMs;
     const deadline = monotonicMs(now.monotonicMs + leftMs);
-    hold.toldUntil = monotonicMs(Math.max(hold.toldUntil ?? deadline, deadline));
-    return { isLeader: true, token: this.token, remainingMs: Math.floor(leftMs), deadline, reason: "holder", ...about };
+    hold.issuedDeadline = monotonicMs(Math.max(hold.issuedDeadline ?? deadline, deadline));
+    return {
+      isLeader: true,
+      token: this.token,
+      remainingMs: Math.floor(leftMs),
+      deadline,
+      reason: "holder",
+      ...common,
+    };
   }
 
-  /** It is that process's now. */
-  acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession, now: Now): void {
-    const rest = { keptUntil: null, toldUntil: null, isWanted, isDraining: false };
+  /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
+  acquire({ client, share }: LocalGrantee, isRevoking: boolean, confirmedBy: LeaderSession, now: Now): void {
+    const initial = { keptUntil: null, issuedDeadline: null, isRevoking, isDraining: false };
     this.removeWaiter(client);
     const confirmedAfter = confirmedBy.renewals.count;
-    this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...rest };
+    this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };
     share?.holds.add(this);
   }
 
@@ -285,11 +216,95 @@ export class LocalLock {
     this.isKnown = false;
   }
 
-  #reason(hold: Hold | null, isAnswered: boolean): LockReason {
+  #reason(hold: Hold | null, isAnswered: boolean): LocalLockReason {
     if (hold !== null) return hold.client === null ? "kept" : "other-process";
-    // The refusal of an earlier request does not apply to this one: there may be room now.
+    // The refusal of an earlier request does not apply to this one: the table may have capacity now.
     if (this.isRefused && isAnswered) return "too-many-locks";
     if (!this.isKnown) return "unknown";
     return this.holder === null ? "free" : "follower";
+  }
+}
+
+export class LocalShare {
+  readonly client: string;
+  /** See `shareName`. */
+  readonly name: string;
+  readonly set: string;
+  readonly seat: Assignee;
+  readonly holds = new Set<LocalLock>();
+  /** When the client requested the share, or null if it accepts no further partitions. */
+  since: MonotonicMs | null = null;
+  /** The send time of the first report that contained the request. */
+  #reportedAt: HolderMs | null = null;
+  /** The send time of the latest report that the leader had processed when it sent a row for this set. */
+  #answeredAt: HolderMs | null = null;
+  /** The leader's latest row for the set, if any. */
+  #row: ShareUpdateRow | null = null;
+
+  constructor(name: string, set: string, seat: Assignee) {
+    this.name = name;
+    this.set = set;
+    this.seat = seat;
+    this.client = seat.client;
+  }
+
+  /** Returns false if the request is already active. */
+  request(now: Now): boolean {
+    if (this.since !== null) return false;
+    this.since = now.monotonicMs;
+    this.#reportedAt = null;
+    this.#row = null;
+    return true;
+  }
+
+  /**
+   * @param ackedReportAt the send time of the latest report that the leader has processed.
+   * @returns the notification that the client needs, if any.
+   */
+  applyUpdate(row: ShareUpdateRow, ackedReportAt: HolderMs | null): "change" | "answer" | null {
+    const [reason, wasAnswered] = [this.#reason, this.#isAnswered];
+    this.#row = row;
+    if (ackedReportAt !== null) this.#answeredAt = holderMs(Math.max(this.#answeredAt ?? ackedReportAt, ackedReportAt));
+    if (this.#reason !== reason) return "change";
+    return this.#isAnswered && !wasAnswered ? "answer" : null;
+  }
+
+  /** Discards the leader's response, because there is no leader to keep it current. */
+  clearResponse(): void {
+    this.#row = null;
+  }
+
+  /** Builds the row for a report that is being sent now. */
+  toReportRow(mayAcquire: boolean, now: Now): ShareReportRow {
+    this.#reportedAt ??= now.holderMs;
+    const waitedMs = this.since === null || !mayAcquire ? null : now.monotonicMs - this.since;
+    return { set: this.set, ...this.seat, waitedMs };
+  }
+
+  /** Returns the client's status. Its deadline is the earliest expiry among the locks, and is recorded for each. */
+  issueStatus(isEligible: boolean, now: Now): ShareStatus {
+    const held = [...this.holds].flatMap(({ name, token, hold }) =>
+      token !== null && hold?.isDraining === false && now.holderMs < expiryOf(hold) ? [{ name, token, hold }] : [],
+    );
+    if (held.length === 0) {
+      const fallback = isEligible ? this.#reason : "ineligible";
+      const reason = [...this.holds].some(({ hold }) => hold?.isDraining === true) ? "draining" : fallback;
+      return { locks: [], remainingMs: 0, deadline: null, reason, isAnswered: this.#isAnswered };
+    }
+    const leftMs = held.reduce((least, { hold }) => Math.min(least, expiryOf(hold) - now.holderMs), Infinity);
+    const deadline = monotonicMs(now.monotonicMs + leftMs);
+    for (const { hold } of held) hold.issuedDeadline = monotonicMs(Math.max(hold.issuedDeadline ?? deadline, deadline));
+    const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isRevoking }));
+    return { locks, remainingMs: Math.floor(leftMs), deadline, reason: "holder", isAnswered: true };
+  }
+
+  get #isAnswered(): boolean {
+    return this.#row !== null && this.#reportedAt !== null && (this.#answeredAt ?? -Infinity) >= this.#reportedAt;
+  }
+
+  get #reason(): ShareStatus["reason"] {
+    if (this.#row === null) return "unknown";
+    if (this.#row.refused) return "too-many-locks";
+    return this.#row.of === null || this.#row.of === this.seat.of ? "waiting" : "other-size";
   }
 }

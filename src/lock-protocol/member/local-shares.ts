@@ -14,29 +14,29 @@ export class LocalShares {
   #isEligible = true;
 
   /** False: that is the name of a lock. */
-  ask(name: string, client: string, wants: "lock" | "look", talk: LeaderSession | null, now: Now): boolean {
+  ask(name: string, client: string, wants: "lock" | "look", session: LeaderSession | null, now: Now): boolean {
     const asked = readShareName(name);
     if (asked === null) return false;
     const key = keyOf(name, client);
     const share = this.#shares.get(key) ?? new LocalShare(name, asked.set, { client, of: asked.of });
     this.#shares.set(key, share);
-    if (wants === "look") this.leave(name, client, talk);
-    else if (share.ask(now)) talk?.enqueue(share);
+    if (wants === "look") this.leave(name, client, session);
+    else if (share.request(now)) session?.enqueue(share);
     return true;
   }
 
   /** It keeps what it has. */
-  leave(name: string, client: string, talk: LeaderSession | null): void {
+  leave(name: string, client: string, session: LeaderSession | null): void {
     const share = this.#shares.get(keyOf(name, client));
     if (share === undefined) return;
     this.#left.add(share);
     if (share.since === null) return;
     share.since = null;
-    talk?.enqueue(share);
+    session?.enqueue(share);
   }
 
   /** The process that asks for a share with that lock in it; null: it does so no more. */
-  taker(lock: string, seat: Assignee, talk: LeaderSession): LocalGrantee | null {
+  granteeOf(lock: string, seat: Assignee, session: LeaderSession): LocalGrantee | null {
     const name = shareName(lock.slice(0, lock.lastIndexOf("/")), seat.of);
     const key = keyOf(name, seat.client);
     const share = this.#shares.get(key) ?? new LocalShare(name, setOf(lock), seat);
@@ -44,7 +44,7 @@ export class LocalShares {
     // The leader does not know it yet, or has missed it: else it would give the lock to that process again and again.
     this.#shares.set(key, share);
     this.#left.add(share);
-    talk.enqueue(share);
+    session.enqueue(share);
     return null;
   }
 
@@ -58,33 +58,33 @@ export class LocalShares {
     return this.#shares.get(keyOf(name, client))?.issueStatus(this.#isEligible, now) ?? null;
   }
 
-  applyUpdate({ shares = [], heard }: LockUpdate, out: LockOutbox): void {
+  applyUpdate({ shares = [], heard }: LockUpdate, outbox: LockOutbox): void {
     if (shares.length === 0) return;
     const rows = new Map(shares.map((row) => [row.set, row]));
     for (const share of this.#shares.values()) {
       const row = rows.get(share.set);
-      const news = row === undefined ? null : share.applyUpdate(row, heard);
-      if (news === "change") out.changed(share.name);
-      if (news === "answer") out.answered(share.name);
+      const visibleState = row === undefined ? null : share.applyUpdate(row, heard);
+      if (visibleState === "change") outbox.markChanged(share.name);
+      if (visibleState === "answer") outbox.markAnswered(share.name);
     }
   }
 
   /** Whether their processes may get locks has changed: for those of one set, or for all. */
-  requeue(talk: LeaderSession | null, set: string | null = null): void {
-    for (const share of this.#shares.values()) if (set === null || share.set === set) talk?.enqueue(share);
+  requeue(session: LeaderSession | null, set: string | null = null): void {
+    for (const share of this.#shares.values()) if (set === null || share.set === set) session?.enqueue(share);
   }
 
-  setEligible(isEligible: boolean, talk: LeaderSession | null, out: LockOutbox): void {
+  setEligible(isEligible: boolean, session: LeaderSession | null, outbox: LockOutbox): void {
     this.#isEligible = isEligible;
-    this.requeue(talk);
-    for (const { name } of this.#shares.values()) out.changed(name);
+    this.requeue(session);
+    for (const { name } of this.#shares.values()) outbox.markChanged(name);
   }
 
   /** There is no leader who could say again what was said. */
-  forgetAnswers(out: LockOutbox): void {
+  clearResponses(outbox: LockOutbox): void {
     for (const share of this.#shares.values()) {
-      share.forgetAnswer();
-      out.changed(share.name);
+      share.clearResponse();
+      outbox.markChanged(share.name);
     }
   }
 
@@ -93,20 +93,20 @@ export class LocalShares {
    * yet, so nobody here asks for a share with them
    */
   toReportRows(
-    topics: readonly ReportItem[],
+    items: readonly ReportItem[],
     blocked: Iterable<{ readonly name: string }>,
     now: Now,
   ): readonly ShareReportRow[] {
     const sets = new Set([...blocked].map(({ name }) => setOf(name)));
-    const shares = topics.filter((topic) => topic instanceof LocalShare);
+    const shares = items.filter((item) => item instanceof LocalShare);
     return shares.map((share) => share.toReportRow(this.#isEligible && !sets.has(share.set), now));
   }
 
   /** Forgets those that have nothing and do not ask, once the leader knows. */
-  prune(talk: LeaderSession | null): void {
+  prune(session: LeaderSession | null): void {
     for (const share of this.#left) {
       const isBack = share.since !== null;
-      if (!isBack && (share.holds.size > 0 || talk?.isSynced(share) === false)) continue;
+      if (!isBack && (share.holds.size > 0 || session?.isSynced(share) === false)) continue;
       this.#left.delete(share);
       if (!isBack) this.#shares.delete(keyOf(share.name, share.client));
     }

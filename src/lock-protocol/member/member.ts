@@ -1,12 +1,16 @@
 /**
- * The member's side of named locks: what this pod's processes hold and ask for.
+ * The member's side of the named-lock protocol: the locks that this pod's clients hold, wait for and watch. It reports
+ * them to the leader, and passes each grant to one local client.
  *
- * A hold counts from the word that the leader answers, on the holder clock, and what has lapsed never goes on (N1).
+ * Holds do not depend on the session. When the leader changes, the member reports its held locks first, and they remain
+ * valid if the new leader confirms and renews them before they expire.
  *
- * Locks of this pod that no process has or asks for. They are remembered for a while, so that a token counts once (N7).
- *
- * A leader that was not told of the end takes this pod for the holder until S after its last answer, and that one may
- * come D after it has heard this pod. With the drift of both clocks, that is less than 2 S.
+ * Invariants:
+ * - A TTL counts from the origin timestamp that the update echoes, on the holder clock. An expired hold is never
+ *   resumed (N1).
+ * - An update renews only the holds that its leadership has confirmed by name (N6).
+ * - Each grant is accepted at most once, and a release names its token (N7).
+ * - Updates that are addressed to an earlier process of this sidecar are ignored (N8).
  */
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import {
@@ -25,75 +29,34 @@ import type { LockUpdate, LockUpdateRow } from "../message.ts";
 import { setOf } from "../name.ts";
 import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
-import { endOf, LocalLock } from "./local-lock.ts";
+import { expiryOf, LocalLock } from "./local-lock.ts";
 import { LocalShares } from "./local-shares.ts";
-
-export class Tombstones {
-  readonly #spanMs: number;
-  /** In the order in which they came. */
-  readonly #locks = new Set<LocalLock>();
-  /** When the last leader was lost that had no successor yet; null: none was. */
-  #leaderLostAt: HolderMs | null = null;
-
-  /** @param spanMs S */
-  constructor(spanMs: number) {
-    this.#spanMs = spanMs;
-  }
-
-  add(lock: LocalLock): void {
-    this.#locks.add(lock);
-  }
-
-  delete(lock: LocalLock): void {
-    this.#locks.delete(lock);
-  }
-
-  leaderLost(now: Now): void {
-    this.#leaderLostAt = now.holderMs;
-  }
-
-  /** Takes out those that may be forgotten. */
-  evictExpired(talk: LeaderSession | null, now: Now): readonly LocalLock[] {
-    const old: LocalLock[] = [];
-    for (const lock of this.#locks) {
-      // Those behind it have not rested for as long.
-      if (this.#isRetained(lock, now) || lock.isBlocked(now) || talk?.isSynced(lock) === false) break;
-      this.#locks.delete(lock);
-      old.push(lock);
-    }
-    return old;
-  }
-
-  #isRetained({ ended }: LocalLock, now: Now): boolean {
-    if (ended === null) return false;
-    return now.holderMs - Math.max(ended.at, this.#leaderLostAt ?? ended.at) < 2 * this.#spanMs;
-  }
-}
 
 export class LockMember {
   readonly shares = new LocalShares();
-  readonly #spans: LockTiming;
-  readonly #earlier: PriorGrantBound;
+  readonly #timing: LockTiming;
+  readonly #priorGrants: PriorGrantBound;
   readonly #locks = new Map<string, LocalLock>();
   readonly #held = new Set<LocalLock>();
   readonly #tombstones: Tombstones;
+  /** The locks whose hold has expired before the deadline that was issued for it. See `LocalLock.blockedUntil`. */
   readonly #blocked = new Set<LocalLock>();
-  /** Held for nobody. */
+  /** The locks that were released with a keep time, by the end of that time. */
   readonly #kept = new DeadlineQueue<LocalLock>();
   /** While no leader is known: the locks with a change that no leader has acknowledged. */
   readonly #unreported = new Set<LocalLock>();
-  /** With the present leader; null: there is none. */
+  /** The session with the current leader, or null if no leader is known. */
   #session: LeaderSession | null = null;
   #isEligible = true;
   /** Counts what processes of this pod hear. */
   #version = 0;
-  /** No hold ends before it. */
-  #lapseAt: HolderMs | null = null;
+  /** A lower bound on the expiry of all holds. */
+  #nextExpiry: HolderMs | null = null;
 
-  constructor(spans: LockTiming, startedAt: Now) {
-    this.#spans = spans;
-    this.#tombstones = new Tombstones(spans.spanMs);
-    this.#earlier = new PriorGrantBound(startedAt, spans.leaseDurationMs);
+  constructor(timing: LockTiming, startedAt: Now) {
+    this.#timing = timing;
+    this.#tombstones = new Tombstones(timing.ttlMs);
+    this.#priorGrants = new PriorGrantBound(startedAt, timing.leaseDurationMs);
   }
 
   get holds(): readonly LocalHold[] {
@@ -115,13 +78,13 @@ export class LockMember {
   }
 
   get isIdle(): boolean {
-    // Where no lock is known, nothing was said of any, and a leader of an earlier version never answers.
+    // Without locks there is nothing to acknowledge, and a leader without named-lock support would never respond.
     return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
   }
 
   request(name: string, client: string, wants: "lock" | "look", now: Now): void {
     if (this.shares.ask(name, client, wants, this.#session, now)) return;
-    const lock = this.#find(name);
+    const lock = this.#getOrCreate(name);
     // Repeating a request changes nothing, not even a refusal: otherwise the client would never receive that.
     if (lock.hold?.client === client || !lock.addWaiter(client, wants, now)) return;
     this.#tombstones.delete(lock);
@@ -144,35 +107,35 @@ export class LockMember {
     this.#tombstoneIfUnused(lock);
   }
 
-  /** N7: only the newest token is given back. */
-  release(name: string, token: FencingToken, keepMs: number, now: Now, out: LockOutbox): void {
+  /** Releases the lock if `token` is that of the current hold (N7). The pod retains the lock during a keep time. */
+  release(name: string, token: FencingToken, keepMs: number, now: Now, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null || lock.hold.client === null || lock.token !== token) return;
-    out.event({ kind: "lockGivenBack", name, token });
-    if (keepMs <= 0) return this.#end(lock, now, out);
+    outbox.emit({ kind: "lockGivenBack", name, token });
+    if (keepMs <= 0) return this.#end(lock, now, outbox);
     lock.hold.share?.holds.delete(lock);
     lock.hold.client = null;
     lock.hold.keptUntil = monotonicMs(now.monotonicMs + keepMs);
     this.#kept.add(lock, lock.hold.keptUntil);
-    this.#change(lock, out);
+    this.#markChanged(lock, outbox);
   }
 
-  setEligible(isEligible: boolean, out: LockOutbox): void {
+  setEligible(isEligible: boolean, outbox: LockOutbox): void {
     if (this.#isEligible === isEligible) return;
     this.#isEligible = isEligible;
     for (const lock of this.#locks.values()) {
       if (!isEligible && lock.hold !== null) lock.hold.isDraining = true;
       if (lock.hasWaiters) this.#session?.enqueue(lock);
-      this.#change(lock, out);
+      this.#markChanged(lock, outbox);
     }
-    this.shares.setEligible(isEligible, this.#session, out);
+    this.shares.setEligible(isEligible, this.#session, outbox);
   }
 
-  /** The leader keeps what this pod keeps for nobody. */
-  stop(now: Now, out: LockOutbox): void {
+  /** Hands the remaining keep times over to the leader. */
+  stop(now: Now, outbox: LockOutbox): void {
     for (const lock of this.#kept.items) {
       lock.keepUntil = lock.hold?.keptUntil ?? null;
-      this.#end(lock, now, out);
+      this.#end(lock, now, outbox);
     }
   }
 
@@ -181,10 +144,10 @@ export class LockMember {
     return lock.issueStatus(client, this.#isEligible, now);
   }
 
-  /** What time has changed, and who leads. First in each step: what has ended by now is not prolonged (N1). */
-  tick(view: LeadershipView, now: Now, out: LockOutbox): void {
-    if (this.#lapseAt !== null && now.holderMs >= this.#lapseAt) this.#expire(now, out);
-    for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, now, out);
+  /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
+  tick(view: LeadershipView, now: Now, outbox: LockOutbox): void {
+    if (this.#nextExpiry !== null && now.holderMs >= this.#nextExpiry) this.#expire(now, outbox);
+    for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, now, outbox);
     for (const lock of this.#blocked) {
       if (lock.isBlocked(now)) continue;
       this.#blocked.delete(lock);
@@ -196,182 +159,181 @@ export class LockMember {
       this.#unreported.delete(lock);
     }
     this.shares.prune(this.#session);
-    this.#follow(view, now, out);
+    this.#syncSession(view, now, outbox);
   }
 
-  onUpdate(from: Member, tell: LockUpdate, view: LeadershipView, now: Now, out: LockOutbox): void {
-    const { word, goodForMs, firstRound, closedMs } = tell;
-    // N8: it answers an earlier process of this pod.
-    if (tell.term !== view.term || from.id !== this.#session?.leader.id || word.life !== view.bootId) return;
-    const until = holderMs(word.at + goodForMs);
+  onUpdate(from: Member, update: LockUpdate, view: LeadershipView, now: Now, outbox: LockOutbox): void {
+    const { word: origin, goodForMs: ttlMs, firstRound, closedMs: graceMs } = update;
+    // Ignore updates from another leader, and those that echo the boot ID (`life`) of an earlier process (N8).
+    if (update.term !== view.term || from.id !== this.#session?.leader.id || origin.life !== view.bootId) return;
+    const until = holderMs(origin.at + ttlMs);
     if (until <= now.holderMs) return;
-    const talk = this.#sessionFor(firstRound);
-    if (talk === null || !talk.onUpdate(tell)) return;
-    if (closedMs !== null) this.#earlier.hear(tell.term, monotonicMs(now.monotonicMs + closedMs));
-    for (const row of tell.rows) this.#applyRow(row, tell, talk, now, out);
-    this.shares.applyUpdate(tell, out);
-    talk.renewals.add(until);
-    if (this.#held.size > 0) this.#lapseAt = holderMs(Math.min(this.#lapseAt ?? until, until));
+    const session = this.#sessionFor(firstRound);
+    if (session === null || !session.onUpdate(update)) return;
+    if (graceMs !== null) this.#priorGrants.recordAnnouncement(update.term, monotonicMs(now.monotonicMs + graceMs));
+    for (const row of update.rows) this.#applyRow(row, update, session, now, outbox);
+    this.shares.applyUpdate(update, outbox);
+    session.renewals.add(until);
+    if (this.#held.size > 0) this.#nextExpiry = holderMs(Math.min(this.#nextExpiry ?? until, until));
   }
 
-  /** Says what is to be said. */
-  sendReport(view: LeadershipView, now: Now, out: LockOutbox): void {
-    const talk = this.#session;
-    const topics = talk?.nextBatch(now, this.#spans.heartbeatMs) ?? null;
-    if (talk === null || topics === null) return;
-    const shares = this.shares.toReportRows(topics, this.#blocked, now);
-    out.send(talk.leader, {
+  /** Sends a report if one is due. */
+  sendReport(view: LeadershipView, now: Now, outbox: LockOutbox): void {
+    const session = this.#session;
+    const items = session?.nextBatch(now, this.#timing.heartbeatMs) ?? null;
+    if (session === null || items === null) return;
+    const shares = this.shares.toReportRows(items, this.#blocked, now);
+    outbox.send(session.leader, {
       kind: "lockAsk",
-      term: talk.term,
+      term: session.term,
       round: view.round,
-      heard: talk.receivedSeq,
+      heard: session.receivedSeq,
       word: { life: view.bootId, at: now.holderMs },
-      promisedMs: Math.max(0, this.#earlier.end(view) - now.monotonicMs),
-      rows: topics.flatMap((topic) =>
-        topic instanceof LocalLock ? [topic.toReportRow(talk, this.#isEligible, now)] : [],
+      promisedMs: Math.max(0, this.#priorGrants.end(view) - now.monotonicMs),
+      rows: items.flatMap((item) =>
+        item instanceof LocalLock ? [item.toReportRow(session, this.#isEligible, now)] : [],
       ),
       ...(shares.length > 0 && { shares }),
     });
   }
 
-  /** The next instant at which time alone changes something here. */
+  /** The next time at which a hold, a keep time or a block may expire, if any. */
   wakeAt(now: Now): MonotonicMs | null {
-    let next = this.#lapseAt === null ? Infinity : now.monotonicMs + (this.#lapseAt - now.holderMs);
+    let next = this.#nextExpiry === null ? Infinity : now.monotonicMs + (this.#nextExpiry - now.holderMs);
     next = Math.min(next, this.#kept.next ?? Infinity);
     for (const { blockedUntil } of this.#blocked) next = Math.min(next, blockedUntil ?? Infinity);
     return next === Infinity ? null : monotonicMs(next);
   }
 
-  #find(name: string): LocalLock {
+  #getOrCreate(name: string): LocalLock {
     const lock = this.#locks.get(name) ?? new LocalLock(name);
     this.#locks.set(name, lock);
     return lock;
   }
 
-  #change(lock: LocalLock, out: LockOutbox): void {
+  #markChanged(lock: LocalLock, outbox: LockOutbox): void {
     this.#version += 1;
     lock.version = this.#version;
-    out.changed(lock.name);
-    if (lock.hold?.share) out.changed(lock.hold.share.name);
+    outbox.markChanged(lock.name);
+    if (lock.hold?.share) outbox.markChanged(lock.hold.share.name);
   }
 
-  /** Talks to the leader that the core knows. A new one is sent all that is in use. */
-  #follow({ leader, term, handedOverTo }: LeadershipView, now: Now, out: LockOutbox): void {
-    const isSame = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
-    if (isSame || handedOverTo !== null) return;
+  /** Keeps the session in step with the leader that the Raft core knows. */
+  #syncSession({ leader, term, handedOverTo }: LeadershipView, now: Now, outbox: LockOutbox): void {
+    const isSameLeader = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
+    if (isSameLeader || handedOverTo !== null) return;
     if (leader !== null) return this.#openSession(new LeaderSession(leader, term));
     if (this.#session === null) return;
-    this.#noteUnreported();
+    this.#saveUnreported();
     this.#session = null;
-    this.#tombstones.leaderLost(now);
-    this.shares.forgetAnswers(out);
+    this.#tombstones.onLeaderLost(now);
+    this.shares.clearResponses(outbox);
     for (const lock of this.#locks.values()) {
       if (!lock.isKnown || lock.hold !== null) continue;
       lock.isKnown = false;
       lock.holder = null;
-      this.#change(lock, out);
+      this.#markChanged(lock, outbox);
     }
   }
 
   /**
-   * Held locks are reported first, because they lapse unless the new leader renews them in time. A release that a
+   * Held locks are reported first, because they expire unless the new leader renews them in time. A release that a
    * leader has acknowledged is in no later table, so it is not repeated.
    */
-  #openSession(talk: LeaderSession): void {
-    this.#noteUnreported();
-    this.#session = talk;
-    for (const lock of this.#held) talk.enqueue(lock);
-    for (const lock of this.#locks.values()) if (lock.hasWaiters) talk.enqueue(lock);
-    this.shares.requeue(talk);
-    for (const lock of this.#unreported) talk.enqueue(lock);
+  #openSession(session: LeaderSession): void {
+    this.#saveUnreported();
+    this.#session = session;
+    for (const lock of this.#held) session.enqueue(lock);
+    for (const lock of this.#locks.values()) if (lock.hasWaiters) session.enqueue(lock);
+    this.shares.requeue(session);
+    for (const lock of this.#unreported) session.enqueue(lock);
     this.#unreported.clear();
   }
 
-  #noteUnreported(): void {
-    for (const topic of this.#session?.unacknowledged ?? [])
-      if (topic instanceof LocalLock) this.#unreported.add(topic);
+  #saveUnreported(): void {
+    for (const item of this.#session?.unacknowledged ?? []) if (item instanceof LocalLock) this.#unreported.add(item);
   }
 
-  /** The talk with the leadership that began in that round; null: it is over. */
+  /** Returns the session with the leadership that began in the given round, or null if that leadership has ended. */
   #sessionFor(firstRound: number): LeaderSession | null {
-    const talk = this.#session;
-    if (talk === null || (talk.firstRound !== null && firstRound < talk.firstRound)) return null;
-    // It has led this term before, and another one in between.
-    if (talk.firstRound !== null && firstRound > talk.firstRound)
-      this.#openSession(new LeaderSession(talk.leader, talk.term));
+    const session = this.#session;
+    if (session === null || (session.firstRound !== null && firstRound < session.firstRound)) return null;
+    // The same node leads again in the same term, after handovers to another node and back.
+    if (session.firstRound !== null && firstRound > session.firstRound)
+      this.#openSession(new LeaderSession(session.leader, session.term));
     if (this.#session !== null) this.#session.firstRound = firstRound;
     return this.#session;
   }
 
-  #applyRow(row: LockUpdateRow, { heard }: LockUpdate, talk: LeaderSession, now: Now, out: LockOutbox): void {
-    const lock = this.#find(row.name);
-    const before = lock.news;
-    this.#confirm(lock, row, talk, now, out);
-    if (lock.applyUpdate(row, heard)) out.answered(lock.name);
-    if (lock.news !== before) this.#change(lock, out);
+  #applyRow(row: LockUpdateRow, update: LockUpdate, session: LeaderSession, now: Now, outbox: LockOutbox): void {
+    const lock = this.#getOrCreate(row.name);
+    const before = lock.visibleState;
+    this.#applyGrant(lock, row, session, now, outbox);
+    if (lock.applyUpdate(row, update.heard)) outbox.markAnswered(lock.name);
+    if (lock.visibleState !== before) this.#markChanged(lock, outbox);
     this.#tombstoneIfUnused(lock);
   }
 
-  /** The leader says whether this pod has the lock, and under which token. */
-  #confirm(
+  /** Applies a row that names this pod as the holder: it confirms an existing hold, or grants the lock. */
+  #applyGrant(
     lock: LocalLock,
     { token, seat, wanted }: LockUpdateRow,
-    talk: LeaderSession,
+    session: LeaderSession,
     now: Now,
-    out: LockOutbox,
+    outbox: LockOutbox,
   ): void {
     if (token === null) return;
     if (lock.hold !== null) {
       if (lock.token !== token) return;
-      const confirmed = { until: endOf(lock.hold), confirmedBy: talk, confirmedAfter: talk.renewals.count };
-      Object.assign(lock.hold, { ...confirmed, isWanted: wanted === true });
+      const confirmed = { until: expiryOf(lock.hold), confirmedBy: session, confirmedAfter: session.renewals.count };
+      Object.assign(lock.hold, { ...confirmed, isRevoking: wanted === true });
       return;
     }
-    const first = seat === undefined ? lock.first : this.shares.taker(lock.name, seat, talk);
-    // N7: a grant counts once. What was given back, or has lapsed, is said again.
+    const grantee = seat === undefined ? lock.firstWaiter : this.shares.granteeOf(lock.name, seat, session);
+    // A grant is accepted once (N7). If it is a duplicate, or no client can use it, the lock is reported as released.
     const isNew = lock.token === null || token > lock.token;
     if (isNew) lock.token = token;
-    if (!isNew || first === null || !this.#isEligible || lock.isBlocked(now)) {
-      if (isNew) lock.ended = { at: now.holderMs, confirmedBy: talk };
-      return talk.enqueue(lock);
+    if (!isNew || grantee === null || !this.#isEligible || lock.isBlocked(now)) {
+      if (isNew) lock.ended = { at: now.holderMs, confirmedBy: session };
+      return session.enqueue(lock);
     }
-    lock.acquire(first, wanted === true, talk, now);
+    lock.acquire(grantee, wanted === true, session, now);
     this.#tombstones.delete(lock);
     this.#held.add(lock);
-    talk.enqueueDeferred(lock);
-    out.event({ kind: "lockHeld", name: lock.name, token, waitedMs: now.monotonicMs - first.since });
+    session.enqueueDeferred(lock);
+    outbox.emit({ kind: "lockHeld", name: lock.name, token, waitedMs: now.monotonicMs - grantee.since });
   }
 
-  /** N1: what has lapsed never goes on. Its process may act until the deadline that it was told. */
-  #expire(now: Now, out: LockOutbox): void {
+  /** Ends the holds that have expired (N1). Their clients may still act until the deadlines that were issued. */
+  #expire(now: Now, outbox: LockOutbox): void {
     let next = Infinity;
     for (const lock of this.#held) {
       const { hold, token, name } = lock;
       if (hold === null || token === null) continue;
-      const end = endOf(hold);
+      const end = expiryOf(hold);
       if (now.holderMs < end) {
         next = Math.min(next, end);
         continue;
       }
-      if (hold.toldUntil !== null && hold.toldUntil > now.monotonicMs) {
-        lock.blockedUntil = hold.toldUntil;
+      if (hold.issuedDeadline !== null && hold.issuedDeadline > now.monotonicMs) {
+        lock.blockedUntil = hold.issuedDeadline;
         this.#blocked.add(lock);
         this.shares.requeue(this.#session, setOf(name));
       }
-      this.#end(lock, now, out);
-      out.event({ kind: "lockLapsed", name, token });
+      this.#end(lock, now, outbox);
+      outbox.emit({ kind: "lockLapsed", name, token });
     }
-    this.#lapseAt = next === Infinity ? null : holderMs(next);
+    this.#nextExpiry = next === Infinity ? null : holderMs(next);
   }
 
-  #end(lock: LocalLock, now: Now, out: LockOutbox): void {
+  #end(lock: LocalLock, now: Now, outbox: LockOutbox): void {
     if (lock.hold === null) return;
-    if (lock.hold.share !== null) out.changed(lock.hold.share.name);
+    if (lock.hold.share !== null) outbox.markChanged(lock.hold.share.name);
     lock.end(lock.hold, now);
     this.#held.delete(lock);
     this.#kept.delete(lock);
     this.#session?.enqueue(lock);
-    this.#change(lock, out);
+    this.#markChanged(lock, outbox);
     this.#tombstoneIfUnused(lock);
   }
 
@@ -379,5 +341,54 @@ export class LockMember {
     if (lock.hold !== null || lock.hasWaiters) return;
     this.#tombstones.add(lock);
     if (this.#session === null) this.#unreported.add(lock);
+  }
+}
+
+/**
+ * Locks that no local client holds or requests. They are retained for their tokens, so that a grant is not accepted
+ * twice (N7).
+ *
+ * A leader that has missed a release regards this pod as the holder until one TTL after its last update, which it may
+ * send up to one lease duration after it last received a message from this pod. Allowing for the drift of both clocks,
+ * that is less than two TTLs.
+ */
+class Tombstones {
+  readonly #ttlMs: number;
+  /** Oldest first. */
+  readonly #locks = new Set<LocalLock>();
+  /** When this member last lost its leader without knowing a successor, if ever. */
+  #leaderLostAt: HolderMs | null = null;
+
+  constructor(ttlMs: number) {
+    this.#ttlMs = ttlMs;
+  }
+
+  add(lock: LocalLock): void {
+    this.#locks.add(lock);
+  }
+
+  delete(lock: LocalLock): void {
+    this.#locks.delete(lock);
+  }
+
+  onLeaderLost(now: Now): void {
+    this.#leaderLostAt = now.holderMs;
+  }
+
+  /** Removes and returns the tombstones that are no longer needed. */
+  evictExpired(session: LeaderSession | null, now: Now): readonly LocalLock[] {
+    const evicted: LocalLock[] = [];
+    for (const lock of this.#locks) {
+      // The remaining tombstones are newer.
+      if (this.#isRetained(lock, now) || lock.isBlocked(now) || session?.isSynced(lock) === false) break;
+      this.#locks.delete(lock);
+      evicted.push(lock);
+    }
+    return evicted;
+  }
+
+  #isRetained({ ended }: LocalLock, now: Now): boolean {
+    if (ended === null) return false;
+    return now.holderMs - Math.max(ended.at, this.#leaderLostAt ?? ended.at) < 2 * this.#ttlMs;
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Drives the named locks of one life (src/lock-protocol): inputs in, effects out, and the timer for what time alone
- * changes. Nothing of it waits for a disk.
+ * Runs the named-lock state machine (src/lock-protocol) for one replica: it supplies inputs and the time, carries out
+ * the effects, and sets the timer for the next tick. Nothing here waits for a disk write.
  */
 import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
-import type { LocalHold, LockInput, LockStatus, ShareStatus, TableLine } from "../../lock-protocol/effect.ts";
+import type { LocalHold, LockInput, LockStatus, ShareStatus, LockListing } from "../../lock-protocol/effect.ts";
 import { LockStateMachine } from "../../lock-protocol/state-machine.ts";
 import type { LockMessage } from "../../lock-protocol/message.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -13,8 +13,8 @@ import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import { DeadlineTimer } from "../timers.ts";
 
-/** Of a thousand locks that are lost at once, the log names these. */
-const SOME = 8;
+/** Thousands of locks can expire together, so the log event lists only this many names. */
+const MAX_LOGGED_NAMES = 8;
 
 export interface NamedLockDriverOptions {
   readonly core: Core;
@@ -23,77 +23,78 @@ export interface NamedLockDriverOptions {
   readonly maxLocks: number;
   readonly clock: Clock;
   readonly send: (to: Member, message: LockMessage) => void;
-  /** An input for the core. */
+  /** Submits an input to the Raft core. */
   readonly offer: (input: Input) => boolean;
   readonly observe: (event: NodeEvent) => void;
-  /** Processes of this pod would hear something else of these locks than before. */
+  /** Called with the locks and shares whose status has changed for this pod's clients. */
   readonly changed: (names: readonly string[]) => void;
-  /** Somebody has the first answer about these. */
+  /** Called with the locks and shares for which a request has received its first response from the leader. */
   readonly answered: (names: readonly string[]) => void;
 }
 
 export class NamedLockDriver {
   readonly #options: NamedLockDriverOptions;
-  readonly #locks: LockStateMachine;
+  readonly #stateMachine: LockStateMachine;
   readonly #timer: DeadlineTimer;
 
   constructor(options: NamedLockDriverOptions) {
     const { core, self, timing, maxLocks, clock } = options;
     this.#options = options;
-    this.#locks = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() });
+    this.#stateMachine = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() });
     this.#timer = new DeadlineTimer(
       clock,
-      (now) => this.#locks.wakeAt(now),
+      (now) => this.#stateMachine.wakeAt(now),
       () => this.step({ kind: "look" }),
     );
   }
 
   step(input: LockInput, now = this.#options.clock.now()): void {
     const { send, offer, observe, changed, answered } = this.#options;
-    const effects = this.#locks.step(input, now);
+    const effects = this.#stateMachine.step(input, now);
     for (const { to, message } of effects.send) send(to, message);
     if (effects.reserve > 0) offer({ kind: "reserve", entries: effects.reserve });
-    const lapsed: string[] = [];
+    const expired: string[] = [];
     for (const event of effects.events) {
-      if (event.kind === "lockLapsed") lapsed.push(event.name);
+      if (event.kind === "lockLapsed") expired.push(event.name);
       else observe(event);
     }
-    if (lapsed.length > 0) observe({ kind: "locksLapsed", count: lapsed.length, names: lapsed.slice(0, SOME) });
+    if (expired.length > 0)
+      observe({ kind: "locksLapsed", count: expired.length, names: expired.slice(0, MAX_LOGGED_NAMES) });
     this.#timer.rearm(now);
     if (effects.changed.length > 0) changed(effects.changed);
     if (effects.answered.length > 0) answered(effects.answered);
   }
 
   issueStatus(name: string, client: string, now: Now): LockStatus {
-    return this.#locks.issueStatus(name, client, now);
+    return this.#stateMachine.issueStatus(name, client, now);
   }
 
   issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
-    return this.#locks.issueShareStatus(name, client, now);
+    return this.#stateMachine.issueShareStatus(name, client, now);
   }
 
   get holds(): readonly LocalHold[] {
-    return this.#locks.holds;
+    return this.#stateMachine.holds;
   }
 
   holdOf(name: string): LocalHold | null {
-    return this.#locks.holdOf(name);
+    return this.#stateMachine.holdOf(name);
   }
 
   holdsOf(name: string, client: string): readonly LocalHold[] {
-    return this.#locks.holdsOf(name, client);
+    return this.#stateMachine.holdsOf(name, client);
   }
 
   isRefused(name: string): boolean {
-    return this.#locks.isRefused(name);
+    return this.#stateMachine.isRefused(name);
   }
 
   get isIdle(): boolean {
-    return this.#locks.isIdle;
+    return this.#stateMachine.isIdle;
   }
 
-  table(now: Now): readonly TableLine[] | null {
-    return this.#locks.table(now);
+  table(now: Now): readonly LockListing[] | null {
+    return this.#stateMachine.table(now);
   }
 
   stop(): void {

@@ -93,7 +93,7 @@ export class PendingRequests {
     this.#driver = room;
     if (this.#isDraining) room?.step({ kind: "setEligible", eligible: false });
     for (const { name, client, wants, isSuspended } of this.#requests.values()) {
-      if (!isSuspended) room?.step({ kind: "ask", name, client, wants });
+      if (!isSuspended) room?.step({ kind: "request", name, client, wants });
     }
     this.notify([...names], "change");
   }
@@ -124,7 +124,8 @@ export class PendingRequests {
     this.#requests.set(key, ask);
     this.#schedule(ask, askedAt + WAITER_TIMEOUT_MS, askedAt);
     // Who has it asks often.
-    if (this.#driver?.holdOf(name)?.client !== client) this.#driver?.step({ kind: "ask", name, client, wants }, now);
+    if (this.#driver?.holdOf(name)?.client !== client)
+      this.#driver?.step({ kind: "request", name, client, wants }, now);
   }
 
   /** A question waits for its answer until the returned function is called, once. */
@@ -162,14 +163,14 @@ export class PendingRequests {
     if (ask === undefined) return;
     if (this.#holdsOf(ask).length === 0) this.#delete(ask);
     else if (readShareName(name) !== null) ask.wants = "look";
-    this.#driver?.step({ kind: "leave", name, client });
+    this.#driver?.step({ kind: "cancel", name, client });
   }
 
   /** The process that had it has stopped. One that asks for a share goes on to do so. */
   release({ name, askedAs, client, token }: LocalHold, keepMs: number): void {
     const ask = askedAs === name ? this.#requests.get(keyOf(name, client)) : undefined;
     if (ask !== undefined) this.#delete(ask);
-    this.#driver?.step({ kind: "giveBack", name, token, keepMs });
+    this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
   /**

@@ -123,10 +123,13 @@ export class NodeLocks implements NamedLocks {
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
     const hold = this.#asks.driver?.holdOf(name) ?? null;
     if (hold?.client !== (client ?? "")) {
-      throw new TenureError("not_holder", `this process does not have the lock "${name}"`);
+      throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
     }
     if (token !== null && token !== hold.token) {
-      throw new TenureError("not_holder", `token ${token} is not the one under which this process has "${name}"`);
+      throw new TenureError(
+        "not_holder",
+        `this client holds the lock "${name}" with token ${hold.token}, not ${token}`,
+      );
     }
     this.#asks.release(hold, keepMs);
   }

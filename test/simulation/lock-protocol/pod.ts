@@ -1,6 +1,6 @@
 /**
- * One pod of a lock world: a core and the named locks beside it, without the rest of the node, and processes that use
- * the locks. A sidecar can be killed while its processes go on.
+ * One pod of a LockWorld: a Raft core and the named-lock state machine, without the rest of the node, and the clients
+ * that use the locks. The sidecar can be killed while its clients keep running.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../../src/base/types.ts";
@@ -18,7 +18,7 @@ import { FOREVER, TIMING } from "../../support/timing.ts";
 import { Sharer } from "./sharer.ts";
 import { Worker } from "./worker.ts";
 
-interface Life {
+interface Sidecar {
   readonly core: Core;
   readonly locks: LockStateMachine;
 }
@@ -30,23 +30,23 @@ export class LockPod {
   readonly workers: readonly Worker[];
   readonly sharers: readonly Sharer[];
   #disk: Disk = { hardState: hardStateOf(0), entries: [], snapshot: null };
-  #life: Life | null = null;
-  /** The planned wake-up, as true time. */
+  #sidecar: Sidecar | null = null;
+  /** The next scheduled wake-up, in true time. */
   #wakeMs = Infinity;
 
   constructor(world: LockWorld, self: Member) {
-    const { chance } = world;
+    const { prng } = world;
     const { workers, sharers } = world.options;
     this.world = world;
     this.self = self;
     const drift = TIMING.clockDrift * world.options.drift;
-    this.clock = new MachineClock(0, chance.between(1_000, 100_000), 1 + chance.between(-drift, drift));
+    this.clock = new MachineClock(0, prng.between(1_000, 100_000), 1 + prng.between(-drift, drift));
     this.workers = Array.from({ length: workers }, (_, at) => new Worker(this, `${self.name}-${at}`));
     this.sharers = Array.from({ length: sharers }, (_, at) => new Sharer(this, `${self.name}-share-${at}`));
   }
 
   get isRunning(): boolean {
-    return this.#life !== null;
+    return this.#sidecar !== null;
   }
 
   get now(): Now {
@@ -55,12 +55,12 @@ export class LockPod {
   }
 
   get locks(): LockStateMachine {
-    assert(this.#life !== null, "a pod that runs has locks");
-    return this.#life.locks;
+    assert(this.#sidecar !== null, "the sidecar must be running");
+    return this.#sidecar.locks;
   }
 
   get leads(): boolean {
-    return this.#life !== null && this.#life.core.leadershipView().leads !== null;
+    return this.#sidecar !== null && this.#sidecar.core.leadershipView().leads !== null;
   }
 
   start(): void {
@@ -72,7 +72,7 @@ export class LockPod {
       self: this.self,
       timing: TIMING,
       priority: 0,
-      seed: this.world.chance.below(2 ** 31),
+      seed: this.world.prng.below(2 ** 31),
       base,
       tokenBase: 0,
       lock: base.lock,
@@ -82,68 +82,68 @@ export class LockPod {
       bootedAt: startedAt,
       groupLeaseEnd: FOREVER,
     });
-    this.#life = { core, locks: new LockStateMachine({ core, self: this.self, timing: TIMING, startedAt }) };
-    this.#sleep();
+    this.#sidecar = { core, locks: new LockStateMachine({ core, self: this.self, timing: TIMING, startedAt }) };
+    this.#scheduleWake();
   }
 
-  /** Calls back at that instant of this pod's clock. */
+  /** Runs the callback when this pod's monotonic clock reaches `at`. */
   whenMonotonic(at: MonotonicMs, callback: () => void): void {
     const { agenda } = this.world;
     agenda.at(Math.max(agenda.nowMs, this.clock.whenMonotonic(at, agenda.nowMs)), callback);
   }
 
-  /** The sidecar dies. What its processes were told, they go by. */
+  /** Kills the sidecar. Its clients keep acting until their issued deadlines. */
   kill(): void {
-    this.#life = null;
+    this.#sidecar = null;
     this.#wakeMs = Infinity;
   }
 
-  hear(from: Member, message: Message | LockMessage): void {
+  receive(from: Member, message: Message | LockMessage): void {
     switch (message.kind) {
       case "lockAsk":
       case "lockTell":
       case "lockTable":
-        return this.ask({ kind: "message", from, message });
+        return this.stepLocks({ kind: "message", from, message });
       default:
         return this.step({ kind: "message", from, message });
     }
   }
 
-  /** A step of the core, as the node makes it. */
+  /** Steps the Raft core and carries out its effects, as the node would. */
   step(input: Input): void {
-    const life = this.#life;
-    if (life === null) return;
-    const effects = life.core.step(input, this.now);
+    const sidecar = this.#sidecar;
+    if (sidecar === null) return;
+    const effects = sidecar.core.step(input, this.now);
     this.#disk = written(this.#disk, effects);
     for (const { to, message } of effects.send) this.world.send(this.self, to, message);
     const last = effects.persist?.entries.at(-1);
     if (last !== undefined) return this.step({ kind: "persisted", index: last.index, term: last.term });
-    this.ask({ kind: "look" });
+    this.stepLocks({ kind: "look" });
   }
 
-  /** A step of the locks. */
-  ask(input: LockInput): void {
-    if (this.#life === null) return;
-    const effects: LockEffects = this.#life.locks.step(input, this.now);
+  /** Steps the named-lock state machine and carries out its effects. */
+  stepLocks(input: LockInput): void {
+    if (this.#sidecar === null) return;
+    const effects: LockEffects = this.#sidecar.locks.step(input, this.now);
     for (const { to, message } of effects.send) this.world.send(this.self, to, message);
     if (effects.reserve > 0) this.step({ kind: "reserve", entries: effects.reserve });
     if (effects.changed.length > 0) {
       const changed = new Set(effects.changed);
-      for (const worker of this.workers) if (worker.waitsFor(changed)) worker.look();
+      for (const worker of this.workers) if (worker.waitsFor(changed)) worker.poll();
     }
-    this.#sleep();
+    this.#scheduleWake();
   }
 
-  #sleep(): void {
-    const life = this.#life;
-    if (life === null) return;
+  #scheduleWake(): void {
+    const sidecar = this.#sidecar;
+    if (sidecar === null) return;
     const { agenda } = this.world;
-    const ends = [life.core.wakeAt(this.now), life.locks.wakeAt(this.now) ?? Infinity];
+    const ends = [sidecar.core.wakeAt(this.now), sidecar.locks.wakeAt(this.now) ?? Infinity];
     const atMs = this.clock.whenMonotonic(Math.min(...ends), agenda.nowMs) + 0.001;
     if (atMs >= this.#wakeMs) return;
     this.#wakeMs = atMs;
     agenda.at(atMs, () => {
-      if (this.#life !== life || this.#wakeMs !== atMs) return;
+      if (this.#sidecar !== sidecar || this.#wakeMs !== atMs) return;
       this.#wakeMs = Infinity;
       this.step({ kind: "tick" });
     });

@@ -1,6 +1,6 @@
 /**
- * A process that uses named locks: it asks for one, works until it is done or its deadline comes, and gives back. It
- * may crash at work; then its pod gives the lock back when the last deadline that it was told has passed.
+ * A client that repeatedly acquires a named lock, works until it is done or reaches its deadline, and releases the
+ * lock. If it crashes, its pod releases the lock when the last issued deadline has passed.
  */
 import type { FencingToken, MonotonicMs } from "../../../src/base/types.ts";
 import type { LockPod } from "./pod.ts";
@@ -14,9 +14,9 @@ interface Work {
 export class Worker {
   readonly name: string;
   readonly pod: LockPod;
-  /** The lock that it wants or has; null: none. */
+  /** The lock that the client requests or holds, if any. */
   #lock: string | null = null;
-  #askedMs = 0;
+  #requestedAtMs = 0;
   #work: Work | null = null;
 
   constructor(pod: LockPod, name: string) {
@@ -28,34 +28,34 @@ export class Worker {
     return this.#lock !== null && this.#work === null && changed.has(this.#lock);
   }
 
-  /** How long it has waited, in true time; null: it does not. */
+  /** How long the client has waited for the lock, in true time, or null if it is not waiting for it. */
   waitedMs(lock: string): number | null {
-    return this.#lock === lock && this.#work === null ? this.pod.world.agenda.nowMs - this.#askedMs : null;
+    return this.#lock === lock && this.#work === null ? this.pod.world.agenda.nowMs - this.#requestedAtMs : null;
   }
 
-  /** Begins to want something, now and then. */
-  live(): void {
-    const { agenda, chance, options } = this.pod.world;
-    agenda.after(chance.exponential(options.idleMs), () => {
-      if (this.#lock !== null || !this.pod.isRunning) return this.live();
-      this.#lock = `lock-${chance.below(options.locks)}`;
-      this.#askedMs = agenda.nowMs;
-      this.#ask();
+  /** Requests a random lock after a random idle time. */
+  start(): void {
+    const { agenda, prng, options } = this.pod.world;
+    agenda.after(prng.exponential(options.idleMs), () => {
+      if (this.#lock !== null || !this.pod.isRunning) return this.start();
+      this.#lock = `lock-${prng.below(options.locks)}`;
+      this.#requestedAtMs = agenda.nowMs;
+      this.#request();
     });
   }
 
-  #ask(): void {
+  #request(): void {
     if (this.#lock === null || this.#work !== null) return;
     const { agenda, options } = this.pod.world;
-    // Its sidecar may have restarted since.
-    this.pod.ask({ kind: "ask", name: this.#lock, client: this.name, wants: "lock" });
-    agenda.after(options.pollMs, () => this.#ask());
-    this.look();
+    // The request is repeated, because the sidecar may have restarted.
+    this.pod.stepLocks({ kind: "request", name: this.#lock, client: this.name, wants: "lock" });
+    agenda.after(options.pollMs, () => this.#request());
+    this.poll();
   }
 
-  look(): void {
+  poll(): void {
     const { world, isRunning } = this.pod;
-    const { agenda, chance, options } = world;
+    const { agenda, prng, options } = world;
     if (this.#lock === null || !isRunning) return;
     const { isLeader, token, deadline } = this.pod.locks.issueStatus(this.#lock, this.name, this.pod.now);
     if (!isLeader || token === null || deadline === null) return;
@@ -63,32 +63,32 @@ export class Worker {
       if (token === this.#work.token) this.#work.deadline = deadline;
       return this.#act();
     }
-    this.#work = { token, deadline, endsMs: agenda.nowMs + chance.exponential(options.workMs) };
-    world.begins(this.#lock, this, token, agenda.nowMs - this.#askedMs);
+    this.#work = { token, deadline, endsMs: agenda.nowMs + prng.exponential(options.workMs) };
+    world.onAcquire(this.#lock, this, token, agenda.nowMs - this.#requestedAtMs);
     this.#act();
-    this.#workOn();
+    this.#continueWork();
   }
 
-  /** It acts until then, whatever becomes of its sidecar. */
+  /** The client may act until its deadline, whatever happens to its sidecar. */
   #act(): void {
     if (this.#lock === null || this.#work === null) return;
     const { world, clock } = this.pod;
-    world.acts(this.#lock, this, clock.whenMonotonic(this.#work.deadline, world.agenda.nowMs));
+    world.onDeadline(this.#lock, this, clock.whenMonotonic(this.#work.deadline, world.agenda.nowMs));
   }
 
-  #workOn(): void {
-    const { agenda, chance, options } = this.pod.world;
+  #continueWork(): void {
+    const { agenda, prng, options } = this.pod.world;
     const work = this.#work;
     if (work === null) return;
     const deadlineMs = this.pod.clock.whenMonotonic(work.deadline, agenda.nowMs);
-    const crashes = chance.happens(options.crashes);
+    const crashes = prng.happens(options.crashes);
     agenda.at(Math.min(deadlineMs, Math.max(agenda.nowMs, Math.min(work.endsMs, agenda.nowMs + 200))), () => {
       const isOver = agenda.nowMs >= deadlineMs || agenda.nowMs >= work.endsMs;
       if (!isOver) {
-        this.look();
-        return this.#workOn();
+        this.poll();
+        return this.#continueWork();
       }
-      // Who has crashed acts until its deadline, for all that others know.
+      // A crashed client must be assumed to act until its deadline.
       if (crashes && agenda.nowMs < deadlineMs) agenda.at(deadlineMs, () => this.#stop());
       else this.#stop();
     });
@@ -100,9 +100,9 @@ export class Worker {
     if (lock === null || work === null) return;
     this.#lock = null;
     this.#work = null;
-    world.stops(lock, this, work.token);
-    const keepMs = world.chance.happens(world.options.keeps) ? 300 : 0;
-    this.pod.ask({ kind: "giveBack", name: lock, token: work.token, keepMs });
-    this.live();
+    world.onStop(lock, this, work.token);
+    const keepMs = world.prng.happens(world.options.keeps) ? 300 : 0;
+    this.pod.stepLocks({ kind: "release", name: lock, token: work.token, keepMs });
+    this.start();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A small world for the rules of named locks: cores, tables and processes, on a simulated network and with clocks that
- * run wrong. It knows the true time, and sees at once when two processes act under one lock.
+ * A small deterministic simulation of the named-lock protocol: Raft cores, lock state machines and clients, on a lossy
+ * network and with drifting clocks. It knows the true time, and fails as soon as two clients act under one lock.
  */
 import { assert } from "../../../src/base/assert.ts";
 import type { FencingToken, Member } from "../../../src/base/types.ts";
@@ -17,25 +17,25 @@ export interface LockWorldOptions {
   readonly seed: number;
   readonly size: number;
   readonly workers: number;
-  /** Processes of each pod that ask for shares of one set. */
+  /** The number of clients per pod that request a share of one common set. */
   readonly sharers: number;
   readonly locks: number;
-  /** Means, in ms. */
+  /** Mean durations. */
   readonly idleMs: number;
   readonly workMs: number;
   readonly pollMs: number;
-  /** Parts of all works. */
+  /** The probabilities that a hold ends with a crash, and that it is released with a keep time. */
   readonly crashes: number;
   readonly keeps: number;
-  /** The part of the drift bound that clocks use. */
+  /** The fraction of the drift bound that the clocks use. */
   readonly drift: number;
-  /** The mean time between two faults; Infinity: none. */
+  /** The mean time between faults. Infinity disables them. */
   readonly faultsMs: number;
-  /** The part of messages that are lost. */
+  /** The probability that a message is lost. */
   readonly loss: number;
 }
 
-const CALM: LockWorldOptions = {
+const DEFAULTS: LockWorldOptions = {
   seed: 1,
   size: 3,
   workers: 3,
@@ -53,7 +53,7 @@ const CALM: LockWorldOptions = {
 
 type Program = Worker | Sharer;
 
-interface Acting {
+interface ActiveHold {
   readonly program: Program;
   readonly token: FencingToken;
   untilMs: number;
@@ -62,25 +62,24 @@ interface Acting {
 export class LockWorld {
   options: LockWorldOptions;
   readonly agenda = new Agenda(() => undefined);
-  readonly chance: Chance;
+  readonly prng: Chance;
   readonly pods: readonly LockPod[];
-  /** How often a lock had a new holder. */
-  changes = 0;
-  /** By how much longer somebody had waited than the process that got the lock, at most. */
+  acquisitions = 0;
+  /** The largest violation of FIFO order: how much longer a client had waited than the one that acquired the lock. */
   overtakenMs = 0;
-  readonly #acting = new Map<string, Acting>();
+  readonly #activeHolds = new Map<string, ActiveHold>();
   readonly #tokens = new Map<string, FencingToken>();
-  readonly #cuts = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
   readonly #arrivals = new Map<string, number>();
 
   constructor(options: Partial<LockWorldOptions>) {
-    this.options = { ...CALM, ...options };
+    this.options = { ...DEFAULTS, ...options };
     const { seed, size } = this.options;
-    this.chance = new Chance(seed);
+    this.prng = new Chance(seed);
     this.pods = Array.from({ length: size }, (_, at) => new LockPod(this, memberAt(at)));
     for (const pod of this.pods) pod.start();
-    for (const worker of this.workers) worker.live();
-    for (const { sharers } of this.pods) for (const sharer of sharers) sharer.live();
+    for (const worker of this.workers) worker.start();
+    for (const { sharers } of this.pods) for (const sharer of sharers) sharer.start();
     if (this.options.faultsMs < Infinity) this.#planFault();
   }
 
@@ -92,61 +91,61 @@ export class LockWorld {
     this.agenda.runUntil(this.agenda.nowMs + forMs);
   }
 
-  /** Messages of one sender to one receiver keep their order. */
+  /** Each link delivers messages in order. */
   send(from: Member, to: Member, message: Message | LockMessage): void {
-    const { chance, agenda, options } = this;
+    const { prng, agenda, options } = this;
     const link = `${from.id}>${to.id}`;
-    if (this.#cuts.has(link) || chance.happens(options.loss)) return;
-    const delayMs = chance.happens(0.01) ? chance.between(1, 100) : chance.between(0.1, 0.5);
+    if (this.#blockedLinks.has(link) || prng.happens(options.loss)) return;
+    const delayMs = prng.happens(0.01) ? prng.between(1, 100) : prng.between(0.1, 0.5);
     const atMs = Math.max(agenda.nowMs + delayMs, this.#arrivals.get(link) ?? 0);
     this.#arrivals.set(link, atMs);
-    agenda.at(atMs, () => this.pods.find(({ self }) => self.id === to.id)?.hear(from, message));
+    agenda.at(atMs, () => this.pods.find(({ self }) => self.id === to.id)?.receive(from, message));
   }
 
-  /** A process has got a lock. `waitedMs` is null where it does not stand in a line. */
-  begins(lock: string, program: Program, token: FencingToken, waitedMs: number | null): void {
+  /** Checks and records an acquisition. `waitedMs` is null for a partition, which has no wait queue. */
+  onAcquire(lock: string, program: Program, token: FencingToken, waitedMs: number | null): void {
     const { nowMs } = this.agenda;
-    const other = this.#acting.get(lock);
-    assert(other === undefined || other.untilMs <= nowMs, `${lock} has one holder at ${nowMs}`);
-    assert(token > (this.#tokens.get(lock) ?? 0), `tokens of ${lock} rise`);
+    const other = this.#activeHolds.get(lock);
+    assert(other === undefined || other.untilMs <= nowMs, `${lock} has two holders at ${nowMs}`);
+    assert(token > (this.#tokens.get(lock) ?? 0), `the token of ${lock} did not increase`);
     this.#tokens.set(lock, token);
-    this.changes += 1;
+    this.acquisitions += 1;
     for (const each of waitedMs === null ? [] : this.workers) {
       const overtakenMs = each === program ? 0 : (each.waitedMs(lock) ?? 0) - (waitedMs ?? 0);
       this.overtakenMs = Math.max(this.overtakenMs, overtakenMs);
     }
-    this.#acting.set(lock, { program, token, untilMs: nowMs });
+    this.#activeHolds.set(lock, { program, token, untilMs: nowMs });
   }
 
-  acts(lock: string, program: Program, untilMs: number): void {
-    const acting = this.#acting.get(lock);
-    assert(acting?.program === program, `nobody else has ${lock} meanwhile`);
-    acting.untilMs = Math.max(acting.untilMs, untilMs);
+  onDeadline(lock: string, program: Program, untilMs: number): void {
+    const hold = this.#activeHolds.get(lock);
+    assert(hold?.program === program, `a deadline for ${lock} was issued to a client that is not its holder`);
+    hold.untilMs = Math.max(hold.untilMs, untilMs);
   }
 
-  stops(lock: string, program: Program, token: FencingToken): void {
-    const acting = this.#acting.get(lock);
-    if (acting?.program === program && acting.token === token) this.#acting.delete(lock);
+  onStop(lock: string, program: Program, token: FencingToken): void {
+    const hold = this.#activeHolds.get(lock);
+    if (hold?.program === program && hold.token === token) this.#activeHolds.delete(lock);
   }
 
-  /** Locks that somebody has waited for so long, and that nobody has. */
-  forgotten(sinceMs: number): readonly string[] {
+  /** The locks that are free although a client has waited for longer than `sinceMs`. */
+  starvedLocks(sinceMs: number): readonly string[] {
     const names = Array.from({ length: this.options.locks }, (_, at) => `lock-${at}`);
     return names.filter((name) => {
-      const isFree = (this.#acting.get(name)?.untilMs ?? 0) <= this.agenda.nowMs;
+      const isFree = (this.#activeHolds.get(name)?.untilMs ?? 0) <= this.agenda.nowMs;
       return isFree && this.workers.some((worker) => (worker.waitedMs(name) ?? 0) > sinceMs);
     });
   }
 
-  /** From now on nothing happens to it. */
-  calm(): void {
+  /** Heals the network, restarts all sidecars and injects no further faults. */
+  endFaults(): void {
     this.options = { ...this.options, faultsMs: Infinity, loss: 0, crashes: 0 };
-    this.#cuts.clear();
+    this.#blockedLinks.clear();
     for (const pod of this.pods) if (!pod.isRunning) pod.start();
   }
 
   #planFault(): void {
-    this.agenda.after(this.chance.exponential(this.options.faultsMs), () => {
+    this.agenda.after(this.prng.exponential(this.options.faultsMs), () => {
       if (this.options.faultsMs === Infinity) return;
       this.#fault();
       this.#planFault();
@@ -154,26 +153,26 @@ export class LockWorld {
   }
 
   #fault(): void {
-    const { chance, agenda } = this;
-    const pod = chance.pick(this.pods);
-    const lastsMs = chance.magnitude(1, 8_000);
-    const kind = chance.pick(["kill", "resign", "cut", "cut one way"]);
+    const { prng, agenda } = this;
+    const pod = prng.pick(this.pods);
+    const durationMs = prng.magnitude(1, 8_000);
+    const kind = prng.pick(["kill", "resign", "partition", "partial partition"]);
     if (kind === "resign") {
       return this.pods.find(({ leads }) => leads)?.step({ kind: "resign", to: null, stopped: true });
     }
     if (kind === "kill") {
       if (!pod.isRunning) return;
       pod.kill();
-      return agenda.after(lastsMs, () => {
+      return agenda.after(durationMs, () => {
         if (!pod.isRunning) pod.start();
       });
     }
     const others = this.pods.filter((other) => other !== pod);
     const links = others.flatMap(({ self: { id } }) => [`${pod.self.id}>${id}`, `${id}>${pod.self.id}`]);
-    const cut = kind === "cut" ? links : links.slice(0, 1 + chance.below(2));
-    for (const link of cut) this.#cuts.add(link);
-    agenda.after(lastsMs, () => {
-      for (const link of cut) this.#cuts.delete(link);
+    const cut = kind === "partition" ? links : links.slice(0, 1 + prng.below(2));
+    for (const link of cut) this.#blockedLinks.add(link);
+    agenda.after(durationMs, () => {
+      for (const link of cut) this.#blockedLinks.delete(link);
     });
   }
 }

@@ -8,67 +8,67 @@ import { shareName } from "../../../src/lock-protocol/name.ts";
 import { decodeDiallerFrame } from "../../../src/transport/codec.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { H } from "../../support/timing.ts";
-import { askOf, LockBench, tellOf } from "./support/fixture.ts";
+import { reportOf, LockFixture, updateOf } from "./support/fixture.ts";
 
 const [HOLDER, LATECOMER] = [memberAt(1), memberAt(2)];
 const HELD = { held: true, token: fencingToken(5) };
 const RELEASED = { token: fencingToken(5) };
-const WAITS = { waitedMs: 0, looks: true };
+const WAITING = { waitedMs: 0, looks: true };
 
 const namesOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}-${at}`);
 
 /** A new leader whose table is full with the locks "held-0" and so on. It grants no other lock yet. */
 function fullLeader(waitUntilMs = 0) {
-  const bench = new LockBench({ leads: { waitUntil: monotonicMs(waitUntilMs) } }, 0);
+  const fixture = new LockFixture({ leads: { waitUntil: monotonicMs(waitUntilMs) } }, 0);
   let now = 0;
-  const tellsOf = (sent: readonly LockOutgoing[]): LockUpdate[] =>
+  const updatesOf = (sent: readonly LockOutgoing[]): LockUpdate[] =>
     sent.flatMap(({ to, message }) => (to.id === LATECOMER.id && message.kind === "lockTell" ? [message] : []));
   const send = (
     from: typeof HOLDER,
     names: readonly string[],
     state: Partial<LockReportRow>,
-    heard = 0,
+    ackedSeq = 0,
   ): LockUpdate[] => {
-    const rows = names.flatMap((name) => askOf(0, { name, ...state }).rows);
-    return tellsOf(bench.hear((now += 0.01), from, askOf(now, null, { rows, heard })));
+    const rows = names.flatMap((name) => reportOf(0, { name, ...state }).rows);
+    return updatesOf(fixture.receive((now += 0.01), from, reportOf(now, null, { rows, heard: ackedSeq })));
   };
   const held = namesOf("held", MAX_LOCKS);
   while (held.length > 0) send(HOLDER, held.splice(0, MAX_LOCK_ROWS), HELD);
-  return { send, runUntil: (atMs: number) => tellsOf(bench.step((now = atMs)).send) };
+  return { send, runUntil: (atMs: number) => updatesOf(fixture.step((now = atMs)).send) };
 }
 
-const rowsOf = (tells: readonly LockUpdate[]) => tells.flatMap(({ rows }) => rows);
+const rowsOf = (updates: readonly LockUpdate[]) => updates.flatMap(({ rows }) => rows);
 
 it("a member keeps the refusal of a share when the request is repeated", () => {
-  const bench = new LockBench();
-  const request = { kind: "ask", name: shareName("orders", 8), client: "a", wants: "lock" } as const;
-  bench.step(0, request);
-  bench.hear(1, HOLDER, tellOf(0, null, { number: 1, shares: [{ set: "orders/", of: null, refused: true }] }));
-  expect(bench.step(2, request).send).toEqual([]);
-  expect(bench.locks.issueShareStatus(request.name, "a", bench.now(2))?.reason).toBe("too-many-locks");
+  const fixture = new LockFixture();
+  const request = { kind: "request", name: shareName("orders", 8), client: "a", wants: "lock" } as const;
+  fixture.step(0, request);
+  fixture.receive(1, HOLDER, updateOf(0, null, { number: 1, shares: [{ set: "orders/", of: null, refused: true }] }));
+  expect(fixture.step(2, request).send).toEqual([]);
+  expect(fixture.locks.issueShareStatus(request.name, "a", fixture.now(2))?.reason).toBe("too-many-locks");
 });
 
 describe("a leader with a full table", () => {
   it("refuses a request that it admitted before it had learned of all held locks", () => {
     const { send, runUntil } = fullLeader();
     send(HOLDER, ["held-0"], RELEASED);
-    expect(rowsOf(send(LATECOMER, ["x"], WAITS))).toEqual([]);
+    expect(rowsOf(send(LATECOMER, ["x"], WAITING))).toEqual([]);
     send(HOLDER, ["reported-late"], HELD);
     expect(rowsOf([...runUntil(H), ...send(LATECOMER, [], {})])).toMatchObject([{ name: "x", refused: true }]);
   });
 
   it("sends refusals in messages that the receiver accepts, however many have accumulated", () => {
     const { send, runUntil } = fullLeader(H);
-    for (const prefix of ["a", "b", "c"]) send(LATECOMER, namesOf(prefix, MAX_LOCK_ROWS), WAITS);
-    const tells = runUntil(H);
-    for (const tell of tells) expect(decodeDiallerFrame(Buffer.from(JSON.stringify(tell))).kind).toBe("lockTell");
-    expect(rowsOf(tells).filter(({ refused }) => refused)).toHaveLength(3 * MAX_LOCK_ROWS);
+    for (const prefix of ["a", "b", "c"]) send(LATECOMER, namesOf(prefix, MAX_LOCK_ROWS), WAITING);
+    const updates = runUntil(H);
+    for (const update of updates) expect(decodeDiallerFrame(Buffer.from(JSON.stringify(update))).kind).toBe("lockTell");
+    expect(rowsOf(updates).filter(({ refused }) => refused)).toHaveLength(3 * MAX_LOCK_ROWS);
   });
 
   it("repeats a refusal until it is acknowledged", () => {
     const { send, runUntil } = fullLeader();
-    expect(rowsOf(send(LATECOMER, ["x"], WAITS))).toMatchObject([{ name: "x", refused: true }]);
+    expect(rowsOf(send(LATECOMER, ["x"], WAITING))).toMatchObject([{ name: "x", refused: true }]);
     runUntil(3 * H);
     const repeated = send(LATECOMER, [], {});
     expect(rowsOf(repeated)).toMatchObject([{ name: "x", refused: true }]);
@@ -79,23 +79,23 @@ describe("a leader with a full table", () => {
 
   it("does not send a refusal once the repeated request has been admitted", () => {
     const { send, runUntil } = fullLeader(H);
-    send(LATECOMER, ["x"], WAITS);
+    send(LATECOMER, ["x"], WAITING);
     send(HOLDER, ["held-0"], RELEASED);
-    send(LATECOMER, ["x"], WAITS);
+    send(LATECOMER, ["x"], WAITING);
     send(HOLDER, ["x"], HELD);
     expect(rowsOf(runUntil(H))).toMatchObject([{ name: "x", refused: false, holder: HOLDER.name }]);
   });
 
-  it("refuses a recently released lock whose place has been taken", () => {
+  it("refuses a recently released lock whose capacity has been used by another", () => {
     const { send } = fullLeader();
     send(HOLDER, ["held-0"], RELEASED);
-    send(HOLDER, ["other"], WAITS);
-    expect(rowsOf(send(LATECOMER, ["held-0"], WAITS))).toMatchObject([{ name: "held-0", refused: true }]);
+    send(HOLDER, ["other"], WAITING);
+    expect(rowsOf(send(LATECOMER, ["held-0"], WAITING))).toMatchObject([{ name: "held-0", refused: true }]);
   });
 
   it("admits a waiter for a held lock, and does not refuse a release", () => {
     const { send } = fullLeader();
-    expect(rowsOf(send(LATECOMER, ["held-0"], WAITS))).toMatchObject([{ refused: false, holder: HOLDER.name }]);
+    expect(rowsOf(send(LATECOMER, ["held-0"], WAITING))).toMatchObject([{ refused: false, holder: HOLDER.name }]);
     expect(rowsOf(send(LATECOMER, ["x"], RELEASED))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** A share as the pod of its process knows it. */
+/** The member's side of shares. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing, ShareStatus } from "../../../src/lock-protocol/effect.ts";
@@ -6,107 +6,114 @@ import type { LockUpdate, LockUpdateRow, ShareReportRow } from "../../../src/loc
 import { shareName } from "../../../src/lock-protocol/name.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { D } from "../../support/timing.ts";
-import { L, LockBench, S, tellOf } from "./support/fixture.ts";
+import { USABLE_TTL, LockFixture, TTL, updateOf } from "./support/fixture.ts";
 
 const LEADER = memberAt(1);
 const NAME = shareName("orders", 8);
-const SEAT = { client: "a", of: 8 };
+const ASSIGNEE = { client: "a", of: 8 };
 const SET = { set: "orders/", of: 8, refused: false };
 
 class Pod {
-  readonly bench = new LockBench();
-  #number = 0;
+  readonly fixture = new LockFixture();
+  #seq = 0;
 
   constructor() {
-    this.bench.step(0, { kind: "ask", name: NAME, client: "a", wants: "lock" });
+    this.fixture.step(0, { kind: "request", name: NAME, client: "a", wants: "lock" });
   }
 
-  /** The leader answers what was said a moment before. */
-  hear(
+  /** Delivers an update that echoes a timestamp from 1 ms earlier. */
+  receive(
     atMs: number,
     rows: readonly Partial<LockUpdateRow>[],
     changes: Partial<LockUpdate> = {},
   ): readonly LockOutgoing[] {
-    this.#number += 1;
-    const all = rows.flatMap((row) => tellOf(0, { holder: "m0", seat: SEAT, ...row }).rows);
-    const news = { rows: all, number: this.#number, since: this.#number - 1, ...changes };
-    return this.bench.hear(atMs, LEADER, tellOf(atMs - 1, null, news));
+    this.#seq += 1;
+    const all = rows.flatMap((row) => updateOf(0, { holder: "m0", seat: ASSIGNEE, ...row }).rows);
+    const payload = { rows: all, number: this.#seq, since: this.#seq - 1, ...changes };
+    return this.fixture.receive(atMs, LEADER, updateOf(atMs - 1, null, payload));
   }
 
-  tell(atMs: number, client = "a"): ShareStatus | null {
-    return this.bench.locks.issueShareStatus(NAME, client, this.bench.now(atMs));
+  status(atMs: number, client = "a"): ShareStatus | null {
+    return this.fixture.locks.issueShareStatus(NAME, client, this.fixture.now(atMs));
   }
 }
 
-const saidBy = (sent: readonly LockOutgoing[]): readonly ShareReportRow[] =>
+const shareRowsOf = (sent: readonly LockOutgoing[]): readonly ShareReportRow[] =>
   sent.flatMap(({ message }) => (message.kind === "lockAsk" ? (message.shares ?? []) : []));
 
 describe("a share", () => {
-  it("is one row, whatever its size, and is said again to a new leader", () => {
-    const bench = new LockBench();
-    const asks = { kind: "ask", name: shareName("orders", 1_024), client: "a", wants: "lock" } as const;
-    expect(saidBy(bench.step(0, asks).send)).toEqual([{ set: "orders/", client: "a", of: 1_024, waitedMs: 0 }]);
-    bench.become({ leader: memberAt(2) });
-    expect(saidBy(bench.step(10).send)).toEqual([{ set: "orders/", client: "a", of: 1_024, waitedMs: 10 }]);
+  it("is reported as one row, whatever its size, and again to a new leader", () => {
+    const fixture = new LockFixture();
+    const request = { kind: "request", name: shareName("orders", 1_024), client: "a", wants: "lock" } as const;
+    expect(shareRowsOf(fixture.step(0, request).send)).toEqual([
+      { set: "orders/", client: "a", of: 1_024, waitedMs: 0 },
+    ]);
+    fixture.setView({ leader: memberAt(2) });
+    expect(shareRowsOf(fixture.step(10).send)).toEqual([{ set: "orders/", client: "a", of: 1_024, waitedMs: 10 }]);
   });
 
-  it("has what its process got, and one deadline for all", () => {
+  it("lists the client's partitions with one deadline for all", () => {
     const pod = new Pod();
-    expect(pod.tell(1)).toMatchObject({ isAnswered: false, reason: "unknown" });
+    expect(pod.status(1)).toMatchObject({ isAnswered: false, reason: "unknown" });
     const rows = [
       { name: "orders/1", token: fencingToken(5) },
       { name: "orders/2", token: fencingToken(6), wanted: true as const },
     ];
-    pod.hear(11, rows, { shares: [SET] });
-    expect(pod.tell(20)).toEqual({
+    pod.receive(11, rows, { shares: [SET] });
+    expect(pod.status(20)).toEqual({
       locks: [
         { name: "orders/1", token: 5, wanted: false },
         { name: "orders/2", token: 6, wanted: true },
       ],
-      remainingMs: L - 10,
-      deadline: 10 + L,
+      remainingMs: USABLE_TTL - 10,
+      deadline: 10 + USABLE_TTL,
       reason: "holder",
       isAnswered: true,
     });
-    expect(pod.tell(20, "b")).toBeNull();
-    expect(pod.bench.locks.holds).toMatchObject([{ askedAs: NAME, toldUntil: 10 + L }, { askedAs: NAME }]);
+    expect(pod.status(20, "b")).toBeNull();
+    expect(pod.fixture.locks.holds).toMatchObject([
+      { askedAs: NAME, issuedDeadline: 10 + USABLE_TTL },
+      { askedAs: NAME },
+    ]);
   });
 
-  it("gives back at once what comes for a process that has left, and says again that it has", () => {
+  it("releases a grant for a cancelled request, and reports the cancellation again", () => {
     const pod = new Pod();
-    pod.hear(2, [], { shares: [SET] });
-    pod.bench.step(5, { kind: "leave", name: NAME, client: "a" });
-    // The leader falls silent, and comes back.
-    pod.bench.become({ leader: null });
-    pod.bench.step(6);
-    pod.bench.become({ leader: LEADER });
-    expect(saidBy(pod.bench.step(7).send)).toEqual([]);
-    const sent = pod.hear(11, [{ name: "orders/1", token: fencingToken(5) }]);
-    expect(saidBy(sent)).toEqual([{ set: "orders/", client: "a", of: 8, waitedMs: null }]);
-    expect(pod.tell(12)?.locks ?? []).toEqual([]);
-    expect(pod.bench.locks.holds).toEqual([]);
+    pod.receive(2, [], { shares: [SET] });
+    pod.fixture.step(5, { kind: "cancel", name: NAME, client: "a" });
+    // The member loses its leader, and finds it again.
+    pod.fixture.setView({ leader: null });
+    pod.fixture.step(6);
+    pod.fixture.setView({ leader: LEADER });
+    expect(shareRowsOf(pod.fixture.step(7).send)).toEqual([]);
+    const sent = pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }]);
+    expect(shareRowsOf(sent)).toEqual([{ set: "orders/", client: "a", of: 8, waitedMs: null }]);
+    expect(pod.status(12)?.locks ?? []).toEqual([]);
+    expect(pod.fixture.locks.holds).toEqual([]);
   });
 
-  it("has a lock once, also one that it had before", () => {
+  it("lists a partition once after it was released and granted again", () => {
     const pod = new Pod();
-    pod.hear(11, [{ name: "orders/1", token: fencingToken(5) }], { shares: [SET] });
-    pod.bench.step(20, { kind: "giveBack", name: "orders/1", token: fencingToken(5), keepMs: 0 });
+    pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }], { shares: [SET] });
+    pod.fixture.step(20, { kind: "release", name: "orders/1", token: fencingToken(5), keepMs: 0 });
     const again = { name: "orders/1", token: fencingToken(6) };
-    for (let atMs = 40; atMs < 2 * S; atMs += D / 4) {
-      pod.hear(atMs, [again]);
-      pod.bench.step(atMs + 1);
-      expect(pod.tell(atMs + 2)?.locks).toEqual([{ name: "orders/1", token: 6, wanted: false }]);
+    for (let atMs = 40; atMs < 2 * TTL; atMs += D / 4) {
+      pod.receive(atMs, [again]);
+      pod.fixture.step(atMs + 1);
+      expect(pod.status(atMs + 2)?.locks).toEqual([{ name: "orders/1", token: 6, wanted: false }]);
     }
   });
 
-  it("gets nothing while its process may still act under a lock that has lapsed", () => {
+  it("accepts no partitions while the client may still act under an expired one", () => {
     const pod = new Pod();
-    pod.hear(11, [{ name: "orders/1", token: fencingToken(5) }], { shares: [SET] });
-    pod.tell(20);
-    // The machine has slept: the holder clock is ahead, and the deadline is not over by CLOCK_MONOTONIC.
-    const asleep = { monotonicMs: monotonicMs(100), holderMs: holderMs(L + 100) };
-    expect(saidBy(pod.bench.locks.step({ kind: "look" }, asleep).send)).toMatchObject([{ waitedMs: null }]);
-    const awake = { monotonicMs: monotonicMs(L + 20), holderMs: holderMs(2 * L + 20) };
-    expect(saidBy(pod.bench.locks.step({ kind: "look" }, awake).send)).toMatchObject([{ waitedMs: L + 20 }]);
+    pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }], { shares: [SET] });
+    pod.status(20);
+    // After a suspend, the holder clock is ahead, but the deadline has not passed on CLOCK_MONOTONIC.
+    const asleep = { monotonicMs: monotonicMs(100), holderMs: holderMs(USABLE_TTL + 100) };
+    expect(shareRowsOf(pod.fixture.locks.step({ kind: "look" }, asleep).send)).toMatchObject([{ waitedMs: null }]);
+    const awake = { monotonicMs: monotonicMs(USABLE_TTL + 20), holderMs: holderMs(2 * USABLE_TTL + 20) };
+    expect(shareRowsOf(pod.fixture.locks.step({ kind: "look" }, awake).send)).toMatchObject([
+      { waitedMs: USABLE_TTL + 20 },
+    ]);
   });
 });

@@ -1,269 +1,279 @@
-/** The member's side of the rules of named locks. */
+/** The member's side of the named-lock rules (docs/internals/named-locks.md). */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, term } from "../../../src/base/types.ts";
 import type { LockReport, LockMessage } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
-import { L, LIFE, LockBench, S, tellOf } from "./support/fixture.ts";
+import { USABLE_TTL, BOOT_ID, LockFixture, TTL, updateOf } from "./support/fixture.ts";
 import { D, H } from "../../support/timing.ts";
 
 const LEADER = memberAt(1);
 const TOKEN = fencingToken(1_011);
-const GIVEN = { token: TOKEN, holder: "m0" };
+const GRANT = { token: TOKEN, holder: "m0" };
 
-/** Process "a" of this pod has asked at 0, and got the lock a moment later. */
-function holding(): LockBench {
-  const bench = new LockBench();
-  bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-  bench.hear(1, LEADER, tellOf(0, GIVEN));
-  return bench;
+/** The client "a" has requested the lock at time 0, and acquired it 1 ms later. */
+function holding(): LockFixture {
+  const fixture = new LockFixture();
+  fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+  fixture.receive(1, LEADER, updateOf(0, GRANT));
+  return fixture;
 }
 
-function asked(sent: readonly { readonly message: LockMessage }[]): readonly LockReport[] {
+function reportsOf(sent: readonly { readonly message: LockMessage }[]): readonly LockReport[] {
   return sent.flatMap(({ message }) => (message.kind === "lockAsk" ? [message] : []));
 }
 
 describe("a hold", () => {
-  it("N1: counts from the word that the leader answers, and ends by itself", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.hear(300, LEADER, tellOf(0, GIVEN));
-    expect(bench.holds(L - 1)).toBe(true);
-    expect(bench.holds(L)).toBe(false);
+  it("expires one TTL after the origin timestamp that the update echoes (N1)", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.receive(300, LEADER, updateOf(0, GRANT));
+    expect(fixture.holds(USABLE_TTL - 1)).toBe(true);
+    expect(fixture.holds(USABLE_TTL)).toBe(false);
   });
 
-  it("N1: that has lapsed never goes on", () => {
-    const bench = holding();
-    // The answer comes at once, and the process has slept meanwhile.
-    const { events } = bench.step(L + 5, {
+  it("is not resumed after it has expired (N1)", () => {
+    const fixture = holding();
+    // The renewal was sent in time, but the process was paused until after the expiry.
+    const { events } = fixture.step(USABLE_TTL + 5, {
       kind: "message",
       from: LEADER,
-      message: tellOf(L - 5, null, { number: 1, since: 1 }),
+      message: updateOf(USABLE_TTL - 5, null, { number: 1, since: 1 }),
     });
     expect(events).toEqual([{ kind: "lockLapsed", name: "x", token: TOKEN }]);
-    expect(bench.holds(L + 6)).toBe(false);
+    expect(fixture.holds(USABLE_TTL + 6)).toBe(false);
   });
 
-  it("N1: that lapsed is not followed by another one while its process may act", () => {
-    const bench = holding();
-    bench.step(2, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    bench.holds(5);
-    // The machine has slept: the holder clock is ahead, and the deadline of "a" is not over by its own.
-    const asleep = { monotonicMs: bench.now(100).monotonicMs, holderMs: holderMs(L + 100) };
-    const said = asked(bench.locks.step({ kind: "look" }, asleep).send);
-    expect(said[0]?.rows).toMatchObject([{ held: false, token: TOKEN, waitedMs: null }]);
-    const awake = { monotonicMs: bench.now(L + 1).monotonicMs, holderMs: holderMs(2 * L + 1) };
-    expect(asked(bench.locks.step({ kind: "look" }, awake).send)[0]?.rows).toMatchObject([{ waitedMs: L - 1 }]);
+  it("blocks the lock after its expiry until the issued deadline has passed (N1)", () => {
+    const fixture = holding();
+    fixture.step(2, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.holds(5);
+    // After a suspend, the holder clock is ahead, but the deadline of "a" has not passed on CLOCK_MONOTONIC.
+    const asleep = { monotonicMs: fixture.now(100).monotonicMs, holderMs: holderMs(USABLE_TTL + 100) };
+    const reports = reportsOf(fixture.locks.step({ kind: "look" }, asleep).send);
+    expect(reports[0]?.rows).toMatchObject([{ held: false, token: TOKEN, waitedMs: null }]);
+    const awake = { monotonicMs: fixture.now(USABLE_TTL + 1).monotonicMs, holderMs: holderMs(2 * USABLE_TTL + 1) };
+    expect(reportsOf(fixture.locks.step({ kind: "look" }, awake).send)[0]?.rows).toMatchObject([
+      { waitedMs: USABLE_TTL - 1 },
+    ]);
   });
 
-  it("N6: is prolonged by the leadership that has confirmed it", () => {
-    const bench = holding();
-    bench.hear(1_001, LEADER, tellOf(1_000, null, { number: 1, since: 1 }));
-    expect(bench.holds(1_000 + L - 1)).toBe(true);
+  it("is renewed by the leadership that has confirmed it (N6)", () => {
+    const fixture = holding();
+    fixture.receive(1_001, LEADER, updateOf(1_000, null, { number: 1, since: 1 }));
+    expect(fixture.holds(1_000 + USABLE_TTL - 1)).toBe(true);
   });
 
-  it("N6: is not prolonged by another leader before that one has named it", () => {
-    const bench = holding();
-    bench.become({ leader: memberAt(2), term: term(4), round: 1 });
-    bench.step(1_000);
-    const tell = { term: term(4), firstRound: 1 };
-    bench.hear(1_001, memberAt(2), tellOf(1_000, null, tell));
-    expect(bench.holds(L)).toBe(false);
+  it("is not renewed by a new leader that has not confirmed it (N6)", () => {
+    const fixture = holding();
+    fixture.setView({ leader: memberAt(2), term: term(4), round: 1 });
+    fixture.step(1_000);
+    const update = { term: term(4), firstRound: 1 };
+    fixture.receive(1_001, memberAt(2), updateOf(1_000, null, update));
+    expect(fixture.holds(USABLE_TTL)).toBe(false);
   });
 
-  it("N6: is prolonged by another leader that names it", () => {
-    const bench = holding();
-    bench.become({ leader: memberAt(2), term: term(4), round: 1 });
-    bench.step(1_000);
-    bench.hear(1_001, memberAt(2), tellOf(1_000, GIVEN, { term: term(4) }));
-    expect(bench.holds(1_000 + L - 1)).toBe(true);
+  it("is renewed by a new leader that confirms it (N6)", () => {
+    const fixture = holding();
+    fixture.setView({ leader: memberAt(2), term: term(4), round: 1 });
+    fixture.step(1_000);
+    fixture.receive(1_001, memberAt(2), updateOf(1_000, GRANT, { term: term(4) }));
+    expect(fixture.holds(1_000 + USABLE_TTL - 1)).toBe(true);
   });
 
-  it("N6: is not prolonged by a leader that leads the same term again", () => {
-    const bench = holding();
-    bench.hear(1_001, LEADER, tellOf(1_000, null, { firstRound: 9 }));
-    expect(bench.holds(L)).toBe(false);
+  it("is not renewed by a later leadership of the same node and term (N6)", () => {
+    const fixture = holding();
+    fixture.receive(1_001, LEADER, updateOf(1_000, null, { firstRound: 9 }));
+    expect(fixture.holds(USABLE_TTL)).toBe(false);
   });
 
-  it("N5: may last longer than this voter's promises, and it tells the next leader what it has heard of that", () => {
-    const bench = new LockBench();
-    bench.step(0);
+  it("may outlast this voter's promises, so an announced grace period is reported to the next leader (N5)", () => {
+    const fixture = new LockFixture();
+    fixture.step(0);
     const promised = (atMs: number, leader: number): number | undefined => {
-      bench.become({ leader: memberAt(leader), term: term(leader + 2) });
-      return asked(bench.step(atMs, { kind: "ask", name: `${leader}`, client: "a", wants: "look" }).send)[0]
+      fixture.setView({ leader: memberAt(leader), term: term(leader + 2) });
+      return reportsOf(fixture.step(atMs, { kind: "request", name: `${leader}`, client: "a", wants: "look" }).send)[0]
         ?.promisedMs;
     };
     const closedMs = 90_000;
-    bench.hear(10, LEADER, tellOf(9, null, { closedMs }));
-    // To the leader itself it says what it knows by itself.
-    expect(promised(H, 1)).toBe(S - D - H);
+    fixture.receive(10, LEADER, updateOf(9, null, { closedMs }));
+    // The leader that made the announcement is sent only the voter's own bound.
+    expect(promised(H, 1)).toBe(TTL - D - H);
     expect(promised(1_010, 2)).toBe(closedMs - 1_000);
-    bench.hear(1_020, memberAt(2), tellOf(1_019, null, { term: term(4), closedMs: 0 }));
+    fixture.receive(1_020, memberAt(2), updateOf(1_019, null, { term: term(4), closedMs: 0 }));
     expect(promised(2_010, 3)).toBe(closedMs - 2_000);
   });
 
-  it("N7: is not brought back by a late answer", () => {
-    const bench = holding();
-    bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 0 });
-    bench.step(20, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    bench.hear(30, LEADER, tellOf(0, GIVEN, { number: 2, since: 1 }));
-    expect(bench.holds(31, "b")).toBe(false);
+  it("is not revived by a delayed update (N7)", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    fixture.step(20, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.receive(30, LEADER, updateOf(0, GRANT, { number: 2, since: 1 }));
+    expect(fixture.holds(31, "b")).toBe(false);
   });
 
-  it("N7: is remembered while a leader that did not hear of its end may believe in it", () => {
-    const bench = holding();
-    bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 0 });
-    bench.become({ leader: null });
-    bench.step(2_000);
-    const backAt = 2_000 + S + D;
-    bench.step(backAt - 1);
-    bench.become({ leader: LEADER });
-    bench.step(backAt, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    bench.hear(backAt + 1, LEADER, tellOf(backAt, GIVEN));
-    expect(bench.holds(backAt + 2, "b")).toBe(false);
+  it("leaves a tombstone for as long as a leader that missed the release may repeat the grant (N7)", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    fixture.setView({ leader: null });
+    fixture.step(2_000);
+    const backAt = 2_000 + TTL + D;
+    fixture.step(backAt - 1);
+    fixture.setView({ leader: LEADER });
+    fixture.step(backAt, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.receive(backAt + 1, LEADER, updateOf(backAt, GRANT));
+    expect(fixture.holds(backAt + 2, "b")).toBe(false);
   });
 
-  it("N7: is remembered for S, so that its token counts once", () => {
-    const bench = holding();
-    const back = asked(bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 0 }).send);
-    expect(back[0]?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true }]);
-    bench.hear(11, LEADER, tellOf(10, { holder: null }, { number: 2, since: 1 }));
-    const [again] = asked(bench.step(10 + S - 1, { kind: "ask", name: "x", client: "a", wants: "lock" }).send);
+  it("leaves its token in the member's reports for one TTL (N7)", () => {
+    const fixture = holding();
+    const release = reportsOf(fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
+    expect(release[0]?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true }]);
+    fixture.receive(11, LEADER, updateOf(10, { holder: null }, { number: 2, since: 1 }));
+    const [again] = reportsOf(
+      fixture.step(10 + TTL - 1, { kind: "request", name: "x", client: "a", wants: "lock" }).send,
+    );
     expect(again?.rows).toMatchObject([{ token: TOKEN }]);
   });
 
-  it("N8: does not come from an answer to an earlier process", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.hear(1, LEADER, tellOf(0, GIVEN, { word: { life: LIFE + 1, at: holderMs(0) } }));
-    expect(bench.holds(2)).toBe(false);
+  it("is not created by an update for an earlier sidecar process (N8)", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.receive(1, LEADER, updateOf(0, GRANT, { word: { life: BOOT_ID + 1, at: holderMs(0) } }));
+    expect(fixture.holds(2)).toBe(false);
   });
 
-  it("is given back by its own token alone", () => {
-    const bench = holding();
-    bench.step(10, { kind: "giveBack", name: "x", token: fencingToken(TOKEN - 1), keepMs: 0 });
-    expect(bench.holds(11)).toBe(true);
+  it("is not released by an older token", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: fencingToken(TOKEN - 1), keepMs: 0 });
+    expect(fixture.holds(11)).toBe(true);
   });
 
-  it("is of one process", () => {
-    const bench = holding();
-    bench.step(5, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    expect(bench.locks.issueStatus("x", "b", bench.now(6))).toMatchObject({
+  it("belongs to one client", () => {
+    const fixture = holding();
+    fixture.step(5, { kind: "request", name: "x", client: "b", wants: "lock" });
+    expect(fixture.locks.issueStatus("x", "b", fixture.now(6))).toMatchObject({
       isLeader: false,
       reason: "other-process",
       client: "a",
       isAnswered: true,
     });
-    expect(bench.locks.holds).toEqual([
-      { name: "x", askedAs: "x", token: TOKEN, client: "a", toldUntil: null, isDraining: false },
+    expect(fixture.locks.holds).toEqual([
+      { name: "x", askedAs: "x", token: TOKEN, client: "a", issuedDeadline: null, isDraining: false },
     ]);
   });
 });
 
-describe("a lock that is kept", () => {
-  it("is nobody's, and is given back when the time is over", () => {
-    const bench = holding();
-    bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 500 });
-    expect(bench.locks.issueStatus("x", "a", bench.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
-    expect(bench.locks.wakeAt(bench.now(11))).toBe(510);
-    expect(asked(bench.step(510).send)[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 0 }]);
+describe("a lock with a keep time", () => {
+  it("has no holder, and is released when the keep time ends", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 500 });
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
+    expect(fixture.locks.wakeAt(fixture.now(11))).toBe(510);
+    expect(reportsOf(fixture.step(510).send)[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 0 }]);
   });
 
-  it("is left to the leader by a pod that stops", () => {
-    const bench = holding();
-    bench.step(10, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 500 });
-    const said = asked(bench.step(110, { kind: "stop" }).send);
-    expect(said[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 400 }]);
-    expect(bench.locks.isIdle).toBe(false);
-    bench.hear(111, LEADER, tellOf(110, { holder: "m0" }, { number: 2, since: 1 }));
-    expect(bench.locks.isIdle).toBe(true);
+  it("is handed over to the leader when the pod stops", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 500 });
+    const reports = reportsOf(fixture.step(110, { kind: "stop" }).send);
+    expect(reports[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 400 }]);
+    expect(fixture.locks.isIdle).toBe(false);
+    fixture.receive(111, LEADER, updateOf(110, { holder: "m0" }, { number: 2, since: 1 }));
+    expect(fixture.locks.isIdle).toBe(true);
   });
 });
 
-describe("who asks", () => {
-  it("hears who has the lock once the leader has said so since", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    expect(bench.locks.issueStatus("x", "a", bench.now(1))).toMatchObject({ reason: "unknown", isAnswered: false });
-    bench.hear(2, LEADER, tellOf(0, { holder: "m2" }));
-    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({
+describe("LockMember", () => {
+  it("marks a request as answered only by an update that follows it", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(1))).toMatchObject({ reason: "unknown", isAnswered: false });
+    fixture.receive(2, LEADER, updateOf(0, { holder: "m2" }));
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({
       reason: "follower",
       holder: "m2",
       isAnswered: true,
     });
-    bench.step(4, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    expect(bench.locks.issueStatus("x", "b", bench.now(5))).toMatchObject({ reason: "follower", isAnswered: false });
+    fixture.step(4, { kind: "request", name: "x", client: "b", wants: "lock" });
+    expect(fixture.locks.issueStatus("x", "b", fixture.now(5))).toMatchObject({
+      reason: "follower",
+      isAnswered: false,
+    });
   });
 
-  it("gets the lock in the order in which the processes came", () => {
-    const bench = new LockBench();
-    for (const client of ["a", "b"]) bench.step(0, { kind: "ask", name: "x", client, wants: "lock" });
-    bench.step(1, { kind: "leave", name: "x", client: "a" });
-    bench.step(2, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.hear(3, LEADER, tellOf(0, GIVEN));
-    expect([bench.holds(4, "a"), bench.holds(4, "b")]).toEqual([false, true]);
+  it("passes a grant to the longest-waiting local client", () => {
+    const fixture = new LockFixture();
+    for (const client of ["a", "b"]) fixture.step(0, { kind: "request", name: "x", client, wants: "lock" });
+    fixture.step(1, { kind: "cancel", name: "x", client: "a" });
+    fixture.step(2, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.receive(3, LEADER, updateOf(0, GRANT));
+    expect([fixture.holds(4, "a"), fixture.holds(4, "b")]).toEqual([false, true]);
   });
 
-  it("gives a lock back for which nobody waits any more", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.step(1, { kind: "leave", name: "x", client: "a" });
-    const [said] = asked(bench.hear(2, LEADER, tellOf(0, GIVEN)));
-    expect(said?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true, waitedMs: null, looks: false }]);
+  it("releases a grant for which no client waits any more", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(1, { kind: "cancel", name: "x", client: "a" });
+    const [first] = reportsOf(fixture.receive(2, LEADER, updateOf(0, GRANT)));
+    expect(first?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true, waitedMs: null, looks: false }]);
   });
 
-  it("says one thing at a time, and again what was lost", () => {
-    const bench = new LockBench();
-    const ask = (atMs: number, client: string): readonly LockReport[] =>
-      asked(bench.step(atMs, { kind: "ask", name: client, client, wants: "lock" }).send);
-    const names = (said: readonly LockReport[]): readonly string[] =>
-      said.flatMap(({ rows }) => rows.map(({ name }) => name));
-    expect(names(ask(0, "a"))).toEqual(["a"]);
-    expect(ask(1, "b")).toEqual([]);
-    expect(names(asked(bench.step(H).send)).toSorted()).toEqual(["a", "b"]);
-    expect(asked(bench.hear(H + 1, LEADER, tellOf(H, null)))).toEqual([]);
+  it("keeps one report in flight, and retransmits it after a timeout", () => {
+    const fixture = new LockFixture();
+    const request = (atMs: number, client: string): readonly LockReport[] =>
+      reportsOf(fixture.step(atMs, { kind: "request", name: client, client, wants: "lock" }).send);
+    const names = (reports: readonly LockReport[]): readonly string[] =>
+      reports.flatMap(({ rows }) => rows.map(({ name }) => name));
+    expect(names(request(0, "a"))).toEqual(["a"]);
+    expect(request(1, "b")).toEqual([]);
+    expect(names(reportsOf(fixture.step(H).send)).toSorted()).toEqual(["a", "b"]);
+    expect(reportsOf(fixture.receive(H + 1, LEADER, updateOf(H, null)))).toEqual([]);
   });
 
-  it("waits for no lock while its pod gives them up", () => {
-    const bench = holding();
-    bench.step(1, { kind: "ask", name: "x", client: "b", wants: "lock" });
-    bench.step(2, { kind: "setEligible", eligible: false });
-    bench.hear(3, LEADER, tellOf(2, null, { number: 1, since: 1 }));
-    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({ isLeader: false, reason: "draining" });
-    const [said] = asked(bench.step(4, { kind: "giveBack", name: "x", token: TOKEN, keepMs: 0 }).send);
-    expect(said?.rows).toMatchObject([{ held: false, waitedMs: null, looks: true }]);
+  it("requests no lock while the pod is ineligible", () => {
+    const fixture = holding();
+    fixture.step(1, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.step(2, { kind: "setEligible", eligible: false });
+    fixture.receive(3, LEADER, updateOf(2, null, { number: 1, since: 1 }));
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({ isLeader: false, reason: "draining" });
+    const [first] = reportsOf(fixture.step(4, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
+    expect(first?.rows).toMatchObject([{ held: false, waitedMs: null, looks: true }]);
   });
 
-  it("hears that the group has no room for another lock, and may ask again", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.hear(1, LEADER, tellOf(0, { refused: true }));
-    expect(bench.locks.issueStatus("x", "a", bench.now(2)).reason).toBe("too-many-locks");
-    expect(asked(bench.step(3, { kind: "ask", name: "x", client: "a", wants: "lock" }).send)).toEqual([]);
-    expect(bench.locks.issueStatus("x", "a", bench.now(3)).reason, "a repetition keeps the refusal").toBe(
+  it("keeps a refusal for a repeated request, but reports a new request to the leader", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.receive(1, LEADER, updateOf(0, { refused: true }));
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(2)).reason).toBe("too-many-locks");
+    expect(reportsOf(fixture.step(3, { kind: "request", name: "x", client: "a", wants: "lock" }).send)).toEqual([]);
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(3)).reason, "a repetition keeps the refusal").toBe(
       "too-many-locks",
     );
-    expect(asked(bench.step(4, { kind: "ask", name: "x", client: "b", wants: "lock" }).send)).toHaveLength(1);
-    expect(bench.locks.issueStatus("x", "b", bench.now(4)).reason, "a new request is not refused yet").toBe("unknown");
+    expect(reportsOf(fixture.step(4, { kind: "request", name: "x", client: "b", wants: "lock" }).send)).toHaveLength(1);
+    expect(fixture.locks.issueStatus("x", "b", fixture.now(4)).reason, "a new request is not refused yet").toBe(
+      "unknown",
+    );
   });
 
-  it("does not know who has the lock when there is no leader", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    bench.hear(1, LEADER, tellOf(0, { holder: "m2" }));
-    bench.become({ leader: null });
-    expect(bench.step(2).changed).toEqual(["x"]);
-    expect(bench.locks.issueStatus("x", "a", bench.now(3))).toMatchObject({ reason: "unknown", holder: null });
+  it("reports the holder as unknown while there is no leader", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.receive(1, LEADER, updateOf(0, { holder: "m2" }));
+    fixture.setView({ leader: null });
+    expect(fixture.step(2).changed).toEqual(["x"]);
+    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({ reason: "unknown", holder: null });
   });
 });
 
-describe("one more process that asks", () => {
-  it("has an answer of its own, and to the others it is no news", () => {
-    const bench = new LockBench();
-    bench.step(0, { kind: "ask", name: "x", client: "a", wants: "lock" });
-    const hear = (atMs: number, message: LockMessage) => bench.step(atMs, { kind: "message", from: LEADER, message });
-    expect(hear(1, tellOf(0, { holder: "m2" }))).toMatchObject({ changed: ["x"], answered: ["x"] });
-    expect(bench.step(2, { kind: "ask", name: "x", client: "b", wants: "lock" }).changed).toEqual([]);
-    const answer = tellOf(2, { holder: "m2" }, { number: 2, since: 1 });
-    expect(hear(3, answer)).toMatchObject({ changed: [], answered: ["x"] });
+describe("an additional local waiter", () => {
+  it("receives its own response, which is not a change for the other clients", () => {
+    const fixture = new LockFixture();
+    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    const receive = (atMs: number, message: LockMessage) =>
+      fixture.step(atMs, { kind: "message", from: LEADER, message });
+    expect(receive(1, updateOf(0, { holder: "m2" }))).toMatchObject({ changed: ["x"], answered: ["x"] });
+    expect(fixture.step(2, { kind: "request", name: "x", client: "b", wants: "lock" }).changed).toEqual([]);
+    const update = updateOf(2, { holder: "m2" }, { number: 2, since: 1 });
+    expect(receive(3, update)).toMatchObject({ changed: [], answered: ["x"] });
   });
 });

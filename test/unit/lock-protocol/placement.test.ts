@@ -1,38 +1,38 @@
-/** P1 and P2 on every small case: shares are even after one round, with the fewest moves that do it, and then rest. */
+/** Exhaustive tests of placement on small sets: one round balances the shares with the fewest moves, and is stable. */
 import { expect, it } from "vitest";
 import { isBefore, surplusOf } from "../../../src/lock-protocol/leader/lock-set.ts";
 
-/** Each gives back what it has too many, and P1 gives on what is free. */
-function round(has: readonly number[], free: number): { readonly after: readonly number[]; readonly moves: number } {
-  const surplus = surplusOf(has, free);
+/** Each client releases its surplus, and the free locks are then assigned fewest first. */
+function round(held: readonly number[], free: number): { readonly after: readonly number[]; readonly moves: number } {
+  const surplus = surplusOf(held, free);
   const moves = surplus.reduce((sum, count) => sum + count, 0);
-  const after = has.map((count, at) => count - (surplus[at] ?? 0));
+  const after = held.map((count, at) => count - (surplus[at] ?? 0));
   for (let each = 0; each < moves + free; each += 1) {
-    const askers = after.map((count, since) => ({ at: since, has: count, since }));
-    const next = askers.reduce((one, other) => (isBefore(other, one) ? other : one));
+    const contenders = after.map((count, since) => ({ at: since, has: count, since }));
+    const next = contenders.reduce((one, other) => (isBefore(other, one) ? other : one));
     after[next.at] = next.has + 1;
   }
   return { after, moves };
 }
 
-/** By trying all ways to say who keeps one more: the fewest that have to move until no two differ by more than one. */
-function fewestMoves(has: readonly number[], free: number): number {
-  const total = has.reduce((sum, count) => sum + count, free);
-  const [share, more] = [Math.floor(total / has.length), total % has.length];
+/** The minimum number of moves to a balanced state, by trying every choice of the clients that keep one extra lock. */
+function fewestMoves(held: readonly number[], free: number): number {
+  const total = held.reduce((sum, count) => sum + count, free);
+  const [share, more] = [Math.floor(total / held.length), total % held.length];
   let fewest = Infinity;
-  for (let chosen = 0; chosen < 2 ** has.length; chosen += 1) {
-    const extra = has.map((_, at) => Math.floor(chosen / 2 ** at) % 2);
+  for (let chosen = 0; chosen < 2 ** held.length; chosen += 1) {
+    const extra = held.map((_, at) => Math.floor(chosen / 2 ** at) % 2);
     if (extra.filter((each) => each === 1).length !== more) continue;
-    const moves = has.reduce((sum, count, at) => sum + Math.max(0, count - share - (extra[at] ?? 0)), 0);
+    const moves = held.reduce((sum, count, at) => sum + Math.max(0, count - share - (extra[at] ?? 0)), 0);
     fewest = Math.min(fewest, moves);
   }
   return fewest;
 }
 
-function casesOf(processes: number, most: number): readonly (readonly number[])[] {
-  if (processes === 0) return [[]];
+function casesOf(clients: number, most: number): readonly (readonly number[])[] {
+  if (clients === 0) return [[]];
   const counts = Array.from({ length: most + 1 }, (_, count) => count);
-  return casesOf(processes - 1, most).flatMap((rest) => counts.map((count) => [...rest, count]));
+  return casesOf(clients - 1, most).flatMap((rest) => counts.map((count) => [...rest, count]));
 }
 
 it.each([
@@ -41,14 +41,14 @@ it.each([
   [3, 9],
   [4, 6],
   [5, 3],
-])("makes the shares of %i processes with up to %i locks each even, in one round", (processes, most) => {
+])("balances %i clients with up to %i locks each in one round", (clients, most) => {
   const wrong: unknown[] = [];
-  for (const has of casesOf(processes, most)) {
-    for (const free of [0, 1, processes]) {
-      const { after, moves } = round(has, free);
+  for (const held of casesOf(clients, most)) {
+    for (const free of [0, 1, clients]) {
+      const { after, moves } = round(held, free);
       const isEven = Math.max(...after) - Math.min(...after) <= 1;
-      const isAtRest = surplusOf(after, 0).every((count) => count === 0);
-      if (!isEven || !isAtRest || moves !== fewestMoves(has, free)) wrong.push({ has, free, after, moves });
+      const isStable = surplusOf(after, 0).every((count) => count === 0);
+      if (!isEven || !isStable || moves !== fewestMoves(held, free)) wrong.push({ held, free, after, moves });
     }
   }
   expect(wrong).toEqual([]);

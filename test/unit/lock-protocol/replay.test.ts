@@ -4,19 +4,19 @@ import { MAX_LOCK_ROWS } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
 import type { LockUpdateRow } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
-import { LockBench, tellOf } from "./support/fixture.ts";
+import { LockFixture, updateOf } from "./support/fixture.ts";
 
 const TOKEN = fencingToken(1_011);
 
 function follower() {
-  const bench = new LockBench();
+  const fixture = new LockFixture();
   let [now, number] = [0, 0];
   const reply = (row: Partial<LockUpdateRow>): void =>
-    void bench.hear(now, memberAt(1), tellOf(now, row, { since: number, number: (number += 1) }));
+    void fixture.receive(now, memberAt(1), updateOf(now, row, { since: number, number: (number += 1) }));
   const request = (name: string): void =>
-    void bench.step((now += 0.01), { kind: "ask", name, client: "a", wants: "lock" });
+    void fixture.step((now += 0.01), { kind: "request", name, client: "a", wants: "lock" });
   const release = (name: string): void =>
-    void bench.step((now += 0.01), { kind: "giveBack", name, token: TOKEN, keepMs: 0 });
+    void fixture.step((now += 0.01), { kind: "release", name, token: TOKEN, keepMs: 0 });
   return {
     request,
     release,
@@ -26,13 +26,13 @@ function follower() {
       reply({ name, token: TOKEN, holder: "m0" });
     },
     loseLeader(): void {
-      bench.become({ leader: null });
-      bench.step(now);
+      fixture.setView({ leader: null });
+      fixture.step(now);
     },
     /** The names in the first message to a new leader. */
     elect(): readonly string[] {
-      bench.become({ leader: memberAt(2), term: term(4) });
-      const rows = bench.step(now).send.flatMap(({ message }) => (message.kind === "lockAsk" ? message.rows : []));
+      fixture.setView({ leader: memberAt(2), term: term(4) });
+      const rows = fixture.step(now).send.flatMap(({ message }) => (message.kind === "lockAsk" ? message.rows : []));
       return rows.map(({ name }) => name);
     },
   };

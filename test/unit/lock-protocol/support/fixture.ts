@@ -1,4 +1,4 @@
-/** Named locks of one node beside a core that says what a test wants. D is 1100 ms, so S is 2750 ms; 2250 ms count. */
+/** The named-lock state machine of one node, beside a fake Raft core whose state the test sets. */
 import {
   fencingToken,
   holderMs,
@@ -22,17 +22,17 @@ import { memberAt } from "../../../support/cluster.ts";
 import { nowOf } from "../../../support/entries.ts";
 import { D, FOREVER, TIMING } from "../../../support/timing.ts";
 
-/** What a leader waits for an answer to end, and what its receiver uses of that: S x 0.9 / 1.1. */
-export const S = 2_750;
-export const L = 2_250;
+/** For the tests' lease duration of 1100 ms: the named-lock TTL, and its usable part, TTL x 0.9 / 1.1. */
+export const TTL = 2_750;
+export const USABLE_TTL = 2_250;
 
 export const SELF = memberAt(0);
-/** Of the process under test. */
-export const LIFE = 7;
+/** The boot ID of the node under test. */
+export const BOOT_ID = 7;
 
 type Changes = Partial<Omit<LeadershipView, "leads">> & { readonly leads?: Partial<LeadingView> | null };
 
-const LEADS: LeadingView = {
+const LEADING: LeadingView = {
   firstRound: 1,
   firstIndex: logIndex(11),
   commitIndex: logIndex(12),
@@ -40,7 +40,7 @@ const LEADS: LeadingView = {
   lastTokenIndex: Infinity,
   tookOver: false,
   waitUntil: monotonicMs(0),
-  // Of this moment, whatever it is.
+  // Never expires, whatever time the test uses.
   acceptedAt: FOREVER,
   leaseEnd: FOREVER,
   groupLeaseEnd: FOREVER,
@@ -50,13 +50,13 @@ const LEADS: LeadingView = {
   lastContactOf: () => null,
 };
 
-export class LockBench {
+export class LockFixture {
   readonly locks: LockStateMachine;
   #view: LeadershipView = {
     term: term(3),
     round: 5,
     leader: memberAt(1),
-    bootId: LIFE,
+    bootId: BOOT_ID,
     earlierPromiseEnd: monotonicMs(0),
     largestPromiseMs: D,
     longGrantsEnd: monotonicMs(0),
@@ -64,16 +64,16 @@ export class LockBench {
     leads: null,
   };
 
-  /** A follower of member 1 unless said otherwise. */
+  /** By default, the node follows member 1. */
   constructor(changes: Changes = {}, startedAtMs = -3_600_000) {
-    this.become(changes);
+    this.setView(changes);
     const core = { leadershipView: () => this.#view, tokenOf: (index: number) => fencingToken(1_000 + index) };
     this.locks = new LockStateMachine({ core, self: SELF, timing: TIMING, startedAt: nowOf(startedAtMs) });
   }
 
-  /** The core says this from now on. */
-  become({ leads, ...changes }: Changes): void {
-    const leading = leads === undefined ? this.#view.leads : leads && { ...(this.#view.leads ?? LEADS), ...leads };
+  /** Changes the state that the fake core reports. */
+  setView({ leads, ...changes }: Changes): void {
+    const leading = leads === undefined ? this.#view.leads : leads && { ...(this.#view.leads ?? LEADING), ...leads };
     this.#view = { ...this.#view, ...(leading === null ? {} : { leader: SELF }), ...changes, leads: leading };
   }
 
@@ -85,19 +85,19 @@ export class LockBench {
     return this.locks.step(input, this.now(atMs));
   }
 
-  hear(atMs: number, from: Member, message: LockMessage): readonly LockOutgoing[] {
+  receive(atMs: number, from: Member, message: LockMessage): readonly LockOutgoing[] {
     return this.step(atMs, { kind: "message", from, message }).send;
   }
 
-  /** Whether that process of this pod may act. */
+  /** Whether the client holds the lock "x". */
   holds(atMs: number, client = "a"): boolean {
     return this.locks.issueStatus("x", client, nowOf(atMs)).isLeader;
   }
 }
 
-/** Of one lock, "x". */
-export function askOf(
-  saidAtMs: number,
+/** Builds a report with at most one row, by default for the lock "x". */
+export function reportOf(
+  sentAtMs: number,
   row: Partial<LockReportRow> | null,
   changes: Partial<LockReport> = {},
 ): LockReport {
@@ -107,16 +107,16 @@ export function askOf(
     term: term(3),
     round: 5,
     heard: 0,
-    word: { life: 1, at: holderMs(saidAtMs) },
+    word: { life: 1, at: holderMs(sentAtMs) },
     promisedMs: 0,
     rows: row === null ? [] : [{ ...rest, ...row }],
     ...changes,
   };
 }
 
-/** An answer to what the process under test has said then. */
-export function tellOf(
-  saidAtMs: number,
+/** Builds an update that acknowledges and echoes the report that the node under test sent at `sentAtMs`. */
+export function updateOf(
+  sentAtMs: number,
   row: Partial<LockUpdateRow> | null,
   changes: Partial<LockUpdate> = {},
 ): LockUpdate {
@@ -126,9 +126,9 @@ export function tellOf(
     firstRound: 1,
     number: row === null ? 0 : 1,
     since: 0,
-    heard: holderMs(saidAtMs),
-    word: { life: LIFE, at: holderMs(saidAtMs) },
-    goodForMs: L,
+    heard: holderMs(sentAtMs),
+    word: { life: BOOT_ID, at: holderMs(sentAtMs) },
+    goodForMs: USABLE_TTL,
     closedMs: 0,
     rows: row === null ? [] : [{ name: "x", holder: null, token: null, refused: false, ...row }],
     ...changes,
