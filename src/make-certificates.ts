@@ -1,6 +1,6 @@
 /**
- * The program of the chart's certificate Job: makes the Secret of a group's peers, or rotates it with `--rotate`. It is
- * a bundle of its own, so that sidecars have no memory for it.
+ * The entry point of the chart's certificate Job. It creates the Secret with the peer certificate, or rotates it with
+ * `--rotate`. It is bundled separately so that sidecars do not load the X.509 library.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -22,7 +22,7 @@ async function main(): Promise<void> {
   await (rotate ? rotatePeerSecret : ensurePeerSecret)(options, () => sleep(SECRET_SPREAD_MS));
 }
 
-// The Job tries again.
+// Kubernetes retries the Job after a non-zero exit code.
 main().catch((error: unknown) => {
   process.stderr.write(`${messageOf(error)}\n`);
   process.exitCode = 1;

@@ -1,24 +1,24 @@
 /**
- * The holder clock: the fastest of CLOCK_MONOTONIC and the boot-time clock (docs/adr/0003-clock.md).
+ * The holder clock, which advances at the faster of CLOCK_MONOTONIC and the boot-time clock (docs/adr/0003-clock.md).
  *
- * CLOCK_MONOTONIC stops while a machine is suspended; a holder that slept with it would wake up and still believe in
- * its lease. /proc/uptime goes on. This clock is CLOCK_MONOTONIC plus the largest lead that the boot-time clock was
- * ever seen to have, so it never goes backwards and never runs slower than either.
+ * CLOCK_MONOTONIC stops while the machine is suspended, so a holder that relied on it would resume with a lease that
+ * only appears valid. The boot-time clock in /proc/uptime keeps running. The holder clock is CLOCK_MONOTONIC plus the
+ * largest offset ever observed between the two, so it never goes backwards and never runs slower than either.
  */
 import { holderMs, type HolderMs, type MonotonicMs } from "../base/types.ts";
 
 export class HolderClock {
-  #leadMs: number | null = null;
+  #maxOffsetMs: number | null = null;
 
   /**
-   * @param uptimeMs the boot-time clock, read *before* `monotonic`, so that the lead is never overrated by the time in
-   * between; null where there is none
+   * @param uptimeMs the boot-time clock, or null if it is unavailable. It must be read before `monotonic`, so that the
+   * time between the two reads cannot inflate the offset.
    */
   read(monotonic: MonotonicMs, uptimeMs: number | null): HolderMs {
     if (uptimeMs !== null) {
-      const seenMs = uptimeMs - monotonic;
-      this.#leadMs = Math.max(this.#leadMs ?? seenMs, seenMs);
+      const offsetMs = uptimeMs - monotonic;
+      this.#maxOffsetMs = Math.max(this.#maxOffsetMs ?? offsetMs, offsetMs);
     }
-    return holderMs(monotonic + (this.#leadMs ?? 0));
+    return holderMs(monotonic + (this.#maxOffsetMs ?? 0));
   }
 }

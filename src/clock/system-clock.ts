@@ -1,11 +1,11 @@
 /**
- * The clocks of this machine.
+ * Implements the `Clock` port with the system's clocks and timers.
  *
- * `now` never goes backwards, on either clock; if CLOCK_MONOTONIC did, no rule would hold any more, and
- * `clock_backwards` ends the process.
+ * Invariant: `now` never goes backwards on either clock. Lease safety depends on that, so if CLOCK_MONOTONIC does go
+ * backwards, `clock_backwards` terminates the process.
  *
- * How late the timers of the clock ran: whatever keeps this process from running shows there. A member of a group has
- * one every MAX_SLEEP_MS (src/node/runner.ts).
+ * The clock also measures timer lag, which reveals anything that stalls the process. A group member produces a sample
+ * at least every MAX_SLEEP_MS (src/node/runner.ts).
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import { TenureError } from "../base/errors.ts";
@@ -14,44 +14,52 @@ import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HolderClock } from "./holder-clock.ts";
 
+/** A sliding window of how late timers have fired. */
 export class TimerLag {
-  readonly #timers: { readonly at: MonotonicMs; readonly lateMs: number }[] = [];
+  readonly #samples: { readonly at: MonotonicMs; readonly lateMs: number }[] = [];
 
-  /** A timer that was due at `due` ran at `at`. */
-  note(due: number, at: MonotonicMs): void {
-    this.#timers.push({ at, lateMs: Math.max(0, at - due) });
-    const first = this.#timers[0];
-    if (first !== undefined && isOver(first.at, at)) this.#timers.shift();
+  /** Records that a timer due at `due` fired at `at`. */
+  record(due: number, at: MonotonicMs): void {
+    this.#samples.push({ at, lateMs: Math.max(0, at - due) });
+    const first = this.#samples[0];
+    if (first !== undefined && isOutsideWindow(first.at, at)) this.#samples.shift();
   }
 
-  /** `part` of the timers of the last LATENESS_WINDOW_MS were not later than this, in ms; 1: all of them. */
-  percentile(part: number, now: MonotonicMs): number {
-    const latenesses = this.#timers.filter(({ at }) => !isOver(at, now)).map(({ lateMs }) => lateMs);
-    return latenesses.toSorted((a, b) => a - b)[Math.ceil(latenesses.length * part) - 1] ?? 0;
+  /**
+   * Returns the lag in milliseconds at a quantile of the last LATENESS_WINDOW_MS. A `fraction` of 1 gives the maximum.
+   */
+  percentile(fraction: number, now: MonotonicMs): number {
+    const lags = this.#samples.filter(({ at }) => !isOutsideWindow(at, now)).map(({ lateMs }) => lateMs);
+    return lags.toSorted((a, b) => a - b)[Math.ceil(lags.length * fraction) - 1] ?? 0;
   }
 }
 
-function isOver(at: MonotonicMs, now: MonotonicMs): boolean {
+function isOutsideWindow(at: MonotonicMs, now: MonotonicMs): boolean {
   return now - at > LATENESS_WINDOW_MS;
 }
 
 const NS_PER_MS = 1_000_000;
 const EPOCH_2025_MS = Date.UTC(2025, 0, 1);
-/** setTimeout takes at most this much; a longer wait is simply woken early. */
+/** The maximum delay of setTimeout. A longer wait wakes up early. */
 const MAX_TIMER_MS = 2_147_483_647;
-/** So late a timer may be. An awaited one is set to so much earlier, and from then on the event loop does not sleep. */
-const TIMER_ERROR_MS = 3;
-/** Two decimal numbers; 64 bytes are room for centuries. */
+/**
+ * A timer can be this late, so a precise wake-up sets its timer this much earlier and then polls on each loop
+ * iteration.
+ */
+const SPIN_WINDOW_MS = 3;
+/** /proc/uptime contains two decimal numbers. 64 bytes are enough for centuries of uptime. */
 const UPTIME_BYTES = 64;
 
 export class SystemClock implements Clock {
-  readonly #holder = new HolderClock();
-  readonly #lateness = new TimerLag();
+  readonly #holderClock = new HolderClock();
+  readonly #lag = new TimerLag();
   readonly #uptimeFile: number | null;
   readonly #buffer = Buffer.alloc(UPTIME_BYTES);
   #last = monotonicMs(0);
 
-  /** @param uptimePath the boot-time clock; a machine without it (no Linux) is measured by CLOCK_MONOTONIC alone */
+  /**
+   * @param uptimePath the boot-time clock. If the file does not exist (outside Linux), only CLOCK_MONOTONIC is used.
+   */
   constructor(uptimePath = "/proc/uptime") {
     this.#uptimeFile = openOrNull(uptimePath);
   }
@@ -59,13 +67,13 @@ export class SystemClock implements Clock {
   now(): Now {
     const uptimeMs = this.#uptimeMs();
     const monotonic = this.monotonic();
-    return { monotonicMs: monotonic, holderMs: this.#holder.read(monotonic, uptimeMs) };
+    return { monotonicMs: monotonic, holderMs: this.#holderClock.read(monotonic, uptimeMs) };
   }
 
   monotonic(): MonotonicMs {
     const now = monotonicMs(Number(process.hrtime.bigint()) / NS_PER_MS);
     if (now < this.#last) {
-      throw new TenureError("clock_backwards", `CLOCK_MONOTONIC went from ${this.#last} ms back to ${now} ms`);
+      throw new TenureError("clock_backwards", `CLOCK_MONOTONIC went backwards from ${this.#last} ms to ${now} ms`);
     }
     this.#last = now;
     return now;
@@ -84,34 +92,34 @@ export class SystemClock implements Clock {
     const delayMs = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(at - now)));
     if (!isAwaited || delayMs === MAX_TIMER_MS) {
       const timer = setTimeout(() => {
-        this.#lateness.note(now + delayMs, this.monotonic());
+        this.#lag.record(now + delayMs, this.monotonic());
         callback();
       }, delayMs);
       return () => clearTimeout(timer);
     }
-    let turn: NodeJS.Immediate | null = null;
-    const look = (): void => {
+    let immediate: NodeJS.Immediate | null = null;
+    const poll = (): void => {
       if (this.monotonic() >= at) callback();
-      else turn = setImmediate(look);
+      else immediate = setImmediate(poll);
     };
-    const timer = delayMs > TIMER_ERROR_MS ? setTimeout(look, delayMs - TIMER_ERROR_MS) : null;
-    if (timer === null) turn = setImmediate(look);
+    const timer = delayMs > SPIN_WINDOW_MS ? setTimeout(poll, delayMs - SPIN_WINDOW_MS) : null;
+    if (timer === null) immediate = setImmediate(poll);
     return () => {
       if (timer !== null) clearTimeout(timer);
-      if (turn !== null) clearImmediate(turn);
+      if (immediate !== null) clearImmediate(immediate);
     };
   }
 
-  /** `part` of the timers of the last two minutes were not later than this, in ms; 1: all of them. */
-  lateMs(part: number): number {
-    return this.#lateness.percentile(part, this.monotonic());
+  /** Returns the timer lag at a quantile of the last two minutes. See `TimerLag.percentile`. */
+  lateMs(fraction: number): number {
+    return this.#lag.percentile(fraction, this.monotonic());
   }
 
   close(): void {
     if (this.#uptimeFile !== null) closeSync(this.#uptimeFile);
   }
 
-  /** The first number of the file, which has exactly two decimals. */
+  /** Parses the first number in the file, which is in seconds with exactly two decimals. */
   #uptimeMs(): number | null {
     if (this.#uptimeFile === null) return null;
     const bytes = readSync(this.#uptimeFile, this.#buffer, 0, UPTIME_BYTES, 0);

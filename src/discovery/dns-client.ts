@@ -1,47 +1,48 @@
 /**
- * Three kinds of DNS query, each with a plain outcome: records, none (NXDOMAIN, NODATA), or `discovery_failed`. The
- * last two are never mixed up, because a silent server says nothing about who exists.
+ * A DNS client for SRV, A and AAAA queries. Each query returns records, returns an empty list (NXDOMAIN or NODATA), or
+ * fails with `discovery_failed`. A failure is never reported as an empty list, because it does not prove that no peers
+ * exist.
  */
 import { promises as dns, type SrvRecord } from "node:dns";
 import { TenureError, messageOf, systemCodeOf } from "../base/errors.ts";
 import { DNS_TIMEOUT_MS, DNS_TRIES } from "../base/limits.ts";
 
 export interface DnsClient {
-  /** All SRV records of `name`. */
+  /** Returns all SRV records of `name`. */
   srv(name: string): Promise<readonly SrvRecord[]>;
-  /** IPv4 addresses, then IPv6. One family that fails is forgiven when the other has an address. */
+  /** Returns IPv4 addresses, then IPv6 addresses. A failure in one family is ignored if the other has results. */
   addresses(host: string): Promise<readonly string[]>;
-  /** Fails what is under way and everything after it. */
+  /** Fails all pending and future queries. */
   close(): void;
 }
 
-/** `server` is `ip`, `ip:port` or `[ipv6]:port`; null takes the system's. */
+/** `server` is `ip`, `ip:port` or `[ipv6]:port`, or null for the system's resolvers. */
 export function createDnsClient(server: string | null): DnsClient {
-  // c-ares looks at its timers once per timeout, so a try lasts between one and two of them: half keeps the bound.
-  const tryTimeoutMs = DNS_TIMEOUT_MS / 2;
-  const resolver = new dns.Resolver({ timeout: tryTimeoutMs, maxTimeout: tryTimeoutMs, tries: DNS_TRIES });
+  // c-ares checks its timers once per timeout, so an attempt can last up to twice the configured value.
+  const attemptTimeoutMs = DNS_TIMEOUT_MS / 2;
+  const resolver = new dns.Resolver({ timeout: attemptTimeoutMs, maxTimeout: attemptTimeoutMs, tries: DNS_TRIES });
   if (server !== null) resolver.setServers([server]);
-  let closed = false;
+  let isClosed = false;
 
-  async function ask<T>(what: string, query: () => Promise<readonly T[]>): Promise<readonly T[]> {
-    if (closed) throw new TenureError("discovery_failed", `discovery is closed; ${what} was not asked for`);
+  async function resolve<T>(description: string, query: () => Promise<readonly T[]>): Promise<readonly T[]> {
+    if (isClosed) throw new TenureError("discovery_failed", `cannot query ${description}: discovery is closed`);
     try {
       return await query();
     } catch (error) {
       const code = systemCodeOf(error);
       if (code === "ENOTFOUND" || code === "ENODATA") return [];
-      const from = server ?? resolver.getServers().join(", ");
-      const message = `${what} from DNS server ${from}: ${messageOf(error)}`;
+      const servers = server ?? resolver.getServers().join(", ");
+      const message = `${description} from DNS server ${servers}: ${messageOf(error)}`;
       throw new TenureError("discovery_failed", message, { cause: error });
     }
   }
 
   return {
-    srv: (name) => ask(`SRV ${name}`, () => resolver.resolveSrv(name)),
+    srv: (name) => resolve(`SRV ${name}`, () => resolver.resolveSrv(name)),
     addresses: async (host) => {
       const [v4, v6] = await Promise.allSettled([
-        ask(`A ${host}`, () => resolver.resolve4(host)),
-        ask(`AAAA ${host}`, () => resolver.resolve6(host)),
+        resolve(`A ${host}`, () => resolver.resolve4(host)),
+        resolve(`AAAA ${host}`, () => resolver.resolve6(host)),
       ]);
       const found = [...(v4.status === "fulfilled" ? v4.value : []), ...(v6.status === "fulfilled" ? v6.value : [])];
       if (found.length > 0) return found;
@@ -50,7 +51,7 @@ export function createDnsClient(server: string | null): DnsClient {
       return found;
     },
     close: () => {
-      closed = true;
+      isClosed = true;
       resolver.cancel();
     },
   };

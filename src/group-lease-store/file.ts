@@ -1,15 +1,17 @@
 /**
- * The group lease in a directory, for groups on one machine, in containers too. Version 17 is the file `17.json`, and
- * the highest number counts. There is no lock: a process that is killed or paused holds up nobody.
+ * Stores the group lease in a directory, for groups on a single machine, including across containers. Version N is the
+ * file `N.json`, and the highest number is current. The compare-and-swap is lock-free, so a process that is killed or
+ * paused never blocks another.
  *
- * At most one writer makes version 17, however long it sleeps between two steps:
- * 1. It makes a file of its own, `17.<random>.json`. Then it looks, and goes on only if 16 is still the latest version.
- * 2. It links its own file to `17.json`. This fails if `17.json` exists, or if its own file is gone.
- * 3. It lists the directory, and removes all lower numbers: first the writers' own files, then the versions.
+ * Invariant: at most one writer creates each version, however long writers pause between steps. To write version 17:
+ * 1. Create a staging file, `17.<random>.json`. Then read the directory, and continue only if 16 is still current.
+ * 2. Hard-link the staging file to `17.json`. This fails if `17.json` exists or the staging file has been removed.
+ * 3. List the directory and remove all lower numbers: first the staging files, then the versions.
  *
- * Why a second writer of 17 must fail: it saw 16 as the latest, so its own file is older than `17.json`. The link fails
- * while `17.json` exists. Only the writer of a later version removes that. It lists the directory after `17.json` was
- * made, so it finds the second writer's own file, and removes it first. Then the link fails, too.
+ * A second writer of 17 must fail. It saw 16 as current, so its staging file is older than `17.json`. Its link fails
+ * while `17.json` exists, and only the writer of a later version removes that file. That writer lists the directory
+ * after `17.json` was created, so it finds the second writer's staging file and removes it first. The link then fails
+ * too.
  */
 import {
   closeSync,
@@ -30,8 +32,8 @@ import { MAX_GROUP_FILE_BYTES, MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../ports/group-lease.ts";
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const Content = v.object({
-  /** Different in each file that a store writes. */
+const FileSchema = v.object({
+  /** A random value that is unique to each write. */
   version: v.string(),
   groupId: v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)),
   tokenBase: Count,
@@ -44,7 +46,7 @@ const Content = v.object({
   pair: v.exactOptional(v.nullable(v.object({ voters: v.array(v.string()), only: v.nullable(v.string()) }))),
 });
 const VERSION_FILE = /^(?<number>[1-9]\d{0,14})\.json$/;
-const WRITERS_FILE = /^(?<number>[1-9]\d{0,14})\.[0-9a-z]+\.json$/;
+const STAGING_FILE = /^(?<number>[1-9]\d{0,14})\.[0-9a-z]+\.json$/;
 
 export class FileGroupLease implements GroupLeaseStore {
   readonly #path: string;
@@ -55,11 +57,11 @@ export class FileGroupLease implements GroupLeaseStore {
   }
 
   read(): Promise<GroupObject | null> {
-    return this.#attempt("read", () => this.#read());
+    return this.#wrapErrors("read", () => this.#read());
   }
 
   write(record: GroupRecord, version: string | null): Promise<string | null> {
-    return this.#attempt("write", () => this.#write(record, version));
+    return this.#wrapErrors("write", () => this.#write(record, version));
   }
 
   close(): void {
@@ -68,10 +70,11 @@ export class FileGroupLease implements GroupLeaseStore {
 
   #read(): GroupObject | null {
     for (;;) {
-      const number = this.#latest();
+      const number = this.#latestNumber();
       const object = number === 0 ? null : this.#readVersion(number);
-      // The file of an older version may be gone, or have another time because the second name of it is.
-      if (this.#latest() === number) return object;
+      // Retry if the version was superseded: its file may be gone, or removing its staging link may have changed its
+      // ctime.
+      if (this.#latestNumber() === number) return object;
     }
   }
 
@@ -85,54 +88,55 @@ export class FileGroupLease implements GroupLeaseStore {
       throw error;
     }
     try {
-      // Before the content: what is changed by hand in between has an old version, and is not overwritten.
-      const changed = changeTime(file);
+      // Read the ctime before the contents. A manual edit in between then yields a stale version, and is not
+      // overwritten.
+      const ctime = changeTime(file);
       const buffer = Buffer.alloc(MAX_GROUP_FILE_BYTES);
       const text = buffer.toString("utf8", 0, readSync(file, buffer)).trim();
-      if (text === "") return { version: `${number} ${changed}`, record: null };
+      if (text === "") return { version: `${number} ${ctime}`, record: null };
       const { version, ...record } = parse(text, path);
-      return { version: `${number} ${changed} ${version}`, record };
+      return { version: `${number} ${ctime} ${version}`, record };
     } finally {
       closeSync(file);
     }
   }
 
-  /** Does not sync: all of the group runs on this machine, and ends with it. */
+  /** Does not sync, because a crash of this machine also ends the whole group. */
   #write(record: GroupRecord, version: string | null): string | null {
     const number = Number.parseInt(version ?? "0", 10) + 1;
     const random = Math.random().toString(36).slice(2);
-    const own = join(this.#path, `${number}.${random}.json`);
+    const stagingPath = join(this.#path, `${number}.${random}.json`);
     mkdirSync(this.#path, { recursive: true });
-    const file = openSync(own, "wx");
+    const file = openSync(stagingPath, "wx");
     let isWritten = false;
     try {
       writeFileSync(file, `${JSON.stringify({ version: random, ...record }, null, 2)}\n`);
       const isLatest = (this.#read()?.version ?? null) === version;
-      isWritten = isLatest && tryLink(own, join(this.#path, `${number}.json`));
+      isWritten = isLatest && tryLink(stagingPath, join(this.#path, `${number}.json`));
       if (!isWritten) return null;
-      // Its own file stays until the next version is there: without it, the time would be another.
+      // The staging file stays until the next version exists, because unlinking it would change the ctime.
       const written = `${number} ${changeTime(file)} ${random}`;
       this.#removeBefore(number);
       return written;
     } finally {
       closeSync(file);
-      if (!isWritten) rmSync(own, { force: true });
+      if (!isWritten) rmSync(stagingPath, { force: true });
     }
   }
 
-  #latest(): number {
+  #latestNumber(): number {
     return Math.max(0, ...numbered(this.#list(), VERSION_FILE).map(({ number }) => number));
   }
 
-  /** The order matters: see above. */
+  /** Staging files must be removed before versions. The module comment explains why. */
   #removeBefore(latest: number): void {
     const names = this.#list();
-    for (const { name, number } of [...numbered(names, WRITERS_FILE), ...numbered(names, VERSION_FILE)]) {
+    for (const { name, number } of [...numbered(names, STAGING_FILE), ...numbered(names, VERSION_FILE)]) {
       if (number < latest) rmSync(join(this.#path, name), { force: true });
     }
   }
 
-  /** The kernel lists a directory of this size in one go: nothing is made or removed meanwhile. */
+  /** The kernel lists a directory of this size in one call, so the listing is an atomic snapshot. */
   #list(): readonly string[] {
     try {
       return readdirSync(this.#path);
@@ -142,14 +146,14 @@ export class FileGroupLease implements GroupLeaseStore {
     }
   }
 
-  async #attempt<T>(action: string, work: () => T): Promise<T> {
+  async #wrapErrors<T>(action: string, work: () => T): Promise<T> {
     try {
-      if (this.#isClosed) throw new Error("it is closed");
+      if (this.#isClosed) throw new Error("the store is closed");
       return work();
     } catch (error) {
       if (error instanceof TenureError) throw error;
       if (["ENOTDIR", "EEXIST"].includes(systemCodeOf(error) ?? "") && existsSync(this.#path)) {
-        throw foreign(`${this.#path} is a file, and the group lease needs a directory`, error);
+        throw foreignFileError(`${this.#path} is a file, and the group lease needs a directory`, error);
       }
       const message = `cannot ${action} ${this.#path}: ${messageOf(error)}`;
       throw new TenureError("group_lease_unavailable", message, { cause: error });
@@ -164,11 +168,11 @@ function numbered(names: readonly string[], pattern: RegExp): readonly { name: s
   });
 }
 
-function parse(text: string, path: string): v.InferOutput<typeof Content> {
+function parse(text: string, path: string): v.InferOutput<typeof FileSchema> {
   try {
-    return v.parse(Content, JSON.parse(text));
+    return v.parse(FileSchema, JSON.parse(text));
   } catch (cause) {
-    if (!text.includes('"tokenBase"')) throw foreign(`${path} is not a group lease`, cause);
+    if (!text.includes('"tokenBase"')) throw foreignFileError(`${path} is not a group lease`, cause);
     // Operators edit the token ceiling by hand. Replacing the file, as for a foreign one, could lower the tokens.
     const problem = v.isValiError(cause) ? `${v.getDotPath(cause.issues[0])}: ${cause.message}` : messageOf(cause);
     const message = `${path} is damaged (${problem}): correct it, because deleting it can lower the fencing tokens`;
@@ -176,15 +180,15 @@ function parse(text: string, path: string): v.InferOutput<typeof Content> {
   }
 }
 
-function foreign(problem: string, cause: unknown): TenureError {
-  const message = `${problem}: name another directory in TENURE_GROUP_LEASE, or delete this file`;
+function foreignFileError(problem: string, cause: unknown): TenureError {
+  const message = `${problem}: choose another directory in TENURE_GROUP_LEASE, or delete this file`;
   return new TenureError("group_lease_foreign", message, { cause });
 }
 
-/** False: there is such a file, or the writer's own was removed because there was. */
-function tryLink(own: string, path: string): boolean {
+/** Returns false if the version already exists, or if the staging file was removed because the version once existed. */
+function tryLink(stagingPath: string, path: string): boolean {
   try {
-    linkSync(own, path);
+    linkSync(stagingPath, path);
     return true;
   } catch (error) {
     if (["EEXIST", "ENOENT"].includes(systemCodeOf(error) ?? "")) return false;
@@ -192,7 +196,7 @@ function tryLink(own: string, path: string): boolean {
   }
 }
 
-/** Nobody can set it, so that a file which was copied back has another version than before. */
+/** Users cannot set the ctime, so a file that is restored from a copy gets a new version. */
 function changeTime(file: number): string {
   return String(fstatSync(file, { bigint: true }).ctimeNs);
 }

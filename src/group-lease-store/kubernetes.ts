@@ -1,6 +1,6 @@
 /**
- * The group lease as a Lease object at the Kubernetes API server. Each write names the `uid` and `resourceVersion` that
- * it was based on, so that it neither undoes another one nor makes a deleted object again.
+ * Stores the group lease in a Kubernetes Lease object. Each update is conditional on the `uid` and `resourceVersion`
+ * that were read, so it can neither overwrite a concurrent write nor recreate a deleted object.
  */
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
@@ -10,15 +10,15 @@ import { ceilingOf } from "../lease/token.ts";
 import type { GroupLeaseStore, GroupObject, GroupRecord, Pair } from "../ports/group-lease.ts";
 
 export interface KubernetesGroupLeaseOptions {
-  /** The Lease, in this pod's namespace. */
+  /** The name of the Lease, in this pod's namespace. */
   readonly name: string;
-  /** For a label that the Lease shares with the pods of its group. */
+  /** The group's name, for a label that the Lease shares with the group's pods. */
   readonly group: string;
-  /** Where `/var/run/secrets/kubernetes.io/serviceaccount` is, for tests. */
+  /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
 }
 
-const LeaseShape = v.object({
+const LeaseSchema = v.object({
   metadata: v.object({
     uid: v.string(),
     resourceVersion: v.string(),
@@ -31,7 +31,7 @@ const LeaseShape = v.object({
     renewTime: v.optional(v.string(), ""),
   }),
 });
-type Lease = v.InferOutput<typeof LeaseShape>;
+type Lease = v.InferOutput<typeof LeaseSchema>;
 type RawAnnotations = Lease["metadata"]["annotations"];
 
 const Count = v.pipe(v.string(), v.digits(), v.transform(Number), v.safeInteger());
@@ -40,9 +40,9 @@ const Annotations = v.object({
   "tenure/token-base": Count,
   "tenure/released": v.picklist(["true", "false"]),
   "tenure/leader": v.optional(v.string(), ""),
-  /** The newest one. It stays when nobody holds the lock. */
+  /** The most recent fencing token. It is kept while the lock is free. */
   "tenure/token": v.optional(Count, "0"),
-  /** The ids of two voters, and of the one that alone may go on without the other. */
+  /** The IDs of a two-voter group, and the ID of the voter that holds the tiebreaker. */
   "tenure/pair": v.optional(v.string(), ""),
   "tenure/only": v.optional(v.string(), ""),
 });
@@ -54,23 +54,26 @@ export async function openKubernetesGroupLease(options: KubernetesGroupLeaseOpti
 
 class KubernetesGroupLease implements GroupLeaseStore {
   readonly #api: KubernetesApi;
-  readonly #leases: string;
+  readonly #collectionPath: string;
   readonly #name: string;
   readonly #group: string;
-  /** As it was last read or written. */
-  #lease: Lease | null = null;
+  /** The Lease as last read or written. */
+  #lastSeen: Lease | null = null;
   #isClosed = false;
 
   constructor(api: KubernetesApi, name: string, group: string) {
     this.#api = api;
-    this.#leases = `/apis/coordination.k8s.io/v1/namespaces/${api.namespace}/leases`;
+    this.#collectionPath = `/apis/coordination.k8s.io/v1/namespaces/${api.namespace}/leases`;
     this.#name = name;
-    // A label's value is at most 63 characters long, and ends with a letter or digit.
+    // A label value has at most 63 characters and must end with an alphanumeric character.
     this.#group = group.slice(0, 63).replace(/[^a-z0-9]+$/, "");
   }
 
   async read(): Promise<GroupObject | null> {
-    const lease = await this.#ask(() => this.#api.get(`${this.#leases}/${this.#name}`), ["kubernetes_not_found"]);
+    const lease = await this.#request(
+      () => this.#api.get(`${this.#collectionPath}/${this.#name}`),
+      ["kubernetes_not_found"],
+    );
     return lease === null ? null : { version: versionOf(lease), record: this.#recordOf(lease) };
   }
 
@@ -78,9 +81,9 @@ class KubernetesGroupLease implements GroupLeaseStore {
     const body = this.#bodyOf(record, version);
     const lease =
       version === null
-        ? await this.#ask(() => this.#api.create(this.#leases, body), ["kubernetes_conflict"])
-        : await this.#ask(
-            () => this.#api.patch(`${this.#leases}/${this.#name}`, body),
+        ? await this.#request(() => this.#api.create(this.#collectionPath, body), ["kubernetes_conflict"])
+        : await this.#request(
+            () => this.#api.patch(`${this.#collectionPath}/${this.#name}`, body),
             ["kubernetes_conflict", "kubernetes_not_found"],
           );
     return lease === null ? null : versionOf(lease);
@@ -90,21 +93,21 @@ class KubernetesGroupLease implements GroupLeaseStore {
     this.#isClosed = true;
   }
 
-  /** Null for the refusals that are an answer. */
-  async #ask(send: () => Promise<unknown>, answers: readonly string[]): Promise<Lease | null> {
+  /** Returns null for an error in `expectedCodes`, and throws `group_lease_unavailable` for any other. */
+  async #request(send: () => Promise<unknown>, expectedCodes: readonly string[]): Promise<Lease | null> {
     try {
       if (this.#isClosed) throw new Error("the group lease is closed");
-      this.#lease = v.parse(LeaseShape, await send());
-      return this.#lease;
+      this.#lastSeen = v.parse(LeaseSchema, await send());
+      return this.#lastSeen;
     } catch (error) {
-      if (error instanceof TenureError && answers.includes(error.code)) return null;
+      if (error instanceof TenureError && expectedCodes.includes(error.code)) return null;
       throw new TenureError("group_lease_unavailable", messageOf(error), { cause: error });
     }
   }
 
   #recordOf({ metadata: { annotations }, spec }: Lease): GroupRecord | null {
     if (annotations["tenure/group"] === undefined && spec.holderIdentity !== "") {
-      const message = `The Lease ${this.#name} belongs to another election: name another one in TENURE_GROUP_LEASE.`;
+      const message = `The Lease ${this.#name} belongs to another election: choose another name in TENURE_GROUP_LEASE.`;
       throw new TenureError("group_lease_foreign", message);
     }
     const { success, output } = v.safeParse(Annotations, annotations);
@@ -146,13 +149,13 @@ class KubernetesGroupLease implements GroupLeaseStore {
     throw new TenureError("group_lease_unavailable", `${problem}: ${remedy}.`);
   }
 
-  /** For a new object and for a merge patch alike. */
+  /** Builds a body that is valid both for creating the Lease and as a merge patch. */
   #bodyOf(record: GroupRecord, version: string | null): object {
     const { holder } = record;
     const [uid, resourceVersion] = version?.split("/") ?? [];
     const now = new Date().toISOString().replace("Z", "000Z");
-    const old = version === null ? null : this.#lease;
-    const isNewTenure = holder !== null && String(holder.token) !== old?.metadata.annotations["tenure/token"];
+    const previous = version === null ? null : this.#lastSeen;
+    const isNewTenure = holder !== null && String(holder.token) !== previous?.metadata.annotations["tenure/token"];
     return {
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
@@ -163,12 +166,12 @@ class KubernetesGroupLease implements GroupLeaseStore {
         labels: { "tenure/group": this.#group },
         annotations: annotationsOf(record, now, version !== null),
       },
-      // For people and tools, except for the duration.
+      // The holder and the transitions are informational, for operators and tools.
       spec: {
         holderIdentity: holder?.name ?? null,
         leaseDurationSeconds: record.durationMs / 1_000,
         renewTime: now,
-        ...(isNewTenure ? { acquireTime: now, leaseTransitions: (old?.spec.leaseTransitions ?? 0) + 1 } : {}),
+        ...(isNewTenure ? { acquireTime: now, leaseTransitions: (previous?.spec.leaseTransitions ?? 0) + 1 } : {}),
       },
     };
   }

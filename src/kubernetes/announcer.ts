@@ -1,6 +1,6 @@
 /**
- * Lets the cluster know who holds the lock: the leader Service and Events follow this pod's tenures. The lock never
- * waits for it: an API server that is slow or away only delays what others see.
+ * Publishes the holder of the default lock to the cluster, by updating the leader Service and creating Events. The lock
+ * never waits for these updates, so a slow or unavailable API server delays only what other components see.
  */
 import { messageOf, TenureError } from "../base/errors.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
@@ -9,88 +9,89 @@ import { updateLeaderService } from "./leader-service.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
 export interface AnnouncerOptions {
-  /** Null: there is none. */
+  /** The name of the leader Service, or null to manage none. */
   readonly service: string | null;
-  /** The Lease that gets Events; null: there is none. */
+  /** The Lease to attach Events to, or null to create none. */
   readonly lease: string | null;
   readonly pod: string;
-  /** The fencing token while this pod holds the lock, else null. */
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
   readonly token: () => number | null;
-  /** As far as this pod knows, nobody holds the lock. */
+  /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
   readonly failed: (error: TenureError, where: string) => void;
-  /** Where `/var/run/secrets/kubernetes.io/serviceaccount` is, for tests. */
+  /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
 }
 
 export interface Announcer {
-  /** Whether this pod holds the lock may have changed. */
+  /** Call this whenever this pod may have acquired or lost the lock. */
   readonly changed: () => void;
-  /** Why the Service may not name the holder, as far as this pod has to see to it; null: it does. */
+  /** Returns the reason why this pod's last update of the Service failed, or null. */
   readonly trouble: () => string | null;
   /**
-   * Resolves when the Service sends no more clients to this pod. Until then, keep the process: clients are refused at
-   * once while the pod has a network, and hang when it has none.
+   * Resolves when the Service no longer routes clients to this pod. Keep the process running until then: clients get an
+   * immediate connection refusal while the pod has a network, but hang once it is gone.
    */
   readonly stop: () => Promise<void>;
 }
 
-/** After a tenure, the next holder is given this long to speak first. */
-const VACANT_MS = 5_000;
-/** kube-proxy waits for one second between two changes, and the end of this pod was one. */
-const FOLLOWED_MS = 2_000;
+/** After a tenure ends, wait this long so that the next holder can publish itself first. */
+const VACANCY_DELAY_MS = 5_000;
+/** kube-proxy applies at most one change per second, and this pod's termination has just used one. */
+const SERVICE_PROPAGATION_MS = 2_000;
 
 export function startAnnouncer(options: AnnouncerOptions): Announcer {
   const { service, lease, token, failed } = options;
   let trouble: string | null = null;
-  let connected: Promise<KubernetesApi> | null = null;
+  let connection: Promise<KubernetesApi> | null = null;
   const api = (): Promise<KubernetesApi> => {
-    connected ??= connectToKubernetes(options).catch((error: unknown) => {
-      connected = null;
+    connection ??= connectToKubernetes(options).catch((error: unknown) => {
+      connection = null;
       throw error;
     });
-    return connected;
+    return connection;
   };
-  const follow = (where: string, work: () => Promise<void>): ReturnType<typeof startReconcileLoop> =>
+  const startLoop = (where: string, work: () => Promise<void>): ReturnType<typeof startReconcileLoop> =>
     startReconcileLoop(work, (error) => {
       const isKnown = error instanceof TenureError;
-      // Somebody else was first, which the next look takes into account.
+      // Another pod wrote first. The next attempt reads the new state.
       if (isKnown && error.code === "kubernetes_conflict") return;
       if (isKnown && error.code === "leader_service_stale") trouble = error.message;
       failed(isKnown ? error : new TenureError("internal", messageOf(error), { cause: error }), where);
     });
 
-  const followers: ReturnType<typeof startReconcileLoop>[] = [];
+  const loops: ReturnType<typeof startReconcileLoop>[] = [];
   if (service !== null) {
     const update = async (): Promise<void> => {
       await updateLeaderService({ ...options, api, name: service });
       trouble = null;
     };
-    followers.push(follow(`Service ${service}`, update));
+    loops.push(startLoop(`Service ${service}`, update));
   }
   if (lease !== null) {
     const events = new ElectionEvents({ ...options, api, lease });
-    followers.push(follow(`Events of Lease ${lease}`, () => events.update()));
+    loops.push(startLoop(`Events of Lease ${lease}`, () => events.update()));
   }
 
-  let last: number | null = null;
-  let followed = Promise.resolve();
-  const look = (): void => {
-    for (const follower of followers) follower.again(last === null ? VACANT_MS : 0);
+  let lastToken: number | null = null;
+  let propagated = Promise.resolve();
+  const reconcile = (): void => {
+    for (const loop of loops) loop.schedule(lastToken === null ? VACANCY_DELAY_MS : 0);
   };
-  look();
+  reconcile();
   return {
     changed: () => {
-      const own = token();
-      if (own === last) return;
-      last = own;
-      if (own === null && service !== null) followed = new Promise((resolve) => setTimeout(resolve, FOLLOWED_MS));
-      look();
+      const currentToken = token();
+      if (currentToken === lastToken) return;
+      lastToken = currentToken;
+      if (currentToken === null && service !== null)
+        propagated = new Promise((resolve) => setTimeout(resolve, SERVICE_PROPAGATION_MS));
+      reconcile();
     },
     trouble: () => trouble,
     stop: () => {
-      for (const follower of followers) follower.stop();
-      return followed;
+      for (const loop of loops) loop.stop();
+      return propagated;
     },
   };
 }

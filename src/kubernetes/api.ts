@@ -1,6 +1,6 @@
 /**
- * Sends JSON requests to the Kubernetes API server, with the rights of this pod. Answers are `unknown`: the caller
- * checks them. Every failure is a `TenureError` with a code that begins with `kubernetes_`.
+ * A minimal JSON client for the Kubernetes API server that authenticates with the pod's service account. Responses are
+ * `unknown`, and the caller validates them. Every failure is a `TenureError` whose code starts with `kubernetes_`.
  */
 import { Agent, request, type RequestOptions } from "node:https";
 import * as v from "valibot";
@@ -14,57 +14,57 @@ import {
 import { exchange, type HttpResponse } from "../net/exchange.ts";
 import { sendHedged, type Send } from "./hedged-request.ts";
 
-/** Paths begin at the server's root, such as `/api/v1/namespaces/default/secrets/app`. */
+/** Paths are relative to the server's root, for example `/api/v1/namespaces/default/secrets/app`. */
 export interface KubernetesApi {
   /** The namespace of this pod. */
   readonly namespace: string;
   readonly get: (path: string) => Promise<unknown>;
   readonly create: (path: string, body: object) => Promise<unknown>;
   /**
-   * A JSON merge patch: fields that it names are set, or removed by null. A conflict if `metadata` names a
-   * `resourceVersion` or `uid` that is no longer the object's.
+   * Applies a JSON merge patch, in which null removes a field. Fails with `kubernetes_conflict` if `metadata` contains
+   * a `resourceVersion` or `uid` that no longer matches the object.
    */
   readonly patch: (path: string, body: object) => Promise<unknown>;
 }
 
 export interface KubernetesOptions {
-  /** For a whole request, from the connection to the last byte of the answer; KUBERNETES_TIMEOUT_MS if left out. */
+  /** Covers a whole request, from connecting to the last byte of the response. Defaults to KUBERNETES_TIMEOUT_MS. */
   readonly timeoutMs?: number;
-  /** Where `/var/run/secrets/kubernetes.io/serviceaccount` is, for tests. */
+  /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
 }
 
-/** Loads the client library. Does not connect yet. */
+/** Loads the client library and the service account. The first request opens the connection. */
 export async function connectToKubernetes({
   timeoutMs = KUBERNETES_TIMEOUT_MS,
   root,
 }: KubernetesOptions = {}): Promise<KubernetesApi> {
   const { KubeConfig } = await import("@kubernetes/client-node/dist/config.js");
   const agent = new Agent({ keepAlive: true, timeout: KUBERNETES_IDLE_MS });
-  // A new one for each request: it keeps the first token for a minute, and the first CA for ever.
+  // Reload for each request: a KubeConfig caches the token for a minute and the CA forever, and both can be rotated.
   const readConfig = (): InstanceType<typeof KubeConfig> => {
     const config = new KubeConfig();
     config.loadFromCluster(root);
     return config;
   };
 
-  const ask = async (method: string, path: string, body?: object, type = "application/json"): Promise<unknown> => {
-    const what = `${method} ${path}`;
-    let answer: HttpResponse;
+  const call = async (method: string, path: string, body?: object, type = "application/json"): Promise<unknown> => {
+    const operation = `${method} ${path}`;
+    let response: HttpResponse;
     try {
       const config = readConfig();
       const options: RequestOptions = { headers: { accept: "application/json", "content-type": type } };
       await config.applyToHTTPSOptions(options);
       const url = new URL(path, config.getCurrentCluster()?.server);
-      const send: Send = (signal, isRepeated) => {
-        const sent = request(url, { ...options, method, agent: isRepeated ? false : agent, signal });
-        return exchange(sent, body, MAX_KUBERNETES_ANSWER_BYTES);
+      const send: Send = (signal, isHedge) => {
+        const outgoing = request(url, { ...options, method, agent: isHedge ? false : agent, signal });
+        return exchange(outgoing, body, MAX_KUBERNETES_ANSWER_BYTES);
       };
-      answer = await sendHedged(send, timeoutMs);
+      response = await sendHedged(send, timeoutMs);
     } catch (error) {
-      throw new TenureError("kubernetes_unreachable", `${what}: ${messageOf(error)}`, { cause: error });
+      throw new TenureError("kubernetes_unreachable", `${operation}: ${messageOf(error)}`, { cause: error });
     }
-    return read(what, answer);
+    return parseResponse(operation, response);
   };
 
   const config = readConfig();
@@ -74,15 +74,15 @@ export async function connectToKubernetes({
   }
   return {
     namespace,
-    get: (path) => ask("GET", path),
-    create: (path, body) => ask("POST", path, body),
-    patch: (path, body) => ask("PATCH", path, body, "application/merge-patch+json"),
+    get: (path) => call("GET", path),
+    create: (path, body) => call("POST", path, body),
+    patch: (path, body) => call("PATCH", path, body, "application/merge-patch+json"),
   };
 }
 
-const Refusal = v.object({ kind: v.literal("Status"), message: v.string() });
+const StatusSchema = v.object({ kind: v.literal("Status"), message: v.string() });
 
-function read(what: string, { status, text }: HttpResponse): unknown {
+function parseResponse(operation: string, { status, text }: HttpResponse): unknown {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -90,21 +90,24 @@ function read(what: string, { status, text }: HttpResponse): unknown {
     value = null;
   }
   if (status >= 200 && status < 300 && value !== null) return value;
-  if (v.is(Refusal, value)) {
-    throw new TenureError(codeOf(status), `${what}: ${status}, ${value.message.slice(0, MAX_LOG_TEXT_LENGTH)}`);
+  if (v.is(StatusSchema, value)) {
+    throw new TenureError(codeOf(status), `${operation}: ${status}, ${value.message.slice(0, MAX_LOG_TEXT_LENGTH)}`);
   }
-  // The server says this before it looks at the request: when it has too many, and when it shuts down.
+  // An overloaded or terminating API server sends a plain-text 429 before it processes the request.
   if (status === 429) {
-    throw new TenureError("kubernetes_unreachable", `${what}: 429, ${text.trim().slice(0, MAX_LOG_TEXT_LENGTH)}`);
+    throw new TenureError("kubernetes_unreachable", `${operation}: 429, ${text.trim().slice(0, MAX_LOG_TEXT_LENGTH)}`);
   }
-  // From something on the way, whose 404 does not mean that the object is missing.
-  throw new TenureError("kubernetes_unreachable", `${what}: ${status}, and no answer of an API server`);
+  // This response came from an intermediary such as a proxy, so even a 404 does not mean that the object is missing.
+  throw new TenureError(
+    "kubernetes_unreachable",
+    `${operation}: ${status}, but the body is not a Kubernetes API response`,
+  );
 }
 
 function codeOf(status: number): ErrorCode {
   if (status === 404) return "kubernetes_not_found";
   if (status === 409) return "kubernetes_conflict";
-  // Too many requests, or one that took too long, are no refusal.
-  const isRefused = status >= 400 && status < 500 && status !== 408 && status !== 429;
-  return isRefused ? "kubernetes_forbidden" : "kubernetes_unreachable";
+  // Timeouts (408) and throttling (429) are transient.
+  const isRejected = status >= 400 && status < 500 && status !== 408 && status !== 429;
+  return isRejected ? "kubernetes_forbidden" : "kubernetes_unreachable";
 }

@@ -1,6 +1,6 @@
 /**
- * Tells of a new holder as an Event on the group's Lease, for `kubectl describe lease`. A group makes at most one Event
- * in each interval of EVENT_INTERVAL_MS, because a lock that flaps should not fill etcd.
+ * Records leader changes as Events on the group's Lease, where `kubectl describe lease` shows them. A group creates at
+ * most one Event per EVENT_INTERVAL_MS, so that a flapping lock cannot fill etcd.
  */
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
@@ -9,41 +9,41 @@ import type { KubernetesApi } from "./api.ts";
 
 export interface ElectionEventsOptions {
   readonly api: () => Promise<KubernetesApi>;
-  /** The Lease, in the namespace of this pod. */
+  /** The name of the Lease, in this pod's namespace. */
   readonly lease: string;
   readonly pod: string;
-  /** The fencing token while this pod holds the lock, else null. */
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
   readonly token: () => number | null;
-  /** As far as this pod knows, nobody holds the lock. */
+  /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
 }
 
-const LeaseShape = v.object({ metadata: v.object({ uid: v.string() }) });
+const LeaseSchema = v.object({ metadata: v.object({ uid: v.string() }) });
 
 export class ElectionEvents {
   readonly #options: ElectionEventsOptions;
-  /** The tenure of this pod that was told last, until its end was told or another pod holds the lock. */
-  #told: number | null = null;
+  /** The token that this pod last announced. Reset once the end of that tenure is announced or another pod leads. */
+  #announcedToken: number | null = null;
 
   constructor(options: ElectionEventsOptions) {
     this.#options = options;
   }
 
   /**
-   * Tells what has changed since the last call. A conflict means that the group has just made an Event: call again
-   * later. After a refusal nothing more is said of this change.
+   * Announces any change since the last call. A conflict means that the group has already created an Event in this
+   * interval, and the caller should retry later. If the request is forbidden, the change is not announced again.
    */
   async update(): Promise<void> {
     const { pod, token, isVacant } = this.#options;
-    const own = token();
-    if (own === this.#told) return;
+    const currentToken = token();
+    if (currentToken === this.#announcedToken) return;
     try {
-      // Another holder speaks for itself.
-      if (own !== null) await this.#create(`${pod} became leader, with token ${own}`);
-      else if (isVacant()) await this.#create(`${pod} stopped leading, and nobody else leads`);
-      this.#told = own;
+      // If another pod holds the lock, that pod announces the change.
+      if (currentToken !== null) await this.#create(`${pod} became leader, with token ${currentToken}`);
+      else if (isVacant()) await this.#create(`${pod} stopped leading, and there is no new leader`);
+      this.#announcedToken = currentToken;
     } catch (error) {
-      if (error instanceof TenureError && error.code === "kubernetes_forbidden") this.#told = own;
+      if (error instanceof TenureError && error.code === "kubernetes_forbidden") this.#announcedToken = currentToken;
       throw error;
     }
   }
@@ -53,7 +53,7 @@ export class ElectionEvents {
     const api = await this.#options.api();
     const { namespace } = api;
     const { metadata } = v.parse(
-      LeaseShape,
+      LeaseSchema,
       await api.get(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${lease}`),
     );
     const now = new Date();
@@ -61,7 +61,7 @@ export class ElectionEvents {
     await api.create(`/api/v1/namespaces/${namespace}/events`, {
       apiVersion: "v1",
       kind: "Event",
-      // The same for all pods of the group, so that a second one in this interval is a conflict.
+      // All pods of the group derive the same name, so a second Event in this interval is a conflict.
       metadata: { name: `${lease}.${Math.floor(now.getTime() / EVENT_INTERVAL_MS)}` },
       involvedObject: {
         apiVersion: "coordination.k8s.io/v1",

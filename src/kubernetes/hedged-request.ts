@@ -1,7 +1,8 @@
 /**
- * Waits for the answer of an API server that has much to do. Its queue may hold a request for 15 s, and a request may
- * be lost: so it is sent again beside the first, and the answer that comes first counts. All that this program writes
- * is conditional, or says the same each time.
+ * Sends hedged requests to the API server. A busy server can queue a request for 15 s, which a client cannot
+ * distinguish from a lost request. The request is therefore repeated every KUBERNETES_REPEAT_MS without cancelling
+ * earlier attempts, and the first response wins. This is safe because all of tenure's writes are conditional or
+ * idempotent.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { KUBERNETES_REPEAT_MS } from "../base/limits.ts";
@@ -10,41 +11,41 @@ import type { HttpResponse } from "../net/exchange.ts";
 
 const TOO_MANY_REQUESTS = 429;
 
-/** Sends the request, and gives up at the signal. `isRepeated`: the connection of an earlier one may be dead. */
-export type Send = (signal: AbortSignal, isRepeated: boolean) => Promise<HttpResponse>;
+/** Sends one attempt. If `isHedge` is true, use a new connection, because that of an earlier attempt may be dead. */
+export type Send = (signal: AbortSignal, isHedge: boolean) => Promise<HttpResponse>;
 
-/** Comes back when the server says so, if that is within the time limit. */
+/** Retries after a 429 response if its Retry-After delay ends before the timeout. */
 export async function sendHedged(send: Send, timeoutMs: number): Promise<HttpResponse> {
   const timeout = AbortSignal.timeout(timeoutMs);
-  const endMs = clockMs() + timeoutMs;
+  const deadlineMs = clockMs() + timeoutMs;
   for (;;) {
-    const answer = await firstAnswer(send, timeout);
-    const pauseMs = 1_000 * Number(answer.status === TOO_MANY_REQUESTS ? answer.headers["retry-after"] : 0);
-    // Not a number if there is no such header, or if it names a date.
-    if (!(pauseMs > 0 && clockMs() + pauseMs < endMs)) return answer;
-    await delay(pauseMs);
+    const response = await firstResponse(send, timeout);
+    const retryAfterMs = 1_000 * Number(response.status === TOO_MANY_REQUESTS ? response.headers["retry-after"] : 0);
+    // The delay is NaN if the header is missing or contains a date.
+    if (!(retryAfterMs > 0 && clockMs() + retryAfterMs < deadlineMs)) return response;
+    await delay(retryAfterMs);
   }
 }
 
-/** Rejects when there is nothing left to wait for. */
-async function firstAnswer(send: Send, timeout: AbortSignal): Promise<HttpResponse> {
+/** Rejects when all attempts in flight have failed. */
+async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResponse> {
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
-  const answered = new AbortController();
-  const signal = AbortSignal.any([timeout, answered.signal]);
-  let waiting = 0;
-  const ask = (isRepeated: boolean): void => {
-    waiting += 1;
-    send(signal, isRepeated).then(resolve, (error: unknown) => {
-      waiting -= 1;
-      if (waiting === 0) reject(error);
+  const settled = new AbortController();
+  const signal = AbortSignal.any([timeout, settled.signal]);
+  let inFlight = 0;
+  const attempt = (isHedge: boolean): void => {
+    inFlight += 1;
+    send(signal, isHedge).then(resolve, (error: unknown) => {
+      inFlight -= 1;
+      if (inFlight === 0) reject(error);
     });
   };
-  ask(false);
-  const repeating = setInterval(() => ask(true), KUBERNETES_REPEAT_MS);
+  attempt(false);
+  const hedgeTimer = setInterval(() => attempt(true), KUBERNETES_REPEAT_MS);
   try {
     return await promise;
   } finally {
-    clearInterval(repeating);
-    answered.abort();
+    clearInterval(hedgeTimer);
+    settled.abort();
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Points a Service at the holder of the lock: its selector names the holder's pod, and an annotation has the fencing
- * token. A write succeeds only if the Service is still as it was read, so a late one never undoes that of a newer
- * holder.
+ * Points a Service at the holder of the default lock. The selector matches the holder's pod, and an annotation stores
+ * its fencing token. Each write is conditional on the resourceVersion that was read, so a delayed write cannot
+ * overwrite that of a newer holder.
  */
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
@@ -9,30 +9,30 @@ import type { KubernetesApi } from "./api.ts";
 
 export interface LeaderServiceOptions {
   readonly api: () => Promise<KubernetesApi>;
-  /** The Service, in the namespace of this pod. */
+  /** The name of the Service, in this pod's namespace. */
   readonly name: string;
   readonly pod: string;
-  /** The fencing token while this pod holds the lock, else null. */
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
   readonly token: () => number | null;
 }
 
-const TOKEN = "tenure/token";
-const MEMBER = "tenure/member";
-/** Every pod of a StatefulSet has it, with its name. */
-const STATEFUL_POD = "statefulset.kubernetes.io/pod-name";
-/** The names of pods have no capital letters. */
-const NOBODY = { [MEMBER]: "Nobody" };
+const TOKEN_ANNOTATION = "tenure/token";
+const MEMBER_LABEL = "tenure/member";
+/** Kubernetes sets this label to the pod's name on every pod of a StatefulSet. */
+const STATEFULSET_POD_LABEL = "statefulset.kubernetes.io/pod-name";
+/** Matches no pod, because pod names cannot contain uppercase letters. */
+const SELECT_NO_POD = { [MEMBER_LABEL]: "Nobody" };
 
-const Texts = v.optional(v.record(v.string(), v.string()), {});
-const ServiceShape = v.object({
-  metadata: v.object({ uid: v.string(), resourceVersion: v.string(), annotations: Texts }),
-  spec: v.object({ selector: Texts }),
+const StringMap = v.optional(v.record(v.string(), v.string()), {});
+const ServiceSchema = v.object({
+  metadata: v.object({ uid: v.string(), resourceVersion: v.string(), annotations: StringMap }),
+  spec: v.object({ selector: StringMap }),
 });
-type Service = v.InferOutput<typeof ServiceShape>;
+type Service = v.InferOutput<typeof ServiceSchema>;
 
 /**
- * Looks at the Service and corrects it. If this pod does not hold the lock, that means: the Service does not name it.
- * A conflict is thrown as such; every other failure is `leader_service_stale`.
+ * Reconciles the Service: it must select this pod if and only if this pod holds the lock. Throws `kubernetes_conflict`
+ * for a concurrent write, and `leader_service_stale` for any other API failure.
  */
 export async function updateLeaderService(options: LeaderServiceOptions): Promise<void> {
   try {
@@ -40,54 +40,59 @@ export async function updateLeaderService(options: LeaderServiceOptions): Promis
     await update(api, `/api/v1/namespaces/${api.namespace}/services/${options.name}`, options);
   } catch (error) {
     if (!(error instanceof TenureError) || error.code === "kubernetes_conflict") throw error;
-    const message = `Service ${options.name} may not name the holder: ${messageOf(error)}`;
+    const message = `Service ${options.name} may not point to the leader: ${messageOf(error)}`;
     throw new TenureError("leader_service_stale", message, { cause: error });
   }
 }
 
 async function update(api: KubernetesApi, path: string, { pod, token }: LeaderServiceOptions): Promise<void> {
-  const service = v.parse(ServiceShape, await api.get(path));
+  const service = v.parse(ServiceSchema, await api.get(path));
   const { selector } = service.spec;
   const key = labelOf(pod);
-  const isNamed = selector[key] === pod;
-  const own = token();
-  if (own === null) {
-    if (isNamed) await api.patch(path, change(service, NOBODY));
+  const isSelected = selector[key] === pod;
+  const ownToken = token();
+  if (ownToken === null) {
+    if (isSelected) await api.patch(path, selectorPatch(service, SELECT_NO_POD));
     return;
   }
-  const last = Number(service.metadata.annotations[TOKEN] ?? 0);
-  if (isNamed && last === own) return;
-  refuseForeign(service, last, own);
-  // Says who the pod is, not what it does, so it never has to be taken away.
-  if (key === MEMBER) {
+  const publishedToken = Number(service.metadata.annotations[TOKEN_ANNOTATION] ?? 0);
+  if (isSelected && publishedToken === ownToken) return;
+  rejectForeignService(service, publishedToken, ownToken);
+  // The label identifies the pod rather than its role, so it never needs to be removed.
+  if (key === MEMBER_LABEL) {
     await api.patch(`/api/v1/namespaces/${api.namespace}/pods/${pod}/status`, { metadata: { labels: { [key]: pod } } });
   }
-  await api.patch(path, change(service, { [key]: pod }, own));
+  await api.patch(path, selectorPatch(service, { [key]: pod }, ownToken));
 }
 
 /**
- * The label that only this pod has. Names that a StatefulSet gives end with a small number; those of a Deployment end
- * with five letters and digits.
+ * Returns the label that uniquely selects this pod. A StatefulSet's pod names end in a small ordinal, whereas a
+ * Deployment's end in five alphanumeric characters.
  */
 function labelOf(pod: string): string {
-  return /-\d{1,4}$/.test(pod) ? STATEFUL_POD : MEMBER;
+  return /-\d{1,4}$/.test(pod) ? STATEFULSET_POD_LABEL : MEMBER_LABEL;
 }
 
-function refuseForeign({ metadata, spec }: Service, last: number, own: number): void {
-  if (last > own) {
-    const other = `its annotation ${TOKEN} is ${last}, above the holder's ${own}: if no other group uses this Service`;
-    throw new TenureError("leader_service_stale", `${other}, remove the annotation`);
+function rejectForeignService({ metadata, spec }: Service, publishedToken: number, ownToken: number): void {
+  if (publishedToken > ownToken) {
+    const problem = `its annotation ${TOKEN_ANNOTATION} is ${publishedToken}, above the holder's ${ownToken}`;
+    const remedy = "if no other group uses this Service, remove the annotation";
+    throw new TenureError("leader_service_stale", `${problem}: ${remedy}`);
   }
-  const isForeign = Object.keys(spec.selector).some((key) => key !== MEMBER && key !== STATEFUL_POD);
-  if (isForeign && metadata.annotations[TOKEN] === undefined) {
-    throw new TenureError("leader_service_stale", "it has a selector of its own: name a Service without one");
+  const isForeign = Object.keys(spec.selector).some((key) => key !== MEMBER_LABEL && key !== STATEFULSET_POD_LABEL);
+  if (isForeign && metadata.annotations[TOKEN_ANNOTATION] === undefined) {
+    throw new TenureError("leader_service_stale", "it already has a selector: use a Service without one");
   }
 }
 
-/** A merge patch, which has to take away the selector's other keys one by one. */
-function change({ metadata, spec }: Service, selector: Readonly<Record<string, string>>, token?: number): object {
+/** Builds a merge patch that replaces the selector. A merge patch must remove the existing keys individually. */
+function selectorPatch(
+  { metadata, spec }: Service,
+  selector: Readonly<Record<string, string>>,
+  token?: number,
+): object {
   const { uid, resourceVersion } = metadata;
   const cleared = Object.fromEntries(Object.keys(spec.selector).map((key) => [key, null]));
-  const annotations = token === undefined ? undefined : { [TOKEN]: String(token) };
+  const annotations = token === undefined ? undefined : { [TOKEN_ANNOTATION]: String(token) };
   return { metadata: { uid, resourceVersion, annotations }, spec: { selector: { ...cleared, ...selector } } };
 }

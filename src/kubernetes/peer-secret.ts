@@ -1,6 +1,8 @@
 /**
- * The Secret with the certificate of a group's peers: made when it is missing, and rotated without an interruption. At
- * every moment, each pod must trust the CA of every certificate in use, although pods see a change minutes apart.
+ * Creates and rotates the Secret that holds the peer certificate of a group.
+ *
+ * Invariant: every pod trusts the CA of every certificate in use, even though pods can see a change minutes apart. A
+ * rotation therefore has three phases: trust the new CA, switch to the new certificate, and remove the old CA.
  */
 import { X509Certificate } from "node:crypto";
 import * as v from "valibot";
@@ -21,52 +23,58 @@ type Secret = v.InferOutput<typeof SecretSchema>;
 
 export interface PeerSecretOptions {
   readonly api: KubernetesApi;
-  /** Its name, in the namespace of this pod. */
+  /** The name of the Secret, in this pod's namespace. */
   readonly name: string;
-  /** The full name of the headless service, as in TENURE_SERVICE. */
+  /** The fully qualified name of the headless service, as in TENURE_SERVICE. */
   readonly service: string;
   readonly say: (text: string) => void;
 }
 
 /**
- * Makes the Secret, unless there is one with a certificate that names the service and outlives the next rotation.
- * `spread` waits until every pod has what was written.
+ * Ensures that the Secret exists, and that its certificate names the service and is valid until the next scheduled
+ * rotation. `waitForPropagation` must resolve only when every pod has seen the last write.
  */
-export async function ensurePeerSecret(options: PeerSecretOptions, spread: () => Promise<void>): Promise<void> {
-  const old = await read(options);
-  if (old === null) return create(options);
-  const present = new X509Certificate(old.data["tls.crt"]);
-  if (present.checkHost(options.service, { subject: "never" }) === undefined) {
-    // Pods with the new name do not talk to those with the old one anyway, so there is nothing to wait for.
+export async function ensurePeerSecret(
+  options: PeerSecretOptions,
+  waitForPropagation: () => Promise<void>,
+): Promise<void> {
+  const existing = await read(options);
+  if (existing === null) return create(options);
+  const current = new X509Certificate(existing.data["tls.crt"]);
+  if (current.checkHost(options.service, { subject: "never" }) === undefined) {
+    // Pods with different service names cannot connect to each other anyway, so a phased rotation would not help.
     const { ca, certificate, key } = await makePeerCertificate(options.service);
-    await write(options, old, { "ca.crt": ca + old.data["ca.crt"], "tls.crt": certificate, "tls.key": key });
-    return options.say(`Secret ${options.name} has a certificate for ${options.service} now`);
+    await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"], "tls.crt": certificate, "tls.key": key });
+    return options.say(`Secret ${options.name} now has a certificate for ${options.service}`);
   }
-  if (present.validToDate.getTime() - Date.now() < CERTIFICATE_REST_MS) {
-    options.say(`Secret ${options.name} is there, and its certificate ends on ${present.validTo}`);
-    return rotatePeerSecret(options, spread);
+  if (current.validToDate.getTime() - Date.now() < CERTIFICATE_REST_MS) {
+    options.say(`Secret ${options.name} exists, but its certificate expires on ${current.validTo}`);
+    return rotatePeerSecret(options, waitForPropagation);
   }
-  options.say(`Secret ${options.name} is there; nothing to do`);
+  options.say(`Secret ${options.name} is up to date`);
 }
 
 /**
- * Gives the peers a new certificate from a new CA, and ends the trust in all old ones. After an interruption, call it
- * again: it starts over.
+ * Issues a new certificate from a new CA, and removes all old CAs. If the rotation is interrupted, it is safe to run it
+ * again from the start.
  */
-export async function rotatePeerSecret(options: PeerSecretOptions, spread: () => Promise<void>): Promise<void> {
-  const old = await read(options);
-  if (old === null) return create(options);
+export async function rotatePeerSecret(
+  options: PeerSecretOptions,
+  waitForPropagation: () => Promise<void>,
+): Promise<void> {
+  const existing = await read(options);
+  if (existing === null) return create(options);
   const { ca, certificate, key } = await makePeerCertificate(options.service);
-  options.say("1 of 3: all pods learn to trust the new CA, beside the old one");
-  let secret = await write(options, old, { "ca.crt": ca + old.data["ca.crt"] });
-  await spread();
-  options.say("2 of 3: all pods get the new certificate");
+  options.say("1 of 3: adding the new CA to the trust bundle");
+  let secret = await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"] });
+  await waitForPropagation();
+  options.say("2 of 3: switching to the new certificate");
   secret = await write(options, secret, { "tls.crt": certificate, "tls.key": key });
-  await spread();
-  options.say("3 of 3: all pods stop trusting the old CA");
+  await waitForPropagation();
+  options.say("3 of 3: removing the old CA from the trust bundle");
   await write(options, secret, { "ca.crt": ca });
-  await spread();
-  options.say("done: nobody gets in with an old certificate any more");
+  await waitForPropagation();
+  options.say("done: old certificates are no longer accepted");
 }
 
 const pathOf = ({ api }: PeerSecretOptions): string => `/api/v1/namespaces/${api.namespace}/secrets`;
@@ -89,12 +97,16 @@ async function create(options: PeerSecretOptions): Promise<void> {
     type: "kubernetes.io/tls",
     data: encode({ "ca.crt": ca, "tls.crt": certificate, "tls.key": key }),
   });
-  options.say(`Secret ${options.name} is made`);
+  options.say(`Secret ${options.name} created`);
 }
 
-/** A conflict if anybody else has written it since `old`. */
-async function write(options: PeerSecretOptions, old: Secret, data: Readonly<Record<string, string>>): Promise<Secret> {
-  const { resourceVersion } = old.metadata;
+/** Fails with `kubernetes_conflict` if the Secret has changed since `existing` was read. */
+async function write(
+  options: PeerSecretOptions,
+  existing: Secret,
+  data: Readonly<Record<string, string>>,
+): Promise<Secret> {
+  const { resourceVersion } = existing.metadata;
   const patch = { metadata: { resourceVersion }, data: encode(data) };
   return v.parse(SecretSchema, await options.api.patch(`${pathOf(options)}/${options.name}`, patch));
 }

@@ -1,13 +1,13 @@
 /**
- * Makes a certificate that all peers of a group share, and a CA for it. The CA's key is forgotten at once, so the CA
- * can never sign anything else.
+ * Generates a CA and one certificate that all peers of a group share. The CA's private key is discarded immediately, so
+ * the CA can never sign another certificate.
  */
 import type { webcrypto } from "node:crypto";
-import "reflect-metadata"; // the library below needs it, and expects its user to load it
+import "reflect-metadata"; // @peculiar/x509 requires the application to load this polyfill first
 import * as x509 from "@peculiar/x509";
 import { CERTIFICATE_LIFE_MS, CLOCK_SKEW_MS } from "../base/limits.ts";
 
-/** All PEM. */
+/** All fields are PEM-encoded. */
 export interface PeerCertificate {
   readonly ca: string;
   readonly certificate: string;
@@ -16,19 +16,19 @@ export interface PeerCertificate {
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
-/** The certificate names the service and, by a wildcard, each of its pods. */
+/** The certificate names the service and, through a wildcard, each of its pods. */
 export async function makePeerCertificate(service: string): Promise<PeerCertificate> {
   const [caKeys, keys] = await Promise.all([newKeys(), newKeys()]);
   const now = Date.now();
   const common = {
-    // Clocks of other nodes may be behind.
+    // Backdated, because the clocks of other nodes may be behind.
     notBefore: new Date(now - CLOCK_SKEW_MS),
     notAfter: new Date(now + CERTIFICATE_LIFE_MS),
     signingAlgorithm: ALGORITHM,
   };
   const ca = await x509.X509CertificateGenerator.createSelfSigned({
     ...common,
-    // A name of its own: during a rotation, peers trust the old CA and the new one.
+    // The name must be unique, because peers trust both the old and the new CA during a rotation.
     name: `CN=tenure peers ${crypto.randomUUID()}`,
     keys: caKeys,
     extensions: [

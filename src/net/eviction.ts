@@ -1,22 +1,23 @@
 /**
- * Connections that anybody may open, up to a number. When there is one too many, the oldest goes of the address that
- * has the most of them: a stranger crowds out itself, not others.
+ * The eviction policy for ports that limit their number of connections. When the limit is exceeded, the oldest
+ * connection from the address with the most connections is closed. A client that floods the port therefore evicts only
+ * its own connections.
  */
 export interface Evictable {
-  /** Where it comes from. */
+  /** The remote address. */
   readonly address: string;
 }
 
-/** Who has to go. `visitors` begins with the oldest. */
-export function pickEvictionVictim<T extends Evictable>(visitors: Iterable<T>): T | undefined {
-  let most: readonly T[] = [];
-  for (const group of Map.groupBy(visitors, ({ address }) => address).values()) {
-    if (group.length > most.length) most = group;
+/** Returns the connection to close. `connections` must be ordered oldest first. */
+export function pickEvictionVictim<T extends Evictable>(connections: Iterable<T>): T | undefined {
+  let largestGroup: readonly T[] = [];
+  for (const group of Map.groupBy(connections, ({ address }) => address).values()) {
+    if (group.length > largestGroup.length) largestGroup = group;
   }
-  return most[0];
+  return largestGroup[0];
 }
 
-/** The address of the other end: that of an IPv4 client as such, also on a port that takes both families. */
+/** Returns the remote address. An IPv4-mapped address, as reported on a dual-stack port, is converted to plain IPv4. */
 export function addressOf({ remoteAddress }: { readonly remoteAddress?: string | undefined }): string {
   return (remoteAddress ?? "an unknown address").replace(/^::ffff:/, "");
 }

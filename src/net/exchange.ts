@@ -1,4 +1,4 @@
-/** Sends an HTTP request and reads its answer, of at most `maxBytes`. */
+/** Sends an HTTP request with an optional JSON body, and reads a response of at most `maxBytes`. */
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
 
 export interface HttpResponse {
@@ -19,7 +19,7 @@ export async function exchange(
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > maxBytes) throw new Error("the answer is too long");
+    if (length > maxBytes) throw new Error(`the response exceeds ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   return { status: response.statusCode ?? 0, headers: response.headers, text: Buffer.concat(chunks).toString() };

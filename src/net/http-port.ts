@@ -1,7 +1,9 @@
 /**
- * A port that speaks HTTP, and that its clients cannot wear out: connections, and the time and size of a request, are
- * bounded. A request that is sent before the answer to the one ahead of it (pipelining) is looked at when its own
- * answer can be written, so that no answer says what was true before.
+ * An HTTP server that is protected against resource exhaustion. It limits the number of connections, and the duration
+ * and size of each request.
+ *
+ * A pipelined request is handled only when its response can be written. A response therefore never reports a state that
+ * became stale while it was queued.
  */
 import { createServer, type RequestListener, type ServerOptions } from "node:http";
 import type { ListenOptions, Socket } from "node:net";
@@ -20,59 +22,59 @@ import { listen } from "./listen.ts";
 export type OnFault = (code: ErrorCode, where: string, message: string) => void;
 
 export interface HttpPortOptions {
-  /** For its faults. */
+  /** Identifies the port in error reports. */
   readonly name: string;
   readonly onFault: OnFault;
   readonly maxConnections: number;
-  /** Requests of one connection that wait for their answers; one that sends more is closed. */
+  /** The maximum number of unanswered requests per connection. A connection that exceeds it is closed. */
   readonly maxRequests: number;
-  /** Of each connection the first request is read, and nothing that comes after its head. */
+  /** If true, only the headers of each connection's first request are read. */
   readonly hasOneAnswer: boolean;
-  /** A connection is cut after this time, whatever it does; null: never. */
+  /** Each connection is reset after this time, even if it is active. Null means no limit. */
   readonly lifetimeMs: number | null;
-  /** Instead of those below, for tests. */
+  /** Overrides the server's default options, for tests. */
   readonly settings?: ServerOptions;
 }
 
 export interface HttpPort {
-  /** Returns the port, 0 for a Unix socket. Throws `listen_failed`. */
+  /** Returns the bound port, or 0 for a Unix socket. Throws `listen_failed`. */
   listen(where: ListenOptions): Promise<number>;
-  /** Lets answers go out for up to HTTP_CLOSE_GRACE_MS, then cuts what is left. */
+  /** Waits up to HTTP_CLOSE_GRACE_MS for pending responses, then closes the remaining connections. */
   close(): Promise<void>;
 }
 
 interface Client extends Evictable {
   readonly socket: Socket;
-  /** Those that wait for their answers. */
+  /** The number of unanswered requests. */
   requests: number;
-  hasAsked: boolean;
+  hasRequest: boolean;
 }
 
-export function createHttpPort(options: HttpPortOptions, answer: RequestListener): HttpPort {
+export function createHttpPort(options: HttpPortOptions, handler: RequestListener): HttpPort {
   const { name, onFault, maxConnections, maxRequests, hasOneAnswer, lifetimeMs } = options;
   const server = createServer({
     requestTimeout: HTTP_REQUEST_TIMEOUT_MS,
     keepAliveTimeout: HTTP_KEEP_ALIVE_TIMEOUT_MS,
     connectionsCheckingInterval: HTTP_TIMEOUT_CHECK_MS,
     maxHeaderSize: MAX_HTTP_HEADER_BYTES,
-    // Who may ask is for the listener to say.
+    // The request handler validates the Host header itself.
     requireHostHeader: false,
     ...options.settings,
   });
-  /** The oldest first. */
+  /** Ordered oldest first. */
   const clients = new Map<Socket, Client>();
   let isClosing = false;
 
   server.on("connection", (socket) => {
-    const client: Client = { socket, address: addressOf(socket), requests: 0, hasAsked: false };
+    const client: Client = { socket, address: addressOf(socket), requests: 0, hasRequest: false };
     clients.set(socket, client);
     socket.once("close", () => clients.delete(socket));
-    if (hasOneAnswer) readInPieces(socket, () => client.hasAsked);
-    if (lifetimeMs !== null) limitLife(socket, lifetimeMs);
+    if (hasOneAnswer) parseInSlices(socket, () => client.hasRequest);
+    if (lifetimeMs !== null) limitLifetime(socket, lifetimeMs);
     if (clients.size <= maxConnections) return;
-    const oldest = pickEvictionVictim(clients.values())?.socket ?? socket;
-    clients.delete(oldest);
-    oldest.resetAndDestroy();
+    const victim = pickEvictionVictim(clients.values())?.socket ?? socket;
+    clients.delete(victim);
+    victim.resetAndDestroy();
     onFault("http_too_many", name, `more than ${maxConnections} connections`);
   });
 
@@ -83,50 +85,50 @@ export function createHttpPort(options: HttpPortOptions, answer: RequestListener
       return;
     }
     client.requests += 1;
-    client.hasAsked = true;
+    client.hasRequest = true;
     res.once("close", () => {
       client.requests -= 1;
       if (isClosing && client.requests === 0) req.socket.destroySoon();
     });
-    // Node gives a response its connection when its turn has come.
-    if (res.socket === null) res.once("socket", () => answer(req, res));
-    else answer(req, res);
+    // Node.js assigns the socket to a pipelined response once all earlier responses have finished.
+    if (res.socket === null) res.once("socket", () => handler(req, res));
+    else handler(req, res);
   });
 
   return {
     listen: (where) => listen(server, where),
     async close() {
       isClosing = true;
-      const cut = setTimeout(() => server.closeAllConnections(), HTTP_CLOSE_GRACE_MS);
+      const timer = setTimeout(() => server.closeAllConnections(), HTTP_CLOSE_GRACE_MS);
       const closed = new Promise((resolve) => {
         server.close(resolve);
       });
       for (const { socket, requests } of clients.values()) if (requests === 0) socket.destroy();
       await closed;
-      clearTimeout(cut);
+      clearTimeout(timer);
     },
   };
 }
 
 /**
- * Node's parser goes through all of a packet, thousands of requests, also when the connection is closed meanwhile. So
- * it gets small pieces, and none once there is a request.
+ * The Node.js parser processes a whole chunk, which can hold thousands of requests, even if the connection is closed in
+ * the meantime. This feeds it small slices instead, and stops after the first request.
  */
-function readInPieces(socket: Socket, hasAsked: () => boolean): void {
+function parseInSlices(socket: Socket, hasRequest: () => boolean): void {
   const parsers = socket.listeners("data");
   socket.removeAllListeners("data");
   socket.on("data", (packet: Buffer) => {
-    for (let at = 0; at < packet.length && !hasAsked() && !socket.destroyed; at += HTTP_PIECE_BYTES) {
-      const piece = packet.subarray(at, at + HTTP_PIECE_BYTES);
-      for (const parse of parsers) Reflect.apply(parse, socket, [piece]);
+    for (let offset = 0; offset < packet.length && !hasRequest() && !socket.destroyed; offset += HTTP_PIECE_BYTES) {
+      const slice = packet.subarray(offset, offset + HTTP_PIECE_BYTES);
+      for (const parse of parsers) Reflect.apply(parse, socket, [slice]);
     }
   });
 }
 
-/** Closes it by a reset, which leaves no answer in the kernel for a client that does not read. */
-function limitLife(socket: Socket, lifetimeMs: number): void {
-  const cut = setTimeout(() => socket.resetAndDestroy(), lifetimeMs);
-  socket.once("close", () => clearTimeout(cut));
-  // What Node calls after the last answer: it would forget the connection before the client has read.
+/** Uses a TCP reset, so that the kernel does not keep buffering a response for a client that never reads. */
+function limitLifetime(socket: Socket, lifetimeMs: number): void {
+  const timer = setTimeout(() => socket.resetAndDestroy(), lifetimeMs);
+  socket.once("close", () => clearTimeout(timer));
+  // Node.js calls this after the last response. The default would release the socket before the client has read it.
   socket.destroySoon = () => void socket.end();
 }

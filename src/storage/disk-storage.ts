@@ -1,14 +1,15 @@
 /**
- * The storage port on a directory with one file: what the member is, then what it has appended since.
+ * Implements the `Storage` port as a write-ahead log (WAL) in a single file. The first record holds the member's
+ * identity, snapshot and hard state, and each later record holds one append.
  *
- * The first call that fails is the last: after a failed fsync nobody knows what is on the disk. Calls do not overlap,
- * so a crash tears one record at most.
+ * Invariants:
+ * - After one call fails, all later calls fail, because the disk contents are unknown after a failed fsync.
+ * - Calls never overlap, so a crash can tear at most one record.
+ * - `load` rewrites and syncs the file. The data that it read may exist only in the page cache, left by a process that
+ *   crashed before its sync or whose sync failed. It must be durable before the node acts on it.
  *
- * Loading rewrites the file and syncs it. What was read may be in the page cache only, left there by a process that
- * died before its sync or whose sync failed; the node acts on what it loads, so that must be on the disk first.
- *
- * An append that would make the file too long for what it holds rewrites it instead. "Too long" grows with what is
- * live, so a file that is large because it must be is rewritten a few times in all, not at every append.
+ * An append that would exceed the size limit compacts the file by rewriting it. The limit is proportional to the live
+ * data, so the cost of rewriting is amortized even when the live data is large.
  */
 import { assert, present } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
@@ -20,21 +21,21 @@ import { corrupt, unreadable } from "./failures.ts";
 import { type Files, type OpenFile, replaceFile, TEMPORARY } from "./files.ts";
 import { StoredLog } from "./log.ts";
 import { createDirectory, createNodeFiles } from "./node-files.ts";
-import { FIRST_HARD_STATE, logStartShape, storable } from "./schemas.ts";
+import { INITIAL_HARD_STATE, logStartSchema, assertStorable } from "./schemas.ts";
 import { encodeLog, encodeRecord } from "./wal-format.ts";
 import { scanWal } from "./wal-scan.ts";
 
 export const WAL_FILE = "wal";
 
 export interface DiskStorageOptions {
-  /** Made with mode 0700 when it is missing. */
+  /** Created with mode 0700 if it does not exist. */
   readonly directory: string;
   readonly observer: StorageObserver;
 }
 
 /**
- * Opens the data directory for this process alone. Rejects with `storage_in_use` while another live process of this
- * network namespace has it, and with `storage_unreadable` when it cannot be made or examined.
+ * Opens and locks the data directory. Rejects with `storage_in_use` if another process in this network namespace holds
+ * the lock, and with `storage_unreadable` if the directory cannot be created or accessed.
  */
 export async function openDiskStorage({ directory, observer }: DiskStorageOptions): Promise<Storage> {
   await createDirectory(directory);
@@ -43,28 +44,28 @@ export async function openDiskStorage({ directory, observer }: DiskStorageOption
   return new DiskStorage(files, observer, release);
 }
 
-const NOTHING_STORED: StoredState = {
+const EMPTY_STATE: StoredState = {
   identity: null,
   snapshot: null,
-  hardState: FIRST_HARD_STATE,
+  hardState: INITIAL_HARD_STATE,
   entries: [],
 };
 
-/** For `openDiskStorage`, and for tests that put another file system under it. */
+/** Use `openDiskStorage`. The class is exported so that tests can substitute the file system. */
 export class DiskStorage implements Storage {
   readonly #files: Files;
   readonly #observer: StorageObserver;
   readonly #release: () => Promise<void>;
-  #loaded = false;
-  #closed = false;
+  #isLoaded = false;
+  #isClosed = false;
   #pending: Promise<unknown> | null = null;
-  /** Once set, every call rejects with it. */
+  /** Once set, every call rejects with this error. */
   #failure: Error | null = null;
-  /** Null until there is an identity. */
+  /** Null until an identity has been saved or loaded. */
   #log: StoredLog | null = null;
   #wal: OpenFile | null = null;
   #walBytes = 0;
-  /** What the log file had when it was last rewritten: about what is live. */
+  /** The file size after the last rewrite, which approximates the size of the live data. */
   #liveBytes = 0;
 
   constructor(files: Files, observer: StorageObserver, release: () => Promise<void>) {
@@ -74,59 +75,59 @@ export class DiskStorage implements Storage {
   }
 
   async load(): Promise<StoredState> {
-    return this.#alone(async () => {
-      assert(!this.#loaded, "storage is loaded once");
-      const earlier = await migrateFromV1(this.#files, WAL_FILE);
+    return this.#runExclusive(async () => {
+      assert(!this.#isLoaded, "storage must be loaded only once");
+      const legacy = await migrateFromV1(this.#files, WAL_FILE);
       const bytes = await this.#files.read(WAL_FILE);
-      this.#loaded = true;
+      this.#isLoaded = true;
       if (bytes === null) {
-        await this.#refuseStrangers();
-        // A wipe may have been cut short.
+        await this.#rejectForeignFiles();
+        // A crash may have interrupted a wipe before it synced the directory.
         await this.#files.syncDirectory();
-        return { ...NOTHING_STORED, ...earlier };
+        return { ...EMPTY_STATE, ...legacy };
       }
       const { log, tornBytes } = scanWal(bytes, this.#files.pathOf(WAL_FILE));
-      await this.#replace(log);
+      await this.#rewrite(log);
       if (tornBytes > 0) this.#observer.tailCut(tornBytes);
-      return { ...log.state, ...earlier };
+      return { ...log.state, ...legacy };
     });
   }
 
   async saveIdentity(identity: Identity): Promise<void> {
-    return this.#alone(async () => {
-      assert(this.#loaded, "storage is loaded before it is written");
-      assert(this.#log === null, "an identity is made once");
-      const start = { identity, snapshot: null, hardState: FIRST_HARD_STATE };
-      await this.#replace(new StoredLog(storable(logStartShape, start)));
+    return this.#runExclusive(async () => {
+      assert(this.#isLoaded, "storage must be loaded before it is written");
+      assert(this.#log === null, "the identity must be saved only once");
+      const start = { identity, snapshot: null, hardState: INITIAL_HARD_STATE };
+      await this.#rewrite(new StoredLog(assertStorable(logStartSchema, start)));
     });
   }
 
   async saveSnapshot(snapshot: Snapshot): Promise<void> {
-    return this.#alone(async () => {
-      const log = present(this.#log, "a snapshot is saved by a member with an identity");
-      storable(logStartShape, { ...log.start, snapshot });
+    return this.#runExclusive(async () => {
+      const log = present(this.#log, "an identity must be saved before a snapshot");
+      assertStorable(logStartSchema, { ...log.start, snapshot });
       log.rebase(snapshot);
-      await this.#replace(log);
+      await this.#rewrite(log);
     });
   }
 
   async append(batch: Append): Promise<void> {
-    return this.#alone(async () => {
-      const log = present(this.#log, "a log is written by a member with an identity");
-      const wal = present(this.#wal, "a member has a log file");
-      const fault = log.faultOf(batch);
-      assert(fault === null, `a batch continues the log: ${fault}`);
+    return this.#runExclusive(async () => {
+      const log = present(this.#log, "an identity must be saved before an append");
+      const wal = present(this.#wal, "the WAL must be open");
+      const violation = log.validate(batch);
+      assert(violation === null, `a batch must continue the log: ${violation}`);
       const record = encodeRecord(batch, this.#walBytes);
-      const longestBytes = Math.max(WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR * this.#liveBytes);
-      if (this.#walBytes + record.length > longestBytes || log.shrinksPromise(batch)) {
+      const maxBytes = Math.max(WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR * this.#liveBytes);
+      if (this.#walBytes + record.length > maxBytes || log.shrinksPromise(batch)) {
         log.apply(batch);
-        return this.#replace(log);
+        return this.#rewrite(log);
       }
       wal.write(record);
       await wal.dataSync();
       if (!wal.isLinked()) {
         const cause = new Error("it was removed or replaced while in use");
-        throw unreadable("keep", this.#files.pathOf(WAL_FILE), cause);
+        throw unreadable("append to", this.#files.pathOf(WAL_FILE), cause);
       }
       this.#walBytes += record.length;
       log.apply(batch);
@@ -134,8 +135,8 @@ export class DiskStorage implements Storage {
   }
 
   async wipe(): Promise<void> {
-    return this.#alone(async () => {
-      const wal = present(this.#wal, "only a member with an identity is wiped");
+    return this.#runExclusive(async () => {
+      const wal = present(this.#wal, "an identity must be saved before a wipe");
       await this.#files.remove(WAL_FILE);
       await this.#files.syncDirectory();
       this.#wal = null;
@@ -144,11 +145,11 @@ export class DiskStorage implements Storage {
     });
   }
 
-  /** Waits for the call in flight, then gives up the files and the directory. Also after a failure; twice is once. */
+  /** Waits for the call in flight, then closes the file and releases the lock. Idempotent, and safe after a failure. */
   async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
-    // Its own caller hears of its failure.
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    // The caller of the pending operation receives its error.
     await this.#pending?.catch(() => undefined);
     try {
       await this.#wal?.close();
@@ -157,9 +158,9 @@ export class DiskStorage implements Storage {
     }
   }
 
-  /** Runs `work` with nothing beside it, unless something failed before. */
-  async #alone<T>(work: () => Promise<T>): Promise<T> {
-    assert(!this.#closed, "storage is used before it is closed");
+  /** Runs `work`, asserting that no other call is in flight. Rejects if an earlier call has failed. */
+  async #runExclusive<T>(work: () => Promise<T>): Promise<T> {
+    assert(!this.#isClosed, "storage must not be used after it is closed");
     assert(this.#pending === null, "calls to storage do not overlap");
     if (this.#failure !== null) throw this.#failure;
     const pending = work();
@@ -174,16 +175,19 @@ export class DiskStorage implements Storage {
     }
   }
 
-  /** A wrong mount must not read as a fresh start. Hidden files and directories such as lost+found are a volume's. */
-  async #refuseStrangers(): Promise<void> {
+  /**
+   * Prevents a wrong mount from being treated as empty storage. Hidden files and directories such as lost+found are
+   * allowed, because volumes create them.
+   */
+  async #rejectForeignFiles(): Promise<void> {
     const names = await this.#files.list();
-    const stranger = names.find((name) => !name.startsWith(".") && !name.endsWith(TEMPORARY));
-    if (stranger === undefined) return;
-    throw corrupt(this.#files.pathOf(stranger), null, `not a file of tenure, in a directory without ${WAL_FILE}`);
+    const foreign = names.find((name) => !name.startsWith(".") && !name.endsWith(TEMPORARY));
+    if (foreign === undefined) return;
+    throw corrupt(this.#files.pathOf(foreign), null, `unexpected file in a data directory that has no ${WAL_FILE}`);
   }
 
-  /** Puts a new file in the place of the old one. */
-  async #replace(log: StoredLog): Promise<void> {
+  /** Atomically replaces the WAL with the contents of `log`. */
+  async #rewrite(log: StoredLog): Promise<void> {
     const bytes = encodeLog(log);
     const old = this.#wal;
     this.#wal = await replaceFile(this.#files, WAL_FILE, bytes);

@@ -1,49 +1,48 @@
 /**
- * The four ways in which a data directory fails, each with a message that says where and what to do.
- *
- * A path stands in every message, and an offset wherever bytes are at fault.
+ * Constructors for the four storage errors. Each message includes the path, the byte offset if there is one, and advice
+ * where possible.
  */
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 
-const RESTORE = "Restore the disk, or empty the directory so that this pod comes back as a new member.";
+const RECOVERY_ADVICE = "Restore the disk, or empty the directory so that this pod rejoins as a new member.";
 
-/** `storage_corrupt`. `offset` in bytes from the beginning of the file; null when the file as a whole is at fault. */
-export function corrupt(path: string, offset: number | null, fact: string): TenureError {
+/** `storage_corrupt`. `offset` is the position in the file, or null if the problem concerns the whole file. */
+export function corrupt(path: string, offset: number | null, problem: string): TenureError {
   const where = offset === null ? path : `${path}, byte ${offset}`;
-  return new TenureError("storage_corrupt", `${where}: ${fact}. ${RESTORE}`);
+  return new TenureError("storage_corrupt", `${where}: ${problem}. ${RECOVERY_ADVICE}`);
 }
 
-/** `storage_version`: written by a tenure that this one cannot read. */
-export function unknownVersion(path: string, version: number, known: number): TenureError {
+/** `storage_version`: the file has a format that this release cannot read. */
+export function unknownVersion(path: string, version: number, supported: number): TenureError {
   return new TenureError(
     "storage_version",
-    `${path}: format version ${version}, and this tenure reads version ${known}. Run the tenure that wrote it.`,
+    `${path} has format version ${version}, but ${supported} is expected. Run the release that wrote it.`,
   );
 }
 
-/** `storage_unreadable`. `action` is what was tried, as in "cannot <action> /data/wal". */
+/** `storage_unreadable`. `action` completes the sentence "cannot <action> <path>". */
 export function unreadable(action: string, path: string, cause: unknown): TenureError {
   return new TenureError("storage_unreadable", `cannot ${action} ${path}: ${adviceFor(cause)}`, { cause });
 }
 
-/** `storage_sync_failed`: what is on the disk is unknown from here on. */
+/** `storage_sync_failed`. After this error, the contents of the disk are unknown. */
 export function syncFailed(path: string, cause: unknown): TenureError {
   return new TenureError("storage_sync_failed", `cannot sync ${path}: ${messageOf(cause)}`, { cause });
 }
 
 function adviceFor(cause: unknown): string {
-  const fact = messageOf(cause);
+  const problem = messageOf(cause);
   switch (systemCodeOf(cause)) {
     case "ENOSPC":
     case "EDQUOT":
-      return `the disk is full (${fact})`;
+      return `the disk is full (${problem})`;
     case "EACCES":
     case "EPERM":
-      return `check its owner and permissions (${fact})`;
+      return `check its owner and permissions (${problem})`;
     case "EROFS":
-      return `the mount is read-only (${fact})`;
+      return `the mount is read-only (${problem})`;
     case null:
     default:
-      return fact;
+      return problem;
   }
 }

@@ -1,41 +1,41 @@
 /**
- * The file system under the storage: the files of one directory. Nothing is durable before the sync that belongs to
- * it: `sync` or `dataSync` for what was written, `syncDirectory` for names.
+ * The file system interface that the storage uses, limited to one directory. File contents are durable only after
+ * `sync` or `dataSync`, and directory entries only after `syncDirectory`.
  */
 
-/** A file that was opened for writing. */
+/** A file that is open for writing. */
 export interface OpenFile {
-  /** Writes all of `bytes` behind what it wrote before. Into the page cache only, which takes microseconds. */
+  /** Appends all of `bytes`. Synchronous, because a write to the page cache takes only microseconds. */
   write(bytes: Uint8Array): void;
-  /** fsync: content and metadata. */
+  /** fsync: flushes data and metadata. */
   sync(): Promise<void>;
-  /** fdatasync: content, and what is needed to read it again. */
+  /** fdatasync: flushes data, and the metadata needed to read it back. */
   dataSync(): Promise<void>;
-  /** False once the file has lost its name, so that what it holds would be lost with this process. */
+  /** Returns false once the file has been unlinked, in which case its contents are lost when this process exits. */
   isLinked(): boolean;
   close(): Promise<void>;
 }
 
 export interface Files {
-  /** The full path, for messages. */
+  /** Returns the full path, for error messages. */
   pathOf(name: string): string;
-  /** The names of the regular files. */
+  /** Returns the names of the regular files. */
   list(): Promise<readonly string[]>;
-  /** The whole file, or null when there is none. */
+  /** Returns the file's contents, or null if it does not exist. */
   read(name: string): Promise<Buffer | null>;
-  /** A new, empty file under that name, in place of any there was. */
+  /** Creates an empty file, truncating any existing one. */
   create(name: string): Promise<OpenFile>;
   rename(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
   syncDirectory(): Promise<void>;
 }
 
-/** What a name ends in until its file is whole. A file with this ending was never acknowledged to anybody. */
+/** The suffix of a file that is still being written. The contents of such a file have never been acknowledged. */
 export const TEMPORARY = ".tmp";
 
 /**
- * Puts a new file in the place of `name` so that a crash leaves the old one or the new one, whole (write to a
- * temporary name, fsync, rename, fsync of the directory). Returns it, still open; the caller closes it.
+ * Atomically replaces `name`: writes a temporary file, syncs it, renames it and syncs the directory. A crash leaves
+ * either the complete old file or the complete new one. Returns the open file, which the caller must close.
  */
 export async function replaceFile(files: Files, name: string, bytes: Uint8Array): Promise<OpenFile> {
   const temporary = `${name}${TEMPORARY}`;
@@ -46,7 +46,7 @@ export async function replaceFile(files: Files, name: string, bytes: Uint8Array)
     await files.rename(temporary, name);
     await files.syncDirectory();
   } catch (error) {
-    // The first failure is the one to report; what is in the file counts for nothing any more.
+    // Report the original error. The file is being abandoned, so a failure to close it is irrelevant.
     await file.close().catch(() => undefined);
     throw error;
   }

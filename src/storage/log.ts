@@ -1,13 +1,13 @@
 /**
- * What the disk has of a member, and what may come next. One rule, `faultOf`, serves both sides: an append that breaks
- * it is an assertion, a record that breaks it is corruption.
+ * The in-memory image of the WAL, and the rules for extending it. `validate` is used for both writing and reading: an
+ * invalid append is an assertion failure, and an invalid record on disk is corruption.
  */
 import { assert } from "../base/assert.ts";
 import type { Term } from "../base/types.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { Entry } from "../raft/entry.ts";
 
-/** What a log file begins with. Without a snapshot there can be no entries. */
+/** The first record of the WAL. A log without a snapshot cannot have entries. */
 export interface LogStart {
   readonly identity: Identity;
   readonly snapshot: Snapshot | null;
@@ -30,18 +30,18 @@ export class StoredLog {
     return this.#entries;
   }
 
-  /** As it is now; later calls do not change it. */
+  /** A copy that later calls do not modify. */
   get state(): StoredState {
     return { ...this.#start, entries: [...this.#entries] };
   }
 
-  /** What `batch` breaks, in words, or null. */
-  faultOf(batch: Append): string | null {
+  /** Returns a description of the rule that `batch` violates, or null if it is valid. */
+  validate(batch: Append): string | null {
     const hardState = batch.hardState ?? this.#start.hardState;
-    return this.#hardStateFault(hardState) ?? this.#entriesFault(batch, hardState);
+    return this.#validateHardState(hardState) ?? this.#validateEntries(batch, hardState);
   }
 
-  /** `faultOf` has found nothing. */
+  /** The batch must have passed `validate`. */
   apply(batch: Append): void {
     if (batch.hardState !== undefined) this.#start = { ...this.#start, hardState: batch.hardState };
     if (batch.truncateAfter !== undefined) this.#entries.length = batch.truncateAfter - this.#baseIndex;
@@ -49,15 +49,15 @@ export class StoredLog {
   }
 
   /**
-   * Starts the log at `snapshot`. Entries behind it stay if the log has the snapshot's own last entry; else it is of
-   * another history and goes as a whole (Raft paper, figure 13, steps 6 and 7).
+   * Makes `snapshot` the start of the log. Later entries are kept if the log contains the snapshot's last entry.
+   * Otherwise the logs have diverged, and all entries are discarded (Raft paper, figure 13, steps 6 and 7).
    */
   rebase(snapshot: Snapshot): void {
     const { index, term, groupId } = snapshot;
-    const old = this.#start.snapshot;
-    assert(old === null || index >= old.index, "a snapshot never goes back");
-    assert(index !== old?.index || term === old.term, "two snapshots at one index have one term");
-    assert(old === null || groupId === old.groupId, "an incarnation belongs to one group");
+    const previous = this.#start.snapshot;
+    assert(previous === null || index >= previous.index, "the snapshot index must not decrease");
+    assert(index !== previous?.index || term === previous.term, "snapshots at the same index must have the same term");
+    assert(previous === null || groupId === previous.groupId, "an incarnation must not change its group");
     this.#entries = this.#termAt(index) === term ? this.#entries.filter((entry) => entry.index > index) : [];
     this.#start = { ...this.#start, snapshot };
   }
@@ -73,40 +73,40 @@ export class StoredLog {
   }
 
   /**
-   * L2: all that was promised for longer is over. No record says so, because releases before 0.4.0 take such a one for
-   * damage: the file is replaced.
+   * Whether the batch lowers `largestPromiseMs`, which happens once all longer promises have expired (rule L2).
+   * Releases before 0.4.0 treat such a record as corruption, so the caller rewrites the file instead of appending.
    */
   shrinksPromise({ hardState }: Append): boolean {
     return hardState !== undefined && hardState.largestPromiseMs < this.#start.hardState.largestPromiseMs;
   }
 
-  /** Raft paper, figure 2 and 5.2: terms never fall, one vote per term. */
-  #hardStateFault(next: HardState): string | null {
-    const old = this.#start.hardState;
-    if (next.term < old.term) return `the term falls from ${old.term} to ${next.term}`;
-    if (next.term === old.term && old.votedFor !== null && next.votedFor !== old.votedFor) {
-      return `the vote of term ${old.term} changes`;
+  /** The term never decreases, and a node votes at most once per term (Raft paper, figure 2 and section 5.2). */
+  #validateHardState(next: HardState): string | null {
+    const previous = this.#start.hardState;
+    if (next.term < previous.term) return `the term decreases from ${previous.term} to ${next.term}`;
+    if (next.term === previous.term && previous.votedFor !== null && next.votedFor !== previous.votedFor) {
+      return `the vote of term ${previous.term} changes`;
     }
     return null;
   }
 
-  #entriesFault({ truncateAfter, entries }: Append, hardState: HardState): string | null {
+  #validateEntries({ truncateAfter, entries }: Append, hardState: HardState): string | null {
     const { snapshot } = this.#start;
     if (snapshot === null) {
-      const none = truncateAfter === undefined && entries.length === 0;
-      return none ? null : "there are entries but no snapshot to start from";
+      const isEmpty = truncateAfter === undefined && entries.length === 0;
+      return isEmpty ? null : "the log has entries but no snapshot";
     }
     const last = snapshot.index + this.#entries.length;
-    // A node that joins has a snapshot before it has a term of its own, and takes the snapshot's.
+    // A joining node receives a snapshot before it has stored a term, and adopts the snapshot's term.
     const newestTerm = Math.max(hardState.term, snapshot.term);
     if (truncateAfter !== undefined && (truncateAfter < snapshot.index || truncateAfter > last)) {
-      return `the log ${snapshot.index}..${last} is cut off after ${truncateAfter}`;
+      return `the log ${snapshot.index}..${last} cannot be truncated after ${truncateAfter}`;
     }
     let index: number = truncateAfter ?? last;
     let term: number = this.#termAt(index) ?? 0;
     for (const entry of entries) {
       if (entry.index !== index + 1) return `entry ${entry.index} follows entry ${index}`;
-      if (entry.term < term) return `the term falls from ${term} to ${entry.term} at entry ${entry.index}`;
+      if (entry.term < term) return `the term decreases from ${term} to ${entry.term} at entry ${entry.index}`;
       if (entry.term > newestTerm) return `entry ${entry.index} is newer than the term ${newestTerm}`;
       index = entry.index;
       term = entry.term;

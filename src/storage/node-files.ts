@@ -1,7 +1,9 @@
 /**
- * `Files` on a real directory. Writes go to the page cache, which takes microseconds; syncs run on the thread pool, so
- * that a slow disk never holds up the event loop. No sync is tried twice: after a failed one the kernel may call the
- * lost pages clean, and the next would succeed without having written them.
+ * Implements `Files` on a real directory. Writes are synchronous, because they only reach the page cache. Syncs run on
+ * the thread pool, so a slow disk never blocks the event loop.
+ *
+ * A failed sync is never retried. The kernel may mark the unwritten pages as clean, in which case a second sync would
+ * succeed without writing them.
  */
 import * as fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -25,31 +27,31 @@ const unlink = promisify(fs.unlink);
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 
-/** Makes the directory and its missing parents, mode 0700, and makes their names durable. */
+/** Creates the directory and any missing parents with mode 0700, and syncs their directory entries. */
 export async function createDirectory(directory: string): Promise<void> {
-  let first: string | undefined;
+  let firstCreated: string | undefined;
   try {
-    first = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
+    firstCreated = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
   } catch (error) {
     throw unreadable("create", directory, error);
   }
-  if (first === undefined) return;
-  const top = dirname(resolve(first));
+  if (firstCreated === undefined) return;
+  const top = dirname(resolve(firstCreated));
   for (let parent = dirname(resolve(directory)); ; parent = dirname(parent)) {
     await syncPath(parent, () => undefined);
     if (parent === top) return;
   }
 }
 
-/** `synced` is told how long each sync took, in ms. */
-export function createNodeFiles(directory: string, synced: (durationMs: number) => void): Files {
+/** `onSync` receives the duration of each sync. */
+export function createNodeFiles(directory: string, onSync: (durationMs: number) => void): Files {
   const pathOf = (name: string): string => join(directory, name);
   return {
     pathOf,
     async list() {
-      return guarded("list", directory, async () => {
-        const found = await readdir(directory, { withFileTypes: true });
-        return found.filter((file) => file.isFile()).map((file) => file.name);
+      return wrapErrors("list", directory, async () => {
+        const entries = await readdir(directory, { withFileTypes: true });
+        return entries.filter((file) => file.isFile()).map((file) => file.name);
       });
     },
     async read(name) {
@@ -61,63 +63,63 @@ export function createNodeFiles(directory: string, synced: (durationMs: number) 
       }
     },
     async create(name) {
-      const file = await guarded("create", pathOf(name), async () => open(pathOf(name), "w", FILE_MODE));
-      return openFile(file, pathOf(name), synced);
+      const file = await wrapErrors("create", pathOf(name), async () => open(pathOf(name), "w", FILE_MODE));
+      return openFile(file, pathOf(name), onSync);
     },
     async rename(from, to) {
-      await guarded("replace", pathOf(to), async () => rename(pathOf(from), pathOf(to)));
+      await wrapErrors("replace", pathOf(to), async () => rename(pathOf(from), pathOf(to)));
     },
     async remove(name) {
-      await guarded("remove", pathOf(name), async () => unlink(pathOf(name)));
+      await wrapErrors("remove", pathOf(name), async () => unlink(pathOf(name)));
     },
-    syncDirectory: async () => syncPath(directory, synced),
+    syncDirectory: async () => syncPath(directory, onSync),
   };
 }
 
-function openFile(file: number, path: string, synced: (durationMs: number) => void): OpenFile {
+function openFile(file: number, path: string, onSync: (durationMs: number) => void): OpenFile {
   return {
     write(bytes) {
       try {
-        for (let done = 0; done < bytes.length;) done += fs.writeSync(file, bytes, done);
+        for (let written = 0; written < bytes.length;) written += fs.writeSync(file, bytes, written);
       } catch (error) {
         throw unreadable("write", path, error);
       }
     },
-    sync: async () => syncOnce(async () => fsync(file), path, synced),
-    dataSync: async () => syncOnce(async () => fdatasync(file), path, synced),
+    sync: async () => timedSync(async () => fsync(file), path, onSync),
+    dataSync: async () => timedSync(async () => fdatasync(file), path, onSync),
     isLinked() {
       try {
         return fs.fstatSync(file).nlink > 0;
       } catch (error) {
-        throw unreadable("examine", path, error);
+        throw unreadable("stat", path, error);
       }
     },
     async close() {
-      await guarded("close", path, async () => close(file));
+      await wrapErrors("close", path, async () => close(file));
     },
   };
 }
 
-async function syncPath(directory: string, synced: (durationMs: number) => void): Promise<void> {
-  const file = await guarded("open", directory, async () => open(directory, "r"));
+async function syncPath(directory: string, onSync: (durationMs: number) => void): Promise<void> {
+  const file = await wrapErrors("open", directory, async () => open(directory, "r"));
   try {
-    await syncOnce(async () => fsync(file), directory, synced);
+    await timedSync(async () => fsync(file), directory, onSync);
   } finally {
     await close(file);
   }
 }
 
-async function syncOnce(sync: () => Promise<void>, path: string, synced: (durationMs: number) => void): Promise<void> {
+async function timedSync(sync: () => Promise<void>, path: string, onSync: (durationMs: number) => void): Promise<void> {
   const startedAt = clockMs();
   try {
     await sync();
   } catch (error) {
     throw syncFailed(path, error);
   }
-  synced(clockMs() - startedAt);
+  onSync(clockMs() - startedAt);
 }
 
-async function guarded<T>(action: string, path: string, call: () => Promise<T>): Promise<T> {
+async function wrapErrors<T>(action: string, path: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {

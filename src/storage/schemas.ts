@@ -1,4 +1,4 @@
-/** What the records of the log file look like. */
+/** Schemas for the records of the WAL. */
 import * as v from "valibot";
 import { AssertionError } from "../base/assert.ts";
 import { term as termOf } from "../base/types.ts";
@@ -6,7 +6,7 @@ import type { Append, HardState } from "../ports/storage.ts";
 import { entry, index, memberId, nameSchema, type Schema, snapshot, term } from "../schemas/state.ts";
 import type { LogStart } from "./log.ts";
 
-export const FIRST_HARD_STATE: HardState = { term: termOf(0), votedFor: null, largestPromiseMs: 0 };
+export const INITIAL_HARD_STATE: HardState = { term: termOf(0), votedFor: null, largestPromiseMs: 0 };
 
 const hardState = v.object({
   term,
@@ -15,28 +15,28 @@ const hardState = v.object({
 });
 
 /** The first record. */
-export const logStartShape: Schema<LogStart> = v.object({
+export const logStartSchema: Schema<LogStart> = v.object({
   identity: v.object({ id: memberId, name: nameSchema, podUid: v.nullable(v.string()) }),
   snapshot: v.nullable(snapshot),
   hardState,
 });
 
-/** Every further record. */
-export const appendShape: Schema<Append> = v.object({
+/** Every record after the first. */
+export const appendSchema: Schema<Append> = v.object({
   hardState: v.exactOptional(hardState),
   truncateAfter: v.exactOptional(index),
   entries: v.array(entry),
 });
 
-/** A copy of `data`. Throws what `failure` makes of the first thing that is wrong with it. */
-export function checked<T>(shape: Schema<T>, data: unknown, failure: (fault: string) => Error): T {
-  const result = v.safeParse(shape, data, { abortEarly: true });
+/** Returns a validated copy of `data`. Throws the result of `toError` for the first problem found. */
+export function parseOrThrow<T>(schema: Schema<T>, data: unknown, toError: (problem: string) => Error): T {
+  const result = v.safeParse(schema, data, { abortEarly: true });
   if (result.success) return result.output;
   const [issue] = result.issues;
-  throw failure(`${v.getDotPath(issue) ?? "the data"}: ${issue.message}`);
+  throw toError(`${v.getDotPath(issue) ?? "the data"}: ${issue.message}`);
 }
 
-/** The same for what is about to be written. */
-export function storable<T>(shape: Schema<T>, data: T): T {
-  return checked(shape, data, (fault) => new AssertionError(`what is stored can be loaded (${fault})`));
+/** Validates data before it is written, so that the storage never writes a record that it could not load. */
+export function assertStorable<T>(schema: Schema<T>, data: T): T {
+  return parseOrThrow(schema, data, (problem) => new AssertionError(`stored data must be loadable (${problem})`));
 }

@@ -1,19 +1,19 @@
 /**
- * Reads a log file, and tells a torn tail from damage.
+ * Reads a WAL and distinguishes a torn write from corruption.
  *
- * A crash can have torn one record at most, the last, and nobody was ever told that it was durable. It is cut off. It
- * looks like one of these:
- *   - the file ends inside the record's header, or before the end that an intact header announces;
- *   - from the record's start or from a sector boundary inside it to the end of the file there are only zeros: pages
- *     that were allocated and not written. JSON holds no zero byte.
- * Everything else is damage to bytes that may have been acknowledged: whatever single bit of them flips, the scan
- * throws.
+ * A crash can tear only the last record, which was never acknowledged and can safely be truncated. A record counts as
+ * torn in two cases:
+ * - The file ends inside the record's header, or before the end that a valid header declares.
+ * - The file contains only zeros from the start of the record, or from a sector boundary inside it. These are pages
+ *   that were allocated but not written; JSON never contains a zero byte.
+ *
+ * Anything else is corruption of data that may have been acknowledged. Any single flipped bit makes the scan throw.
  */
 import { MAX_WAL_RECORD_BYTES } from "../base/limits.ts";
 import { crc32 } from "./crc32.ts";
 import { corrupt } from "./failures.ts";
 import { StoredLog } from "./log.ts";
-import { appendShape, checked, logStartShape } from "./schemas.ts";
+import { appendSchema, parseOrThrow, logStartSchema } from "./schemas.ts";
 import {
   decodeFileHeader,
   decodeRecordHeader,
@@ -22,28 +22,28 @@ import {
   RECORD_HEADER_BYTES,
 } from "./wal-format.ts";
 
-/** The smallest unit that a disk writes whole; pages and blocks are multiples of it. */
+/** The smallest unit that a disk writes atomically. Pages and blocks are multiples of it. */
 const SECTOR_BYTES = 512;
 
 export interface WalScan {
   readonly log: StoredLog;
-  /** Bytes of a torn tail; 0 as a rule. */
+  /** The length of the torn tail. Normally 0. */
   readonly tornBytes: number;
 }
 
-type Read =
+type ReadResult =
   | { readonly kind: "record"; readonly payload: unknown; readonly end: number }
-  | { readonly kind: "torn"; readonly fact: string }
-  | { readonly kind: "damaged"; readonly fact: string };
+  | { readonly kind: "torn"; readonly problem: string }
+  | { readonly kind: "damaged"; readonly problem: string };
 
-/** Throws `storage_corrupt` or `storage_version`; `path` is for messages. */
+/** Throws `storage_corrupt` or `storage_version`. `path` is used only in error messages. */
 export function scanWal(bytes: Buffer, path: string): WalScan {
   const { records, tornBytes } = readRecords(bytes, path, FORMAT_VERSION);
   let log: StoredLog | null = null;
   for (const { payload, position } of records) {
-    log = extended(log, payload, (fault) => corrupt(path, position, `the record does not make sense: ${fault}`));
+    log = applyRecord(log, payload, (problem) => corrupt(path, position, `invalid record: ${problem}`));
   }
-  if (log === null) throw corrupt(path, bytes.length, "the file has no first record");
+  if (log === null) throw corrupt(path, bytes.length, "the file has no records");
   return { log, tornBytes };
 }
 
@@ -52,7 +52,7 @@ export interface WalRecord {
   readonly position: number;
 }
 
-/** Whatever the records say. Throws `storage_version` for a file of another version than this. */
+/** Returns the records without interpreting their payloads. Throws `storage_version` unless the file has `version`. */
 export function readRecords(
   bytes: Buffer,
   path: string,
@@ -63,56 +63,58 @@ export function readRecords(
   const records: WalRecord[] = [];
   let position = FILE_HEADER_BYTES;
   while (position < bytes.length) {
-    const read = readRecord(bytes, position);
-    if (read.kind === "damaged" || (read.kind === "torn" && position < sealedBytes)) {
-      throw corrupt(path, position, read.fact);
+    const result = readRecord(bytes, position);
+    if (result.kind === "damaged" || (result.kind === "torn" && position < sealedBytes)) {
+      throw corrupt(path, position, result.problem);
     }
-    if (read.kind === "torn") break;
-    records.push({ payload: read.payload, position });
-    position = read.end;
+    if (result.kind === "torn") break;
+    records.push({ payload: result.payload, position });
+    position = result.end;
   }
   return { records, tornBytes: bytes.length - position };
 }
 
-/** The log with one record more. The first one makes it. */
-function extended(log: StoredLog | null, payload: unknown, failure: (fault: string) => Error): StoredLog {
-  if (log === null) return new StoredLog(checked(logStartShape, payload, failure));
-  const batch = checked(appendShape, payload, failure);
-  const fault = log.shrinksPromise(batch) ? "the largest promise shrinks" : log.faultOf(batch);
-  if (fault !== null) throw failure(fault);
+/** Applies a record to the log. The first record creates the log. */
+function applyRecord(log: StoredLog | null, payload: unknown, toError: (problem: string) => Error): StoredLog {
+  if (log === null) return new StoredLog(parseOrThrow(logStartSchema, payload, toError));
+  const batch = parseOrThrow(appendSchema, payload, toError);
+  const problem = log.shrinksPromise(batch) ? "the largest promise shrinks" : log.validate(batch);
+  if (problem !== null) throw toError(problem);
   log.apply(batch);
   return log;
 }
 
-function readRecord(bytes: Buffer, position: number): Read {
-  const left = bytes.length - position;
-  if (left < RECORD_HEADER_BYTES) return { kind: "torn", fact: "the file ends inside a record's header" };
+function readRecord(bytes: Buffer, position: number): ReadResult {
+  const remaining = bytes.length - position;
+  if (remaining < RECORD_HEADER_BYTES) return { kind: "torn", problem: "the file ends inside a record's header" };
   const header = decodeRecordHeader(bytes, position);
-  if (header === null) return bad(bytes, position, "a record's header does not match its checksum");
-  if (header.length > MAX_WAL_RECORD_BYTES) return { kind: "damaged", fact: `a record of ${header.length} bytes` };
+  if (header === null) return classifyMismatch(bytes, position, "a record's header does not match its checksum");
+  if (header.length > MAX_WAL_RECORD_BYTES)
+    return { kind: "damaged", problem: `invalid record length ${header.length}` };
   const from = position + RECORD_HEADER_BYTES;
   const end = from + header.length;
-  if (end > bytes.length) return { kind: "torn", fact: "the file ends inside a record" };
+  if (end > bytes.length) return { kind: "torn", problem: "the file ends inside a record" };
   const text = bytes.subarray(from, end);
-  if (crc32(text) !== header.payloadCrc) return bad(bytes, position, "a record does not match its checksum");
+  if (crc32(text) !== header.payloadCrc)
+    return classifyMismatch(bytes, position, "a record does not match its checksum");
   try {
     return { kind: "record", payload: JSON.parse(text.toString()), end };
   } catch {
-    return { kind: "damaged", fact: "a record is not JSON" };
+    return { kind: "damaged", problem: "a record is not JSON" };
   }
 }
 
-function bad(bytes: Buffer, position: number, fact: string): Read {
-  return { kind: endsUnwritten(bytes, position) ? "torn" : "damaged", fact };
+function classifyMismatch(bytes: Buffer, position: number, problem: string): ReadResult {
+  return { kind: hasUnwrittenTail(bytes, position) ? "torn" : "damaged", problem };
 }
 
-/** Whether the record at `position` was written up to its start or up to a sector boundary, and is zeros from there. */
-function endsUnwritten(bytes: Buffer, position: number): boolean {
+/** Whether the file has only zeros from the start of the record at `position`, or from a sector boundary inside it. */
+function hasUnwrittenTail(bytes: Buffer, position: number): boolean {
   let zerosFrom = bytes.length;
   while (zerosFrom > position && bytes[zerosFrom - 1] === 0) zerosFrom -= 1;
   if (zerosFrom === position) return true;
   const boundary = Math.ceil(zerosFrom / SECTOR_BYTES) * SECTOR_BYTES;
-  // Only the header has zeros of its own; in the JSON behind it the first zero is the first byte not written.
+  // A header can contain zeros. The JSON payload cannot, so its first zero must be the first unwritten byte.
   const written = Math.max(zerosFrom, Math.min(boundary, position + RECORD_HEADER_BYTES));
   return boundary < bytes.length && boundary === written;
 }

@@ -1,5 +1,6 @@
 /**
- * Where peers were found last, by name. An address is a hint: the handshake decides who is there.
+ * Remembers the last known addresses of each peer, by name, for up to MAX_KNOWN_PEERS peers. An address is only a hint:
+ * the handshake verifies the identity of the peer behind it.
  */
 import { hostPort, parseHostPort } from "../base/host-port.ts";
 import { MAX_KNOWN_PEERS } from "../base/limits.ts";
@@ -7,21 +8,21 @@ import type { PeerAddress } from "../ports/discovery.ts";
 import type { Member } from "../raft/entry.ts";
 
 export class AddressBook {
-  /** `host:port`; the peer that was found last comes last. */
-  readonly #found = new Map<string, readonly string[]>();
+  /** Addresses as `host:port`. The map is ordered from the least to the most recently seen peer. */
+  readonly #addresses = new Map<string, readonly string[]>();
 
-  /** A peer is at `address`, as the network has it. What it says of itself is tried second. */
+  /** Records the address at which a peer was observed. The address that the peer advertises is kept as a fallback. */
   found(peer: Member, address: PeerAddress): void {
-    this.#found.delete(peer.name);
-    this.#found.set(peer.name, [hostPort(address), peer.address ?? ""]);
-    const [oldest] = this.#found.keys();
-    if (this.#found.size > MAX_KNOWN_PEERS && oldest !== undefined) this.#found.delete(oldest);
+    this.#addresses.delete(peer.name);
+    this.#addresses.set(peer.name, [hostPort(address), peer.address ?? ""]);
+    const [oldest] = this.#addresses.keys();
+    if (this.#addresses.size > MAX_KNOWN_PEERS && oldest !== undefined) this.#addresses.delete(oldest);
   }
 
-  /** Where to dial the peer of this name: where it was found, then what the members of that name say. */
+  /** Returns the addresses to dial, in order: the recorded ones, then those of the `members` with this name. */
   addressesOf(name: string, members: readonly Member[]): readonly PeerAddress[] {
-    const given = members.filter((member) => member.name === name).map(({ address = "" }) => address);
-    const texts = new Set([...(this.#found.get(name) ?? []), ...given]);
-    return [...texts].flatMap((text) => parseHostPort(text) ?? []);
+    const configured = members.filter((member) => member.name === name).map(({ address = "" }) => address);
+    const candidates = new Set([...(this.#addresses.get(name) ?? []), ...configured]);
+    return [...candidates].flatMap((text) => parseHostPort(text) ?? []);
   }
 }

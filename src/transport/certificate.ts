@@ -1,47 +1,50 @@
 /**
- * Whether a certificate is a peer's. One of the right CA is not enough; it must name the pod that its owner says it
- * is, or the service whose peers these are.
+ * Checks that a certificate identifies a peer. A trusted CA is not sufficient, because a CA may also issue certificates
+ * to other workloads. The certificate must name the pod that the peer claims to be, or the group's headless service.
  */
 import type { X509Certificate } from "node:crypto";
 import { TenureError } from "../base/errors.ts";
 
 /**
- * Valid are: a DNS name that covers `<name>.<service>` (a wildcard stands for one whole label; RFC 9525, 6.3), and the
- * DNS name `<service>` itself, letter by letter: a wildcard above the service is not a peer's. Null: it is a peer's.
+ * Returns null if the certificate has one of these DNS names, and an error otherwise:
+ * - a name that matches `<name>.<service>`, where a wildcard stands for one whole label (RFC 9525, section 6.3);
+ * - exactly `<service>`. A wildcard that merely covers the service does not count.
  */
 export function validateCertificate(
   certificate: X509Certificate | undefined,
   name: string,
   service: string,
 ): TenureError | null {
-  if (certificate === undefined) return objection("none was presented");
+  if (certificate === undefined) return certificateError("none was presented");
   const zone = service.replace(/\.$/, "");
-  const full = `${name}.${zone}`;
-  if (certificate.checkHost(full, { subject: "never", partialWildcards: false }) !== undefined) return null;
+  const podHost = `${name}.${zone}`;
+  if (certificate.checkHost(podHost, { subject: "never", partialWildcards: false }) !== undefined) return null;
   if (certificate.checkHost(zone, { subject: "never", wildcards: false }) !== undefined) return null;
-  return objection(`names ${certificate.subjectAltName ?? "nobody"}; a peer's has DNS:${full} or DNS:${zone}`);
+  return certificateError(
+    `its names are ${certificate.subjectAltName ?? "missing"}; expected DNS:${podHost} or DNS:${zone}`,
+  );
 }
 
-/** Whether a connection that began with this certificate has to be made again, so that TLS looks at the present one. */
+/** TLS verifies a certificate only during the handshake, so a connection must be reopened once this returns true. */
 export function isExpired(certificate: X509Certificate | undefined): boolean {
   return certificate !== undefined && Date.now() > certificate.validToDate.getTime();
 }
 
-/** What is wrong with a chain that TLS did not accept, from OpenSSL's code, such as CERT_HAS_EXPIRED. */
-export function validateChain(code: string): TenureError {
-  const hint = HINTS.find(([codes]) => codes.test(code))?.[1];
-  const words = code.toLowerCase().replaceAll("_", " ");
-  return objection(hint === undefined ? words : `${words}: ${hint}`);
+/** Builds the error for a chain that failed verification, from an OpenSSL code such as CERT_HAS_EXPIRED. */
+export function chainErrorOf(code: string): TenureError {
+  const hint = CHAIN_ERROR_HINTS.find(([codes]) => codes.test(code))?.[1];
+  const description = code.toLowerCase().replaceAll("_", " ");
+  return certificateError(hint === undefined ? description : `${description}: ${hint}`);
 }
 
-function objection(why: string): TenureError {
-  return new TenureError("peer_certificate", `the certificate is not a peer's: ${why}`.slice(0, 500));
+function certificateError(reason: string): TenureError {
+  return new TenureError("peer_certificate", `invalid peer certificate: ${reason}`.slice(0, 500));
 }
 
-/** For codes that do not explain themselves. */
-const HINTS: readonly (readonly [codes: RegExp, hint: string])[] = [
-  [/ISSUER|LEAF_SIGNATURE/, "it comes from another CA than those in ca.crt, or its tls.crt lacks an intermediate one"],
-  [/SELF_SIGNED|SIGNATURE|UNTRUSTED|REJECTED/, "it comes from another CA than those in ca.crt"],
-  [/NOT_YET_VALID/, "are the clocks right?"],
+/** Advice for the OpenSSL codes that are not self-explanatory. */
+const CHAIN_ERROR_HINTS: readonly (readonly [codes: RegExp, hint: string])[] = [
+  [/ISSUER|LEAF_SIGNATURE/, "it was issued by another CA than those in ca.crt, or tls.crt lacks an intermediate CA"],
+  [/SELF_SIGNED|SIGNATURE|UNTRUSTED|REJECTED/, "it was issued by another CA than those in ca.crt"],
+  [/NOT_YET_VALID/, "check the system clocks of both nodes"],
   [/PURPOSE/, "its extended key usage lacks serverAuth or clientAuth; a peer needs both"],
 ];

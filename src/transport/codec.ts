@@ -1,7 +1,8 @@
 /**
- * Frames to values and back: JSON, checked once and here. test/compat/golden/wire.json has one of each kind.
+ * Encodes and decodes the JSON body of a frame. This is the only place where data from peers is validated.
+ * test/compat/golden/wire.json has a sample of each kind of frame.
  *
- * For any bytes, a decoder returns a value that its schema accepts or throws a `TenureError`; nothing else.
+ * Invariant: for any input, a decoder either returns a value that matches its schema or throws a `TenureError`.
  */
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
@@ -25,94 +26,100 @@ import {
   type WireFrame,
 } from "./wire.ts";
 
-/** A map, because the kind comes from outside: an object would also know "constructor". */
+/** A Map rather than an object, because the key is untrusted and could be a name such as "constructor". */
 const DIALLER_SCHEMAS: ReadonlyMap<string, v.GenericSchema<unknown, DiallerFrame>> = new Map<
   string,
   v.GenericSchema<unknown, DiallerFrame>
 >([...Object.entries(MESSAGE_SCHEMAS), ["ping", pingSchema], ["refusal", refusalSchema]]);
 
-/** The frame of a value. Throws `frame_too_large` above MAX_FRAME_BYTES. */
+/** Serializes a value into a length-prefixed frame. Throws `frame_too_large` above MAX_FRAME_BYTES. */
 export function encode(value: WireFrame): Buffer {
   return frameOf(JSON.stringify(value));
 }
 
-/** What a dialler says first. Throws `peer_protocol` for another version or none, `frame_malformed` else. */
+/** Decodes the dialler's first frame. Throws `peer_protocol` for a different protocol, or `frame_malformed`. */
 export function decodeHello(body: Buffer): Hello {
   const value = parse(body);
   checkProtocol(value, "dialler");
-  return check(helloSchema, "hello", value);
+  return validate(helloSchema, "hello", value);
 }
 
-/** The pod that has said in a hello of protocol 2 that it is in no group, from what `decodeHello` threw; else null. */
+/**
+ * Inspects an error thrown by `decodeHello`. If the cause was a protocol 2 hello from a pod that belongs to no group,
+ * returns the name of that pod. Otherwise returns null.
+ */
 export function outsiderOf({ code, cause }: TenureError): string | null {
   const { success, output } = v.safeParse(outsiderSchema, cause);
   return code === "peer_protocol" && success ? output.from.name : null;
 }
 
-/** What a dialler says once it was welcomed. Throws `frame_malformed`. */
+/** Decodes a frame that the dialler sends after the handshake. Throws `frame_malformed`. */
 export function decodeDiallerFrame(body: Buffer): DiallerFrame {
   const value = parse(body);
   const kind = kindOf(value);
   const schema = DIALLER_SCHEMAS.get(kind);
-  return schema === undefined ? unknown(kind) : check(schema, kind, value);
+  return schema === undefined ? unknownFrame(kind) : validate(schema, kind, value);
 }
 
-/** What an acceptor answers to a hello. Throws `peer_protocol` for another version or none, `frame_malformed` else. */
+/**
+ * Decodes the acceptor's response to a hello. Throws `peer_protocol` for a different protocol, or `frame_malformed`.
+ */
 export function decodeAnswer(body: Buffer): Welcome | Refusal {
   const value = parse(body);
-  if (kindOf(value) === "refusal") return check(refusalSchema, "refusal", value);
+  if (kindOf(value) === "refusal") return validate(refusalSchema, "refusal", value);
   checkProtocol(value, "acceptor");
-  return check(welcomeSchema, "welcome", value);
+  return validate(welcomeSchema, "welcome", value);
 }
 
-/** What an acceptor says once it has welcomed. Throws `frame_malformed`. */
+/** Decodes a frame that the acceptor sends after the handshake. Throws `frame_malformed`. */
 export function decodeAcceptorFrame(body: Buffer): Exclude<AcceptorFrame, Welcome> {
   const value = parse(body);
   const kind = kindOf(value);
-  if (kind === "refusal") return check(refusalSchema, "refusal", value);
-  return kind === "pong" ? check(pongSchema, "pong", value) : unknown(kind);
+  if (kind === "refusal") return validate(refusalSchema, "refusal", value);
+  return kind === "pong" ? validate(pongSchema, "pong", value) : unknownFrame(kind);
 }
 
-/** What later versions add is dropped, and the connection stays. */
-function unknown(kind: string): { readonly kind: "unknown" } {
-  if (kind === "") throw malformed("a frame without a kind");
+/** For forward compatibility, a frame of an unknown kind is ignored and the connection stays open. */
+function unknownFrame(kind: string): { readonly kind: "unknown" } {
+  if (kind === "") throw malformed("the frame has no kind");
   return { kind: "unknown" };
 }
 
 function parse(body: Buffer): unknown {
-  if (!isUtf8(body)) throw malformed("not UTF-8");
+  if (!isUtf8(body)) throw malformed("the frame is not valid UTF-8");
   try {
     return JSON.parse(body.toString("utf8"));
   } catch {
-    throw malformed(`not JSON: ${quote(body.toString("utf8", 0, 24))}`);
+    throw malformed(`the frame is not valid JSON: ${quote(body.toString("utf8", 0, 24))}`);
   }
 }
 
-/** The message is read at both ends, so it says who is who. `sender`: of the frame. */
+/** Both ends log the error message, so it refers to each end by its role. `sender` is the sender of the frame. */
 function checkProtocol(value: unknown, sender: "dialler" | "acceptor"): void {
-  const given = isRecord(value) ? value : {};
-  if (given["magic"] !== MAGIC) {
-    throw new TenureError("peer_protocol", "the other end does not speak the protocol of tenure's peers");
+  const fields = isRecord(value) ? value : {};
+  if (fields["magic"] !== MAGIC) {
+    throw new TenureError("peer_protocol", "the remote end does not use the tenure peer protocol");
   }
-  if (given["protocol"] !== PROTOCOL) {
-    const reader = sender === "dialler" ? "acceptor" : "dialler";
-    const program = typeof given["version"] === "string" ? ` (tenure ${quote(given["version"])})` : "";
-    const facts = `the ${sender}${program} speaks protocol ${quote(given["protocol"])}, the ${reader} ${PROTOCOL}`;
-    const message = `${facts}: run the same version of tenure in every pod of the group`;
+  if (fields["protocol"] !== PROTOCOL) {
+    const receiver = sender === "dialler" ? "acceptor" : "dialler";
+    const release = typeof fields["version"] === "string" ? ` (tenure ${quote(fields["version"])})` : "";
+    const protocol = quote(fields["protocol"]);
+    const mismatch = `the ${sender}${release} uses protocol ${protocol}, but the ${receiver} uses ${PROTOCOL}`;
+    const message = `${mismatch}: run the same version of tenure in every pod of the group`;
     throw new TenureError("peer_protocol", message, { cause: value });
   }
 }
 
-function check<T>(schema: v.GenericSchema<unknown, T>, what: string, value: unknown): T {
+function validate<T>(schema: v.GenericSchema<unknown, T>, frameKind: string, value: unknown): T {
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (result.success) return result.output;
   const [issue] = result.issues;
   const path = v.getDotPath(issue);
-  throw malformed(`${what}${path === null ? "" : `.${path}`}: ${issue.message.slice(0, 200)}`);
+  throw malformed(`${frameKind}${path === null ? "" : `.${path}`}: ${issue.message.slice(0, 200)}`);
 }
 
-function malformed(why: string): TenureError {
-  return new TenureError("frame_malformed", why);
+function malformed(reason: string): TenureError {
+  return new TenureError("frame_malformed", reason);
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -124,7 +131,7 @@ function kindOf(value: unknown): string {
   return typeof kind === "string" ? kind : "";
 }
 
-/** Something from outside for a message: short, on one line. */
+/** Formats an untrusted value for an error message: truncated, and on one line. */
 function quote(value: unknown): string {
-  return (JSON.stringify(value) ?? "nothing").slice(0, 40);
+  return (JSON.stringify(value) ?? "none").slice(0, 40);
 }

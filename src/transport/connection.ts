@@ -1,6 +1,8 @@
 /**
- * One TCP or TLS connection that carries frames, either direction. `closed` is called exactly once, last, and no frame
- * is handed on after `end`, `fail` or a violation.
+ * A TCP or TLS connection that carries frames, shared by the inbound and outbound sides.
+ *
+ * Invariants: `closed` is called exactly once and is the last callback. No frame is delivered after `end`, `fail` or a
+ * protocol violation.
  */
 import type { Socket } from "node:net";
 import { TenureError } from "../base/errors.ts";
@@ -8,12 +10,12 @@ import { MAX_FRAMES_AT_ONCE, PEER_CLOSE_TIMEOUT_MS } from "../base/limits.ts";
 import { FrameReader } from "./frame.ts";
 
 export interface ConnectionOwner<Frame> {
-  /** Throws a `TenureError` for bytes that are no frame of this protocol. */
+  /** Throws a `TenureError` if the body is not a valid frame. */
   decode(body: Buffer): Frame;
   frame(frame: Frame): void;
-  /** The other end broke the protocol: the connection must be closed, with or without a last word. */
+  /** The remote end violated the protocol. The owner must close the connection, and may send a final frame. */
   violation(error: TenureError): void;
-  /** Null: an orderly close, by either end. */
+  /** `error` is null after a graceful close by either end. */
   closed(error: Error | null): void;
 }
 
@@ -22,26 +24,27 @@ export class Connection<Frame extends object> {
   readonly #owner: ConnectionOwner<Frame>;
   readonly #reader: FrameReader;
   #error: Error | null = null;
-  /** Set by an end or a failure of our own: what still comes is thrown away. */
+  /** Set once this end starts closing. Any further input is discarded. */
   #ignoresInput = false;
-  #silentTicks = 0;
-  #cut: NodeJS.Timeout | null = null;
+  #idleTicks = 0;
+  #closeTimer: NodeJS.Timeout | null = null;
 
-  /** `socket` may still be connecting. `limitBytes`: the longest frame to be read. */
+  /** `socket` may still be connecting. `limitBytes` is the maximum size of an incoming frame. */
   constructor(socket: Socket, limitBytes: number, owner: ConnectionOwner<Frame>) {
     this.#socket = socket;
     this.#owner = owner;
     this.#reader = new FrameReader(limitBytes);
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Buffer) => this.#received(chunk));
+    socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     socket.on("end", () => {
-      if (this.#reader.isInside) this.#error ??= new TenureError("peer_unreachable", "the stream ended inside a frame");
+      if (this.#reader.isInside)
+        this.#error ??= new TenureError("peer_unreachable", "the stream ended in the middle of a frame");
     });
     socket.on("error", (error) => {
       this.#error ??= error;
     });
     socket.on("close", () => {
-      if (this.#cut !== null) clearTimeout(this.#cut);
+      if (this.#closeTimer !== null) clearTimeout(this.#closeTimer);
       this.#owner.closed(this.#error);
     });
   }
@@ -50,35 +53,35 @@ export class Connection<Frame extends object> {
     this.#reader.setLimit(limitBytes);
   }
 
-  /** Bytes that wait to be written. */
+  /** The number of bytes in the send buffer. */
   get queuedBytes(): number {
     return this.#socket.writableLength;
   }
 
-  /** False when the connection is closing. */
+  /** Returns false if the connection is closing. */
   write(frame: Buffer): boolean {
     if (this.#ignoresInput || !this.#socket.writable) return false;
     this.#socket.write(frame);
     return true;
   }
 
-  /** Writes what is queued, then closes; cuts the connection when that takes longer than PEER_CLOSE_TIMEOUT_MS. */
+  /** Flushes the send buffer and closes. Destroys the socket if that takes longer than PEER_CLOSE_TIMEOUT_MS. */
   end(): void {
     if (this.#ignoresInput) return;
     this.#ignoresInput = true;
     this.#socket.end();
-    this.#cut = setTimeout(() => this.#socket.destroy(), PEER_CLOSE_TIMEOUT_MS);
+    this.#closeTimer = setTimeout(() => this.#socket.destroy(), PEER_CLOSE_TIMEOUT_MS);
   }
 
-  /** As `end`, after a last word if there is one; `closed` is told this error. */
-  endWith(error: TenureError, lastWord: Buffer | null): void {
+  /** Like `end`, but first sends `finalFrame` if there is one, and passes `error` to `closed`. */
+  endWith(error: TenureError, finalFrame: Buffer | null): void {
     if (this.#ignoresInput) return;
     this.#error ??= error;
-    if (lastWord !== null) this.write(lastWord);
+    if (finalFrame !== null) this.write(finalFrame);
     this.end();
   }
 
-  /** Closes at once and drops what is queued. `closed` is told the error unless another came first. */
+  /** Closes immediately and discards the send buffer. `closed` receives `error` unless an earlier error occurred. */
   fail(error: TenureError | null): void {
     this.#ignoresInput = true;
     this.#error ??= error;
@@ -86,33 +89,33 @@ export class Connection<Frame extends object> {
   }
 
   /**
-   * To be called regularly. The number of calls since a byte was received: calls and not time, so that a process that
-   * was paused itself reads what has arrived before it judges.
+   * Call this periodically. Returns the number of calls since data was last received. Counting ticks instead of elapsed
+   * time lets a process that was paused read its pending input before it declares the peer unresponsive.
    */
   tick(): number {
-    this.#silentTicks += 1;
-    return this.#silentTicks;
+    this.#idleTicks += 1;
+    return this.#idleTicks;
   }
 
-  #received(chunk: Buffer): void {
-    this.#silentTicks = 0;
+  #onData(chunk: Buffer): void {
+    this.#idleTicks = 0;
     if (this.#ignoresInput) return;
     this.#reader.add(chunk);
     for (let frames = 1; !this.#ignoresInput; frames += 1) {
-      const frame = this.#next();
+      const frame = this.#nextFrame();
       if (frame === null) return;
       this.#owner.frame(frame);
       if (frames === MAX_FRAMES_AT_ONCE) this.#yieldToEventLoop();
     }
   }
 
-  /** Without it, the event loop reads up to 32 chunks of one connection before it looks at any other. */
+  /** Prevents starvation: Node.js would otherwise read up to 32 chunks from this socket before serving any other. */
   #yieldToEventLoop(): void {
     this.#socket.pause();
     setImmediate(() => this.#socket.resume());
   }
 
-  #next(): Frame | null {
+  #nextFrame(): Frame | null {
     try {
       const body = this.#reader.next();
       return body === null ? null : this.#owner.decode(body);

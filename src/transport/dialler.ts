@@ -1,22 +1,26 @@
 /**
- * Keeps one connection to one peer, for ever: try its addresses, stay, and begin again when it is lost.
+ * Maintains the outbound connection to one peer. Each round tries the peer's addresses in order, and rounds are
+ * separated by exponential backoff with jitter.
  *
- * A peer that dials in shows where and who it is now. So its call ends a wait, and a connection to who it was before:
- * an incarnation whose machine may have died without a word, or the same one from before it had a group.
+ * An inbound connection from the peer reveals its current address and identity. It therefore interrupts the backoff,
+ * and it closes an outbound connection that has become stale: one to a previous incarnation, whose machine may have
+ * crashed without closing the socket, or one that was opened before the peer joined a group.
  */
 import { TenureError } from "../base/errors.ts";
 import { hostPort } from "../base/host-port.ts";
 import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import { explain } from "./explain.ts";
-import type { Found, Introduced } from "./handshake.ts";
+import type { PeerIdentity, Introduced } from "./handshake.ts";
 import { OutboundConnection } from "./outgoing.ts";
-import type { OutgoingPeer, TlsSide } from "./outgoing.ts";
+import type { OutboundPeer, PeerTls } from "./outgoing.ts";
 
 export interface DiallerEvents {
-  connected(peer: OutgoingPeer, address: PeerAddress): void;
+  connected(peer: OutboundPeer, address: PeerAddress): void;
   disconnected(): void;
-  /** Each failed attempt; the backoff bounds them. `where` is the address, or null when none is known. */
+  /**
+   * Called for each failed attempt, at a rate limited by the backoff. `where` is the address, or null if none is known.
+   */
   failed(cause: TenureError, where: string | null): void;
   roundTrip(durationMs: number): void;
 }
@@ -24,123 +28,123 @@ export interface DiallerEvents {
 export interface DiallerOptions {
   readonly name: string;
   readonly local: Introduced;
-  readonly tls: TlsSide | null;
-  /** Where it may be now, best first: a few. */
+  readonly tls: PeerTls | null;
+  /** Returns the peer's current candidate addresses, most likely first. */
   readonly addresses: () => readonly PeerAddress[];
-  /** From 0 up to, not including, 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly events: DiallerEvents;
 }
 
-const NO_ADDRESS = new TenureError("peer_unreachable", "no address of it is known: it has to call");
+const NO_ADDRESS = new TenureError("peer_unreachable", "no known address; waiting for the peer to connect");
 
 export class Dialler {
   readonly #options: DiallerOptions;
   #isStopped = false;
-  #outgoing: OutboundConnection | null = null;
-  /** Failed rounds in a row. */
-  #failures = 0;
-  /** Ends the wait between two rounds, if there is one. */
-  #interrupt: (() => void) | null = null;
-  /** The call of the peer that no round has taken up yet. */
-  #caller: Found | null = null;
-  /** Whether `connected` was told, and no `disconnected` since. */
-  #isTold = false;
+  #connection: OutboundConnection | null = null;
+  /** The number of consecutive failed rounds. */
+  #failedRounds = 0;
+  /** Set while the dialler is waiting between two rounds. */
+  #cancelBackoff: (() => void) | null = null;
+  /** The identity passed to `wake`, until a round has acted on it. */
+  #expectedPeer: PeerIdentity | null = null;
+  /** Whether `connected` has been emitted without a subsequent `disconnected`. */
+  #isConnectNotified = false;
 
   constructor(options: DiallerOptions) {
     this.#options = options;
   }
 
-  /** Who is connected right now. */
-  get peer(): OutgoingPeer | null {
-    return this.#isStopped ? null : (this.#outgoing?.peer ?? null);
+  /** The connected peer, or null. */
+  get peer(): OutboundPeer | null {
+    return this.#isStopped ? null : (this.#connection?.peer ?? null);
   }
 
-  /** What waits to be sent. */
+  /** The number of bytes in the send buffer. */
   get queuedBytes(): number {
-    return this.#outgoing?.queuedBytes ?? 0;
+    return this.#connection?.queuedBytes ?? 0;
   }
 
-  /** As `Outgoing.send`. */
+  /** See `OutboundConnection.send`. */
   send(frame: Buffer): boolean {
-    return !this.#isStopped && this.#outgoing !== null && this.#outgoing.send(frame);
+    return !this.#isStopped && this.#connection !== null && this.#connection.send(frame);
   }
 
   tick(): void {
-    this.#outgoing?.tick();
+    this.#connection?.tick();
   }
 
-  /** Dials until it is stopped; resolves when the last connection is closed. */
+  /** Keeps dialling until `stop` is called. Resolves when the last connection has closed. */
   async run(): Promise<void> {
     while (!this.#isStopped) {
-      await this.#round();
-      if (!this.#isStopped && this.#caller === null) await this.#pause(this.#backoffMs());
-      this.#failures += 1;
+      await this.#tryAddresses();
+      if (!this.#isStopped && this.#expectedPeer === null) await this.#backOff(this.#backoffMs());
+      this.#failedRounds += 1;
     }
   }
 
-  /** The peer has just dialled in, or was found: it is dialled at once, unless this node is connected to it already. */
-  hurry(caller: Found): void {
-    const outgoing = this.#outgoing;
-    const peer = outgoing?.peer ?? null;
-    if (peer !== null && isSame(peer, caller)) return;
-    this.#failures = 0;
-    this.#caller = caller;
-    // A handshake under way is not cut off: the other end would hear a new hello, and both could go on like that.
-    if (outgoing !== null && (peer !== null || !outgoing.isOpen)) outgoing.drop();
-    this.#interrupt?.();
+  /** Redials immediately after an inbound connection or a probe, unless this identity is already connected. */
+  wake(expected: PeerIdentity): void {
+    const connection = this.#connection;
+    const peer = connection?.peer ?? null;
+    if (peer !== null && isSameIdentity(peer, expected)) return;
+    this.#failedRounds = 0;
+    this.#expectedPeer = expected;
+    // Let a handshake in progress finish. A new hello would wake the peer's dialler in turn, which could livelock.
+    if (connection !== null && (peer !== null || !connection.isOpen)) connection.drop();
+    this.#cancelBackoff?.();
   }
 
-  /** Flushes and closes; `run` then resolves within PEER_CLOSE_TIMEOUT_MS. */
+  /** Flushes and closes the connection. `run` then resolves within PEER_CLOSE_TIMEOUT_MS. */
   stop(): void {
     this.#isStopped = true;
-    this.#outgoing?.end();
-    this.#interrupt?.();
-    if (this.#isTold) this.#options.events.disconnected();
+    this.#connection?.end();
+    this.#cancelBackoff?.();
+    if (this.#isConnectNotified) this.#options.events.disconnected();
   }
 
-  /** Ends when a connection that was good is lost, when every address failed, or when the peer has called meanwhile. */
-  async #round(): Promise<void> {
-    this.#caller = null;
+  /** Runs one round. It ends when an established connection is lost, all addresses have failed, or `wake` is called. */
+  async #tryAddresses(): Promise<void> {
+    this.#expectedPeer = null;
     const addresses = this.#options.addresses();
     if (addresses.length === 0) this.#options.events.failed(NO_ADDRESS, null);
     for (const address of addresses) {
-      const wasGood = await this.#connect(address);
-      if (wasGood || this.#caller !== null || this.#isStopped) return;
+      const wasEstablished = await this.#connect(address);
+      if (wasEstablished || this.#expectedPeer !== null || this.#isStopped) return;
     }
   }
 
-  /** Resolves when the connection is closed: true when it had been good. */
+  /** Resolves when the connection closes, with true if it had been established. */
   #connect(address: PeerAddress): Promise<boolean> {
     const { name, local, tls, events } = this.#options;
     return new Promise((resolve) => {
-      let wasGood = false;
-      this.#outgoing = new OutboundConnection({
+      let wasEstablished = false;
+      this.#connection = new OutboundConnection({
         address,
         name,
         local,
         tls,
         events: {
           ready: (peer) => {
-            if (this.#caller !== null && !isSame(peer, this.#caller)) {
-              // Somebody else called since: this may be who the peer was before.
-              this.#outgoing?.drop();
+            if (this.#expectedPeer !== null && !isSameIdentity(peer, this.#expectedPeer)) {
+              // A different identity was seen during the handshake, so this connection may be to a stale one.
+              this.#connection?.drop();
               return;
             }
-            wasGood = true;
-            this.#caller = null;
-            this.#failures = 0;
-            this.#isTold = !this.#isStopped;
-            if (this.#isTold) events.connected(peer, address);
+            wasEstablished = true;
+            this.#expectedPeer = null;
+            this.#failedRounds = 0;
+            this.#isConnectNotified = !this.#isStopped;
+            if (this.#isConnectNotified) events.connected(peer, address);
           },
           closed: (error) => {
-            this.#outgoing = null;
-            resolve(wasGood);
+            this.#connection = null;
+            resolve(wasEstablished);
             if (this.#isStopped) return;
             if (error !== null) events.failed(explain(error), hostPort(address));
-            const wasTold = this.#isTold;
-            this.#isTold = false;
-            if (wasTold) events.disconnected();
+            const wasNotified = this.#isConnectNotified;
+            this.#isConnectNotified = false;
+            if (wasNotified) events.disconnected();
           },
           roundTrip: (durationMs) => {
             if (!this.#isStopped) events.roundTrip(durationMs);
@@ -150,24 +154,24 @@ export class Dialler {
     });
   }
 
-  /** Full jitter, so that peers that lost each other do not meet in step: anything up to a ceiling that doubles. */
+  /** Full jitter: a random delay up to a ceiling that doubles with each failure, so peers do not retry in lockstep. */
   #backoffMs(): number {
-    const ceilingMs = Math.min(PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS * 2 ** Math.min(this.#failures + 1, 16));
+    const ceilingMs = Math.min(PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS * 2 ** Math.min(this.#failedRounds + 1, 16));
     return PEER_BACKOFF_MIN_MS + this.#options.random() * (ceilingMs - PEER_BACKOFF_MIN_MS);
   }
 
-  async #pause(durationMs: number): Promise<void> {
+  async #backOff(durationMs: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, durationMs);
-      this.#interrupt = () => {
+      this.#cancelBackoff = () => {
         clearTimeout(timer);
         resolve();
       };
     });
-    this.#interrupt = null;
+    this.#cancelBackoff = null;
   }
 }
 
-function isSame(peer: OutgoingPeer, caller: Found): boolean {
-  return peer.member.id === caller.member.id && peer.groupId === caller.groupId;
+function isSameIdentity(peer: OutboundPeer, expected: PeerIdentity): boolean {
+  return peer.member.id === expected.member.id && peer.groupId === expected.groupId;
 }

@@ -1,107 +1,107 @@
 /**
- * Frames on a byte stream: a length of four bytes, big endian, then as many bytes. A length that is not allowed is
- * found before a byte of its frame is kept.
+ * Length-prefixed framing: a 4-byte big-endian length, followed by a body of that length. An invalid length is rejected
+ * before any of the body is buffered.
  */
 import { assert } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
 import { MAX_FRAME_BYTES } from "../base/limits.ts";
 
 export const HEADER_BYTES = 4;
-/** The first room for a frame that came in part. It doubles as bytes come, so an announcement alone costs no memory. */
-const FIRST_ROOM_BYTES = 4_096;
+/** The buffer for a partial frame starts at this size and doubles as data arrives, so a large length alone is cheap. */
+const INITIAL_BUFFER_BYTES = 4_096;
 
 export class FrameReader {
   #limitBytes: number;
   #chunk: Buffer = Buffer.alloc(0);
-  #at = 0;
+  #offset = 0;
   #header = 0;
   #headerBytes = 0;
-  /** The part of a frame that arrived in earlier chunks; null while there is none. */
+  /** The part of the current frame that arrived in earlier chunks, or null. */
   #body: Buffer | null = null;
   #bodyBytes = 0;
 
-  /** `limitBytes`: the longest frame to come. */
+  /** `limitBytes` is the maximum size of a frame's body. */
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
   }
 
-  /** Holds from the next frame on. */
+  /** The new limit applies from the next frame. */
   setLimit(limitBytes: number): void {
     this.#limitBytes = limitBytes;
   }
 
-  /** Whether the stream stands inside a frame. */
+  /** Whether an incomplete frame has been received. */
   get isInside(): boolean {
     return this.#headerBytes > 0;
   }
 
-  /** Takes the next bytes of the stream. Every frame of the chunk before must have been read. */
+  /** Adds the next chunk of the stream. The caller must have read all frames of the previous chunk. */
   add(chunk: Buffer): void {
-    assert(this.#at === this.#chunk.length, "all frames of a chunk are read before the next one is added");
+    assert(this.#offset === this.#chunk.length, "the previous chunk must be consumed before another is added");
     this.#chunk = chunk;
-    this.#at = 0;
+    this.#offset = 0;
   }
 
   /**
-   * The next whole frame, without its length, or null when more bytes are needed. The buffer is valid until the next
-   * call. Throws `frame_malformed` or `frame_too_large`; the stream is then of no use any more.
+   * Returns the body of the next complete frame, or null if more data is needed. The buffer is valid until the next
+   * call. Throws `frame_malformed` or `frame_too_large`, after which the stream is unusable.
    */
   next(): Buffer | null {
     while (this.#headerBytes < HEADER_BYTES) {
-      if (this.#at === this.#chunk.length) return null;
-      this.#header = this.#header * 256 + this.#chunk.readUInt8(this.#at);
-      this.#at += 1;
+      if (this.#offset === this.#chunk.length) return null;
+      this.#header = this.#header * 256 + this.#chunk.readUInt8(this.#offset);
+      this.#offset += 1;
       this.#headerBytes += 1;
-      if (this.#headerBytes === HEADER_BYTES) this.#check(this.#header);
+      if (this.#headerBytes === HEADER_BYTES) this.#validateLength(this.#header);
     }
     const length = this.#header;
-    const available = this.#chunk.length - this.#at;
+    const available = this.#chunk.length - this.#offset;
     if (this.#body === null && available >= length) {
-      const frame = this.#chunk.subarray(this.#at, this.#at + length);
-      this.#at += length;
-      this.#startAnew();
+      const frame = this.#chunk.subarray(this.#offset, this.#offset + length);
+      this.#offset += length;
+      this.#reset();
       return frame;
     }
-    return this.#collect(length, Math.min(available, length - this.#bodyBytes));
+    return this.#accumulate(length, Math.min(available, length - this.#bodyBytes));
   }
 
-  #collect(length: number, take: number): Buffer | null {
-    const filled = this.#bodyBytes + take;
+  #accumulate(length: number, count: number): Buffer | null {
+    const filled = this.#bodyBytes + count;
     if (this.#body === null || this.#body.length < filled) {
-      const room = Buffer.allocUnsafe(Math.min(length, Math.max(FIRST_ROOM_BYTES, 2 * filled)));
-      this.#body?.copy(room, 0, 0, this.#bodyBytes);
-      this.#body = room;
+      const grown = Buffer.allocUnsafe(Math.min(length, Math.max(INITIAL_BUFFER_BYTES, 2 * filled)));
+      this.#body?.copy(grown, 0, 0, this.#bodyBytes);
+      this.#body = grown;
     }
-    this.#chunk.copy(this.#body, this.#bodyBytes, this.#at, this.#at + take);
-    this.#at += take;
+    this.#chunk.copy(this.#body, this.#bodyBytes, this.#offset, this.#offset + count);
+    this.#offset += count;
     this.#bodyBytes = filled;
     if (filled < length) return null;
     const frame = this.#body.subarray(0, length);
-    this.#startAnew();
+    this.#reset();
     return frame;
   }
 
-  #startAnew(): void {
+  #reset(): void {
     this.#header = 0;
     this.#headerBytes = 0;
     this.#body = null;
     this.#bodyBytes = 0;
   }
 
-  #check(length: number): void {
-    if (length === 0) throw new TenureError("frame_malformed", "a frame of length 0");
+  #validateLength(length: number): void {
+    if (length === 0) throw new TenureError("frame_malformed", "received a frame of length 0");
     if (length > this.#limitBytes) {
-      const seen = `announced a frame of ${length} bytes, at most ${this.#limitBytes} are allowed${hintOf(length)}`;
-      throw new TenureError("frame_too_large", seen);
+      const message = `the frame length ${length} exceeds the limit of ${this.#limitBytes} bytes${hintOf(length)}`;
+      throw new TenureError("frame_too_large", message);
     }
   }
 }
 
-/** Puts the length before a text. Throws `frame_too_large` above MAX_FRAME_BYTES. */
+/** Prefixes a text with its length. Throws `frame_too_large` above MAX_FRAME_BYTES. */
 export function frameOf(text: string): Buffer {
   const length = Buffer.byteLength(text);
   if (length > MAX_FRAME_BYTES) {
-    throw new TenureError("frame_too_large", `a frame of ${length} bytes, at most ${MAX_FRAME_BYTES} can be sent`);
+    throw new TenureError("frame_too_large", `cannot send a frame of ${length} bytes: the limit is ${MAX_FRAME_BYTES}`);
   }
   const frame = Buffer.allocUnsafe(HEADER_BYTES + length);
   frame.writeUInt32BE(length, 0);
@@ -109,13 +109,13 @@ export function frameOf(text: string): Buffer {
   return frame;
 }
 
-/** What the four bytes of an absurd length say about who is at the other end. */
+/** An implausible length is usually the start of another protocol. Returns a hint if the bytes are recognizable. */
 function hintOf(length: number): string {
   const bytes = Buffer.allocUnsafe(HEADER_BYTES);
   bytes.writeUInt32BE(length, 0);
   const first = bytes.readUInt16BE(0);
   if (first === 0x1603 || first === 0x1503)
-    return "; the bytes look like TLS: has only this end TENURE_INSECURE_PEERS?";
+    return "; the bytes look like TLS: check whether TENURE_INSECURE_PEERS is set on this node only";
   const text = bytes.toString("latin1");
   return /^[ -~]{4}$/.test(text) ? `; the bytes read "${text}": not a tenure peer` : "";
 }

@@ -1,9 +1,10 @@
 /**
- * Rations the time that TLS handshakes take from the event loop, on which the lease is renewed too: anyone who reaches
- * the peer port can make this node check signatures.
+ * Limits the event loop time spent on TLS handshakes. Any client that reaches the peer port can make this node verify
+ * signatures, and the same event loop must renew the lease.
  *
- * One step at a time; all of them together take PEER_HANDSHAKE_SHARE of the time. Addresses that have wasted the least
- * go first, so that strangers do not keep peers out.
+ * This is a leaky bucket over time. Steps run one at a time and, after a burst of PEER_HANDSHAKE_BURST_MS, use at most
+ * PEER_HANDSHAKE_SHARE of the elapsed time. The address with the lowest charge goes first, and an address that
+ * authenticates is refunded, so unauthenticated clients cannot starve peers.
  */
 import {
   MAX_RATIONED_ADDRESSES,
@@ -13,78 +14,79 @@ import {
 } from "../base/limits.ts";
 import { clockMs } from "../net/clock-ms.ts";
 
-export interface Step {
-  /** Whose time it is. */
+export interface HandshakeStep {
+  /** The remote address to charge. */
   readonly address: string;
-  /** May check signatures. */
+  /** Processes handshake data, which may involve verifying signatures. */
   readonly work: () => void;
 }
 
 export class HandshakeRateLimiter {
-  /** Those that wait for their turn, oldest first. */
-  readonly #steps = new Set<Step>();
-  /** The time that handshakes took by address, in ms, until a peer is found there; the latest last. */
-  readonly #wastedMs = new Map<string, number>();
-  /** When the time that was taken so far has been made up for. */
-  #evenAtMs = 0;
-  /** Runs between two steps. */
-  #rest: NodeJS.Timeout | null = null;
+  /** Steps that are waiting to run, oldest first. */
+  readonly #queue = new Set<HandshakeStep>();
+  /** Handshake time per address since its last refund, ordered from the least to the most recently charged. */
+  readonly #chargedMs = new Map<string, number>();
+  /** The time at which the bucket will have drained. */
+  #emptyAtMs = 0;
+  /** Pending during the pause between two steps. */
+  #timer: NodeJS.Timeout | null = null;
 
-  /** Runs the step when it is its turn: now, if nobody else is in the way. */
-  run(step: Step): void {
-    this.#steps.add(step);
-    if (this.#rest === null) this.#runNext();
+  /** Queues a step. It runs synchronously if the limiter is idle. */
+  run(step: HandshakeStep): void {
+    this.#queue.add(step);
+    if (this.#timer === null) this.#runNext();
   }
 
-  cancel(step: Step): void {
-    this.#steps.delete(step);
+  cancel(step: HandshakeStep): void {
+    this.#queue.delete(step);
   }
 
-  /** The handshakes with this address were no waste. */
-  foundPeer(address: string): void {
-    this.#evenAtMs -= this.#wastedBy(address) / PEER_HANDSHAKE_SHARE;
-    this.#wastedMs.delete(address);
-    if (this.#rest !== null) this.#takeRest();
+  /** Cancels the charges of an address that has authenticated as a peer. */
+  refund(address: string): void {
+    this.#emptyAtMs -= this.#chargeOf(address) / PEER_HANDSHAKE_SHARE;
+    this.#chargedMs.delete(address);
+    if (this.#timer !== null) this.#scheduleNext();
   }
 
   #runNext(): void {
-    const [first, ...others] = this.#steps;
+    const [first, ...others] = this.#queue;
     if (first === undefined) return;
     const next = others.reduce(
-      (best, step) => (this.#wastedBy(step.address) < this.#wastedBy(best.address) ? step : best),
+      (best, step) => (this.#chargeOf(step.address) < this.#chargeOf(best.address) ? step : best),
       first,
     );
-    this.#steps.delete(next);
-    this.#takeRest();
+    this.#queue.delete(next);
+    this.#scheduleNext();
     const startMs = clockMs();
     next.work();
-    // By the clock and not by the CPU: a process that gets little of it can spare less. A pause is one long step.
+    // Charge elapsed time rather than CPU time, because a throttled process has less to spare. The cap keeps a process
+    // pause from counting as one very long step.
     this.#charge(next.address, Math.min(clockMs() - startMs, PEER_HANDSHAKE_STEP_MS));
-    this.#takeRest();
+    this.#scheduleNext();
   }
 
-  #takeRest(): void {
-    if (this.#rest !== null) clearTimeout(this.#rest);
-    const debtMs = this.#evenAtMs - clockMs() - PEER_HANDSHAKE_BURST_MS / PEER_HANDSHAKE_SHARE;
-    this.#rest = setTimeout(
+  #scheduleNext(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    const debtMs = this.#emptyAtMs - clockMs() - PEER_HANDSHAKE_BURST_MS / PEER_HANDSHAKE_SHARE;
+    this.#timer = setTimeout(
       () => {
-        this.#rest = null;
+        this.#timer = null;
         this.#runNext();
       },
       Math.max(0, debtMs),
     );
   }
 
-  #charge(address: string, tookMs: number): void {
-    const wastedMs = this.#wastedBy(address) + tookMs;
-    this.#wastedMs.delete(address);
-    this.#wastedMs.set(address, wastedMs);
-    const [oldest] = this.#wastedMs.keys();
-    if (this.#wastedMs.size > MAX_RATIONED_ADDRESSES && oldest !== undefined) this.#wastedMs.delete(oldest);
-    this.#evenAtMs = Math.max(this.#evenAtMs, clockMs()) + tookMs / PEER_HANDSHAKE_SHARE;
+  #charge(address: string, elapsedMs: number): void {
+    const chargedMs = this.#chargeOf(address) + elapsedMs;
+    this.#chargedMs.delete(address);
+    this.#chargedMs.set(address, chargedMs);
+    const [oldest] = this.#chargedMs.keys();
+    if (this.#chargedMs.size > MAX_RATIONED_ADDRESSES && oldest !== undefined) this.#chargedMs.delete(oldest);
+    this.#emptyAtMs = Math.max(this.#emptyAtMs, clockMs()) + elapsedMs / PEER_HANDSHAKE_SHARE;
   }
 
-  #wastedBy(address: string): number {
-    return this.#wastedMs.get(address) ?? 0;
+  #chargeOf(address: string): number {
+    return this.#chargedMs.get(address) ?? 0;
   }
 }

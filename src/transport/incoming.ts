@@ -1,6 +1,8 @@
 /**
- * One connection that a peer dialled: check its introduction, then read. No message is handed on before the peer's
- * certificate, name and group were found right, and no raft message unless the agreed group id is this node's own.
+ * A connection opened by a peer. It validates the hello and then receives messages.
+ *
+ * Invariants: no message is delivered before the peer's certificate, name and group have been verified. A Raft message
+ * is delivered only if the group ID agreed in the handshake is still this node's own.
  */
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
@@ -15,109 +17,109 @@ import { agreedGroupId, isSelf, validateHandshake, refusalOf, revisionOf, welcom
 import type { Introduced } from "./handshake.ts";
 import type { DiallerFrame, Hello, Refusal } from "./wire.ts";
 
-export interface IncomingEvents {
-  /** The peer is who it should be; `groupId`: its own. An objection (`peer_too_many`) refuses it all the same. */
+export interface InboundEvents {
+  /** Called with a verified peer and its own group ID. Returning an error (`peer_too_many`) refuses the peer. */
   admit(member: Required<Member>, groupId: string | null): TenureError | null;
-  /** The same for a peer that only asks who is there. It is answered, and the connection ends. */
-  asked(member: Required<Member>, groupId: string | null): void;
+  /** Called instead of `admit` for a verified probe, which is answered and then closed. */
+  probed(member: Required<Member>, groupId: string | null): void;
   message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
-  /** `error` null: nothing that a person needs to know. `name`: as introduced, null before. */
+  /** `error` is null if there is nothing to report. `name` is the name in the hello, or null if none was received. */
   closed(error: TenureError | null, name: string | null): void;
 }
 
-export interface IncomingTls {
-  /** Why TLS did not accept the chain; null: it did. */
-  readonly chainObjection: TenureError | null;
-  /** What to check the introduction against. */
+export interface InboundTls {
+  /** The reason why the certificate chain failed verification, or null. */
+  readonly chainError: TenureError | null;
+  /** The name in the hello is checked against this certificate. */
   readonly certificate: X509Certificate | undefined;
   readonly service: string;
 }
 
-export interface IncomingOptions {
+export interface InboundOptions {
   readonly socket: Socket;
-  /** Null: plain TCP. */
-  readonly tls: IncomingTls | null;
-  /** Who this node is now. */
+  /** Null for plain TCP. */
+  readonly tls: InboundTls | null;
+  /** Returns this node's current identity. */
   readonly local: () => Introduced;
-  readonly events: IncomingEvents;
+  readonly events: InboundEvents;
 }
 
 const PONG = encode({ kind: "pong" });
-/** In ticks of PEER_PING_INTERVAL_MS. Who has nothing to say pings at every second one of its own. */
-const SILENT_TICKS = 2 * Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS) + 1;
+/** In ticks of PEER_PING_INTERVAL_MS. The limit is doubled because an idle dialler pings only on every second tick. */
+const MAX_IDLE_TICKS = 2 * Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS) + 1;
 
 export class InboundConnection {
-  readonly #options: IncomingOptions;
+  readonly #options: InboundOptions;
   readonly #connection: Connection<Hello | DiallerFrame>;
-  /** The name introduced, right or wrong, for faults. */
+  /** The name in the hello, possibly unverified. Used only for error reporting. */
   #name: string | null = null;
   #member: Member | null = null;
   #groupId: string | null = null;
   #revision = 0;
 
-  constructor(options: IncomingOptions) {
+  constructor(options: InboundOptions) {
     this.#options = options;
     this.#connection = new Connection<Hello | DiallerFrame>(options.socket, MAX_HANDSHAKE_FRAME_BYTES, {
       decode: (body) => (this.#member === null ? decodeHello(body) : decodeDiallerFrame(body)),
-      frame: (frame) => this.#received(frame),
+      frame: (frame) => this.#onFrame(frame),
       violation: (error) => this.#refuse(error),
       closed: (error) => options.events.closed(error instanceof TenureError ? error : null, this.#name),
     });
-    const chain = options.tls?.chainObjection ?? null;
-    // Before the first byte is read: after this the connection hears nothing.
-    if (chain !== null) this.#refuse(chain);
+    const chainError = options.tls?.chainError ?? null;
+    // Refuse before any data is read, so that no input from an untrusted client is processed.
+    if (chainError !== null) this.#refuse(chainError);
   }
 
-  /** Null before the handshake is done. */
+  /** Null until the handshake completes. */
   get member(): Member | null {
     return this.#member;
   }
 
-  /** Every PEER_PING_INTERVAL_MS: the dialler pings, so a connection without a byte is dead. */
+  /** Called every PEER_PING_INTERVAL_MS. The dialler sends pings, so an idle connection is considered dead. */
   tick(): void {
     if (isExpired(this.#options.tls?.certificate)) this.end();
-    if (this.#connection.tick() < SILENT_TICKS) return;
-    this.fail(new TenureError("peer_timeout", `nothing came for ${2 * PEER_SILENCE_MS} ms, not even a ping`));
+    if (this.#connection.tick() < MAX_IDLE_TICKS) return;
+    this.fail(new TenureError("peer_timeout", `no message or ping received for ${2 * PEER_SILENCE_MS} ms`));
   }
 
   end(): void {
     this.#connection.end();
   }
 
-  /** Null: closed without a fault. */
+  /** Closes immediately. Pass null to close without reporting an error. */
   fail(error: TenureError | null): void {
     this.#connection.fail(error);
   }
 
-  #received(frame: Hello | DiallerFrame): void {
-    if (frame.kind === "hello") return this.#introduced(frame);
-    if (frame.kind === "refusal") return this.#refused(frame);
+  #onFrame(frame: Hello | DiallerFrame): void {
+    if (frame.kind === "hello") return this.#onHello(frame);
+    if (frame.kind === "refusal") return this.#onRefusal(frame);
     if (frame.kind === "unknown") return;
     if (frame.kind !== "ping") return this.#deliver(frame);
-    // A dialler has one ping open at a time; one that sends more and does not read gets no more pongs.
+    // A dialler has at most one ping outstanding. Bound the buffer in case a client sends more and never reads.
     if (this.#connection.queuedBytes <= MAX_HANDSHAKE_FRAME_BYTES) this.#connection.write(PONG);
   }
 
-  #refused({ code, message }: Refusal): void {
-    this.#connection.endWith(new TenureError(code, `the other end does not accept this node: ${message}`), null);
+  #onRefusal({ code, message }: Refusal): void {
+    this.#connection.endWith(new TenureError(code, `the remote end rejected this node: ${message}`), null);
   }
 
-  #introduced(hello: Hello): void {
+  #onHello(hello: Hello): void {
     const local = this.#options.local();
     this.#name = hello.from.name;
-    const untrusted = this.#objectionToCertificate(hello);
-    if (untrusted === null && isSelf(local, hello.from)) {
-      // The dialler is this process: it sees who answers and drops the address. No fault on either side.
+    const certificateError = this.#validateCertificate(hello);
+    if (certificateError === null && isSelf(local, hello.from)) {
+      // This process dialled itself. The welcome lets the dialler detect that and skip the address without an error.
       return this.#welcomeAndEnd(local, hello);
     }
-    const { admit, asked } = this.#options.events;
-    const objection =
-      untrusted ??
+    const { admit, probed } = this.#options.events;
+    const error =
+      certificateError ??
       validateHandshake(local, hello, null) ??
       (hello.to === null ? null : admit(hello.from, hello.groupId));
-    if (objection !== null) return this.#refuse(objection);
+    if (error !== null) return this.#refuse(error);
     if (hello.to === null) {
-      asked(hello.from, hello.groupId);
+      probed(hello.from, hello.groupId);
       return this.#welcomeAndEnd(local, hello);
     }
     this.#member = hello.from;
@@ -132,7 +134,7 @@ export class InboundConnection {
     this.#connection.end();
   }
 
-  #objectionToCertificate(hello: Hello): TenureError | null {
+  #validateCertificate(hello: Hello): TenureError | null {
     const { tls } = this.#options;
     return tls === null ? null : validateCertificate(tls.certificate, hello.from.name, tls.service);
   }
@@ -140,7 +142,7 @@ export class InboundConnection {
   #deliver(message: PeerMessage): void {
     if (this.#member === null) return;
     const isAgreed = this.#groupId !== null && this.#groupId === this.#options.local().groupId;
-    // Only the messages of Raft have a term.
+    // Only Raft messages have a term.
     if ("term" in message && !isAgreed) return;
     this.#options.events.message(this.#member, message, this.#groupId, this.#revision);
   }

@@ -1,6 +1,6 @@
 /**
- * The peer port: accepts, and bounds, what peers and strangers open. Connections that have not finished the handshake
- * are counted apart from those that have, so that strangers cannot crowd out peers.
+ * Accepts connections on the peer port and limits their number. Pending connections, which have not completed the
+ * handshake, are counted separately from established ones, so unauthenticated clients cannot displace peers.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createServer } from "node:net";
@@ -13,84 +13,87 @@ import { addressOf, pickEvictionVictim } from "../net/eviction.ts";
 import { listen } from "../net/listen.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
-import { validateChain } from "./certificate.ts";
+import { chainErrorOf } from "./certificate.ts";
 import { explain } from "./explain.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
 import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import type { Caller, Introduced } from "./handshake.ts";
+import type { InboundPeer, Introduced } from "./handshake.ts";
 import { InboundConnection } from "./incoming.ts";
-import type { IncomingTls } from "./incoming.ts";
-import type { TlsSide } from "./outgoing.ts";
+import type { InboundTls } from "./incoming.ts";
+import type { PeerTls } from "./outgoing.ts";
 import type { TlsFiles, TlsMaterial } from "./tls-files.ts";
 
 export interface ListenerEvents {
   message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
-  /** `source`: an address, or a name that was introduced. */
+  /** `source` is the name in the hello if one was received, and the remote address otherwise. */
   failed(source: string, cause: TenureError): void;
-  /** A peer has dialled in, and nothing stands against it. */
-  called(caller: Caller): void;
-  /** The same for one that only asks who is there. */
-  asked(caller: Caller): void;
+  /** A peer has connected and passed validation. */
+  admitted(inboundPeer: InboundPeer): void;
+  /** A peer has sent a probe and passed validation. */
+  probed(inboundPeer: InboundPeer): void;
 }
 
 export interface ListenerOptions {
-  /** Null: plain TCP. */
-  readonly tls: TlsSide | null;
+  /** Null for plain TCP. */
+  readonly tls: PeerTls | null;
   readonly local: () => Introduced;
   readonly events: ListenerEvents;
 }
 
-/** A connection that has not finished the handshake. */
-interface Pending {
+/** A connection that has not completed the handshake. */
+interface PendingConnection {
   readonly socket: Socket;
   readonly address: string;
   readonly timer: NodeJS.Timeout;
-  /** Set once TLS is done, at once without TLS: it then tells its faults itself. */
-  incoming: InboundConnection | null;
+  /** Set when TLS completes, or immediately for plain TCP. From then on, the connection reports its own errors. */
+  connection: InboundConnection | null;
 }
 
 export class Listener {
   readonly #options: ListenerOptions;
   readonly #server: Server;
-  /** Does the TLS of what `#server` has accepted; listens nowhere itself. */
+  /** Performs TLS on the sockets that `#server` accepts. It does not listen itself. */
   readonly #tlsServer: TlsServer | null;
-  /** Whose TLS an event of `#tlsServer` is about. */
-  readonly #securing = new AsyncLocalStorage<{ readonly pending: Pending; readonly gate: HandshakeGate }>();
-  /** The oldest first. */
-  readonly #pending = new Set<Pending>();
-  /** By name and incarnation. */
+  /** Associates the events of `#tlsServer` with the connection that caused them. */
+  readonly #handshakeContext = new AsyncLocalStorage<{
+    readonly pending: PendingConnection;
+    readonly gate: HandshakeGate;
+  }>();
+  /** Ordered oldest first. */
+  readonly #pending = new Set<PendingConnection>();
+  /** Established connections, keyed by name and incarnation. */
   readonly #peers = new Map<string, InboundConnection>();
 
   constructor(options: ListenerOptions) {
     this.#options = options;
-    this.#tlsServer = options.tls === null ? null : this.#secureServer(options.tls.files);
-    this.#server = createServer((socket) => this.#accepted(socket));
+    this.#tlsServer = options.tls === null ? null : this.#createTlsServer(options.tls.files);
+    this.#server = createServer((socket) => this.#onConnection(socket));
   }
 
-  /** The port that was had. Throws `listen_failed`. */
+  /** Returns the bound port. Throws `listen_failed`. */
   async listen(host: string, port: number): Promise<number> {
-    const had = await listen(this.#server, { host, port, backlog: PEER_BACKLOG });
-    // A failed accept, such as for want of file descriptors. The port stays open.
+    const boundPort = await listen(this.#server, { host, port, backlog: PEER_BACKLOG });
+    // Emitted when accept() fails, for example because file descriptors are exhausted. The port stays open.
     this.#server.on("error", (error) => this.#options.events.failed("the peer port", explain(error)));
-    return had;
+    return boundPort;
   }
 
-  /** For connections from now on. */
+  /** Applies new certificates to future connections. */
   useMaterial(material: TlsMaterial): void {
     this.#tlsServer?.setSecureContext(material.options);
   }
 
   tick(): void {
-    for (const incoming of this.#peers.values()) incoming.tick();
+    for (const connection of this.#peers.values()) connection.tick();
   }
 
-  /** Closes every handshaken connection in good order. Those that have not introduced themselves go on. */
+  /** Gracefully closes all established connections. Pending connections are unaffected. */
   endPeers(): void {
-    for (const incoming of this.#peers.values()) incoming.end();
+    for (const connection of this.#peers.values()) connection.end();
     this.#peers.clear();
   }
 
-  /** Resolves within PEER_CLOSE_TIMEOUT_MS, when the port and every connection is closed. */
+  /** Closes the port and all connections. Resolves within PEER_CLOSE_TIMEOUT_MS. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => {
       this.#server.close(() => resolve());
@@ -100,134 +103,142 @@ export class Listener {
     await closed;
   }
 
-  #secureServer(files: TlsFiles): TlsServer {
+  #createTlsServer(files: TlsFiles): TlsServer {
     const server = files.createServer();
-    server.on("secureConnection", (socket) => this.#secured(socket));
-    server.on("tlsClientError", (error, socket) => this.#tlsFailed(error, socket));
+    server.on("secureConnection", (socket) => this.#onSecureConnection(socket));
+    server.on("tlsClientError", (error, socket) => this.#onTlsError(error, socket));
     return server;
   }
 
-  #accepted(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     socket.on("error", () => undefined);
-    const pending: Pending = {
+    const pending: PendingConnection = {
       socket,
       address: addressOf(socket),
       timer: setTimeout(() => {
-        this.#fail(pending, new TenureError("peer_timeout", `no hello within ${PEER_HANDSHAKE_TIMEOUT_MS} ms`));
+        this.#fail(
+          pending,
+          new TenureError("peer_timeout", `no hello received within ${PEER_HANDSHAKE_TIMEOUT_MS} ms`),
+        );
       }, PEER_HANDSHAKE_TIMEOUT_MS),
-      incoming: null,
+      connection: null,
     };
-    socket.on("close", () => this.#gone(pending));
+    socket.on("close", () => this.#onSocketClose(pending));
     this.#pending.add(pending);
-    const tooMany = this.#pending.size > MAX_PEER_PENDING ? pickEvictionVictim(this.#pending) : undefined;
-    if (this.#options.tls === null) this.#introduce(pending, socket, null);
-    else this.#secure(pending, this.#options.tls.ration);
-    if (tooMany !== undefined) {
-      const message = `more than ${MAX_PEER_PENDING} connections without a finished handshake; the oldest is closed`;
-      this.#fail(tooMany, new TenureError("peer_too_many", message));
+    const victim = this.#pending.size > MAX_PEER_PENDING ? pickEvictionVictim(this.#pending) : undefined;
+    if (this.#options.tls === null) this.#awaitHello(pending, socket, null);
+    else this.#startTls(pending, this.#options.tls.rateLimiter);
+    if (victim !== undefined) {
+      const message = `more than ${MAX_PEER_PENDING} connections have not completed the handshake; closed the oldest`;
+      this.#fail(victim, new TenureError("peer_too_many", message));
     }
   }
 
-  #secure(pending: Pending, ration: HandshakeRateLimiter): void {
-    const gate = new HandshakeGate(pending.socket, pending.address, ration);
+  #startTls(pending: PendingConnection, rateLimiter: HandshakeRateLimiter): void {
+    const gate = new HandshakeGate(pending.socket, pending.address, rateLimiter);
     gate.on("error", (error) => {
       if (error instanceof TenureError) this.#fail(pending, error);
     });
-    this.#securing.run({ pending, gate }, () => this.#tlsServer?.emit("connection", gate));
+    this.#handshakeContext.run({ pending, gate }, () => this.#tlsServer?.emit("connection", gate));
   }
 
-  #secured(socket: TLSSocket): void {
-    const { pending, gate } = present(this.#securing.getStore(), "TLS is done on a connection that was accepted");
+  #onSecureConnection(socket: TLSSocket): void {
+    const { pending, gate } = present(
+      this.#handshakeContext.getStore(),
+      "a TLS connection must belong to an accepted socket",
+    );
     if (!this.#pending.has(pending)) {
       socket.destroy();
       return;
     }
     gate.open();
-    this.#introduce(pending, socket, socket);
+    this.#awaitHello(pending, socket, socket);
   }
 
-  #introduce(pending: Pending, socket: Socket, secured: TLSSocket | null): void {
+  #awaitHello(pending: PendingConnection, socket: Socket, tlsSocket: TLSSocket | null): void {
     const { tls, local, events } = this.#options;
-    const incoming: InboundConnection = new InboundConnection({
+    const connection: InboundConnection = new InboundConnection({
       socket,
-      tls: tls === null || secured === null ? null : incomingTls(secured, tls.service),
+      tls: tls === null || tlsSocket === null ? null : inboundTlsOf(tlsSocket, tls.service),
       local,
       events: {
-        admit: (member, groupId) => this.#admit(pending, incoming, { member, groupId, host: pending.address }),
-        asked: (member, groupId) => {
-          tls?.ration.foundPeer(pending.address);
-          events.asked({ member, groupId, host: pending.address });
+        admit: (member, groupId) => this.#admit(pending, connection, { member, groupId, host: pending.address }),
+        probed: (member, groupId) => {
+          tls?.rateLimiter.refund(pending.address);
+          events.probed({ member, groupId, host: pending.address });
         },
         message: events.message,
         closed: (error, name) => {
-          this.#forget(incoming);
+          this.#removePeer(connection);
           if (error !== null) events.failed(name ?? pending.address, error);
         },
       },
     });
-    pending.incoming = incoming;
+    pending.connection = connection;
   }
 
-  /** Moves a connection from the unfinished ones to the peers, in place of an older one of the same incarnation. */
-  #admit(pending: Pending, incoming: InboundConnection, caller: Caller): TenureError | null {
-    const { member } = caller;
-    const peer = `${member.name} ${member.id}`;
-    const older = this.#peers.get(peer);
-    if (older === undefined && this.#peers.size >= MAX_PEER_CONNECTIONS) {
-      return new TenureError("peer_too_many", `${MAX_PEER_CONNECTIONS} peers are connected already`);
+  /** Promotes a pending connection to an established one, replacing any previous one from the same incarnation. */
+  #admit(pending: PendingConnection, connection: InboundConnection, inboundPeer: InboundPeer): TenureError | null {
+    const { member } = inboundPeer;
+    const key = `${member.name} ${member.id}`;
+    const previous = this.#peers.get(key);
+    if (previous === undefined && this.#peers.size >= MAX_PEER_CONNECTIONS) {
+      return new TenureError("peer_too_many", `the limit of ${MAX_PEER_CONNECTIONS} connected peers has been reached`);
     }
-    this.#peers.set(peer, incoming);
-    older?.fail(null);
-    this.#settle(pending);
-    this.#options.tls?.ration.foundPeer(pending.address);
-    this.#options.events.called(caller);
+    this.#peers.set(key, connection);
+    previous?.fail(null);
+    this.#removePending(pending);
+    this.#options.tls?.rateLimiter.refund(pending.address);
+    this.#options.events.admitted(inboundPeer);
     return null;
   }
 
-  #forget(incoming: InboundConnection): void {
-    const { member } = incoming;
+  #removePeer(connection: InboundConnection): void {
+    const { member } = connection;
     if (member === null) return;
-    const peer = `${member.name} ${member.id}`;
-    if (this.#peers.get(peer) === incoming) this.#peers.delete(peer);
+    const key = `${member.name} ${member.id}`;
+    if (this.#peers.get(key) === connection) this.#peers.delete(key);
   }
 
-  /** Closes it; the fault is told, unless the connection was closed before. */
-  #fail(pending: Pending, error: TenureError | null): void {
-    if (!this.#settle(pending)) return;
-    if (pending.incoming !== null) return pending.incoming.fail(error);
+  /** Closes the connection and reports the error. Does nothing if the connection is no longer pending. */
+  #fail(pending: PendingConnection, error: TenureError | null): void {
+    if (!this.#removePending(pending)) return;
+    if (pending.connection !== null) return pending.connection.fail(error);
     if (error !== null) this.#options.events.failed(pending.address, error);
     pending.socket.destroy();
   }
 
-  /** The socket below is closed: with TLS that may be before there was anything to introduce. */
-  #gone(pending: Pending): void {
-    if (!this.#settle(pending) || pending.incoming !== null) return;
-    // A probe that opens and closes the port is no fault.
+  /** Reports a TCP socket that closed during the TLS handshake, before there was an `InboundConnection` to do so. */
+  #onSocketClose(pending: PendingConnection): void {
+    if (!this.#removePending(pending) || pending.connection !== null) return;
+    // A TCP health check that connects and disconnects is not an error.
     if (pending.socket.bytesRead === 0) return;
-    const message = "the other end broke off TLS: it may not accept this node's certificate; its log says why";
+    const message = "the remote end aborted the TLS handshake: it may not accept this node's certificate; see its log";
     this.#options.events.failed(pending.address, new TenureError("peer_unreachable", message));
   }
 
-  #tlsFailed(error: Error, socket: TLSSocket): void {
-    const pending = this.#securing.getStore()?.pending;
+  #onTlsError(error: Error, socket: TLSSocket): void {
+    const pending = this.#handshakeContext.getStore()?.pending;
     const isTlsError = systemCodeOf(error)?.startsWith("ERR_SSL_") ?? false;
-    if (pending !== undefined && isTlsError && this.#settle(pending)) {
+    if (pending !== undefined && isTlsError && this.#removePending(pending)) {
       this.#options.events.failed(pending.address, explain(error));
     }
     socket.destroy();
   }
 
-  /** False when it was settled before: admitted, failed or gone. */
-  #settle(pending: Pending): boolean {
+  /** Returns false if the connection had already been admitted, failed or closed. */
+  #removePending(pending: PendingConnection): boolean {
     clearTimeout(pending.timer);
     return this.#pending.delete(pending);
   }
 }
 
-/** A resumed session would carry the verdict of an earlier handshake; resumption is off (tls-files.ts), and refused. */
-function incomingTls(socket: TLSSocket, service: string): IncomingTls {
+/**
+ * Rejects resumed sessions, which would reuse an earlier verification result. tls-files.ts also disables resumption.
+ */
+function inboundTlsOf(socket: TLSSocket, service: string): InboundTls {
   const certificate = socket.getPeerX509Certificate();
   const isAccepted = socket.authorized && !socket.isSessionReused();
   const code = certificate === undefined ? "none was presented" : String(socket.authorizationError);
-  return { chainObjection: isAccepted ? null : validateChain(code), certificate, service };
+  return { chainError: isAccepted ? null : chainErrorOf(code), certificate, service };
 }

@@ -1,6 +1,8 @@
 /**
- * One connection that this node dials: open it, introduce, then send. `ready` is called at most once, after the
- * acceptor's certificate, name and group were found right, and `closed` exactly once, last.
+ * A connection opened by this node. It connects, performs TLS and the handshake, and then sends messages.
+ *
+ * Invariants: `ready` is called at most once, after the acceptor's certificate, name and group have been verified.
+ * `closed` is called exactly once and is the last callback.
  */
 import type { X509Certificate } from "node:crypto";
 import { connect as connectTcp } from "node:net";
@@ -16,207 +18,209 @@ import {
   PEER_HANDSHAKE_TIMEOUT_MS,
 } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
-import { isExpired, validateCertificate, validateChain } from "./certificate.ts";
+import { isExpired, validateCertificate, chainErrorOf } from "./certificate.ts";
 import { decodeAcceptorFrame, decodeAnswer, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
 import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
 import { agreedGroupId, introduce, isSelf, validateHandshake, programOf, refusalOf, revisionOf } from "./handshake.ts";
-import type { Found, Introduced } from "./handshake.ts";
+import type { PeerIdentity, Introduced } from "./handshake.ts";
 import { Pings } from "./pings.ts";
 import type { TlsFiles } from "./tls-files.ts";
 import type { AcceptorFrame, Refusal, Welcome } from "./wire.ts";
 
-/** What mutual TLS needs to know of this node; null in its place: plain TCP. */
-export interface TlsSide {
+/** The dependencies for mutual TLS. Where this type is nullable, null means plain TCP. */
+export interface PeerTls {
   readonly files: TlsFiles;
-  /** Certificates are checked against it. */
+  /** The headless service that peer certificates must name. */
   readonly service: string;
-  readonly ration: HandshakeRateLimiter;
+  readonly rateLimiter: HandshakeRateLimiter;
 }
 
-export interface OutgoingPeer extends Found {
+export interface OutboundPeer extends PeerIdentity {
   readonly agreedGroupId: string | null;
   readonly version: string;
   readonly revision: number;
-  /** See TransportHandlers. */
+  /** See `TransportHandlers.waitMs`. */
   readonly waitMs: number | undefined;
 }
 
-export interface OutgoingEvents {
-  ready(peer: OutgoingPeer): void;
+export interface OutboundEvents {
+  ready(peer: OutboundPeer): void;
   refused?(refusal: Refusal): void;
-  /** Null: closed in good order, or the address leads back to this process. */
+  /** `error` is null after a graceful close, or if the address belongs to this process. */
   closed(error: Error | null): void;
   roundTrip(durationMs: number): void;
 }
 
-export interface OutgoingOptions {
+export interface OutboundOptions {
   readonly address: PeerAddress;
-  /** The pod looked for; null: this node only asks who is there. */
+  /** The expected pod name, or null for a probe. */
   readonly name: string | null;
   readonly local: Introduced;
-  readonly tls: TlsSide | null;
-  readonly events: OutgoingEvents;
+  readonly tls: PeerTls | null;
+  readonly events: OutboundEvents;
 }
 
-/** The address has answered. */
-interface Opened {
+/** The TCP connection has been established. */
+interface Connected {
   readonly connection: Connection<AcceptorFrame>;
-  /** Null: plain TCP. */
-  readonly secured: TLSSocket | null;
+  /** Null for plain TCP. */
+  readonly tlsSocket: TLSSocket | null;
 }
 
 type State =
-  /** There is no answer from the address yet: it may be one of many that a DNS server invented. */
-  | { readonly step: "dialling"; readonly socket: Socket }
-  /** TLS is on its way. */
-  | (Opened & { readonly step: "securing" })
-  /** To be closed once TLS is done: a break looks to the other end as if this node refused its certificate. */
-  | (Opened & { readonly step: "ending" })
-  /** A question only, and TLS objects to the other end. It hears nothing, and may say why it refuses this node. */
-  | (Opened & { readonly step: "distrusting"; readonly objection: TenureError })
-  /** This node has said who it is, and waits to hear who is there. */
-  | Introducing
-  /** The address leads back to this process. The connection closes, whatever comes until then. */
-  | (Opened & { readonly step: "self" })
-  /** The acceptor's certificate, name and group are right. It stays so while the connection closes. */
-  | (Opened & Ready)
-  /** This end has cut the connection. */
-  | { readonly step: "dropped" };
+  /** TCP is connecting. No TLS state exists yet, because the address may be one of many bogus DNS results. */
+  | { readonly phase: "dialling"; readonly socket: Socket }
+  /** The TLS handshake is in progress. */
+  | (Connected & { readonly phase: "securing" })
+  /** Will close once TLS completes. Aborting earlier would look to the acceptor like a rejected certificate. */
+  | (Connected & { readonly phase: "ending" })
+  /** Probes only: the acceptor's certificate is untrusted. Nothing is sent, but a refusal is still read. */
+  | (Connected & { readonly phase: "untrusted"; readonly rejection: TenureError })
+  /** The hello has been sent. */
+  | AwaitingWelcome
+  /** The address belongs to this process. The connection is closing, and any later error is ignored. */
+  | (Connected & { readonly phase: "self" })
+  /** The acceptor's certificate, name and group have been verified. This phase also covers closing. */
+  | (Connected & Ready)
+  /** This end has aborted the connection. */
+  | { readonly phase: "dropped" };
 
-interface Introducing extends Opened {
-  readonly step: "introducing";
+interface AwaitingWelcome extends Connected {
+  readonly phase: "awaitingWelcome";
 }
 
 interface Ready {
-  readonly step: "ready";
-  readonly peer: OutgoingPeer;
+  readonly phase: "ready";
+  readonly peer: OutboundPeer;
   readonly certificate: X509Certificate | undefined;
   readonly pings: Pings;
 }
 
 export class OutboundConnection {
-  readonly #options: OutgoingOptions;
+  readonly #options: OutboundOptions;
   #state: State;
-  /** Ends a step that takes too long. */
+  /** The timeout of the current phase. */
   #timer: NodeJS.Timeout;
 
-  constructor(options: OutgoingOptions) {
+  constructor(options: OutboundOptions) {
     this.#options = options;
     const { host, port } = options.address;
-    this.#timer = this.#timeoutIn(PEER_CONNECT_TIMEOUT_MS, "no answer");
+    this.#timer = this.#startTimeout(PEER_CONNECT_TIMEOUT_MS, "could not connect");
     let failure: Error | null = null;
     const socket = connectTcp({ host, port });
-    this.#state = { step: "dialling", socket };
-    const unreached = (): void => this.#closed(failure);
+    this.#state = { phase: "dialling", socket };
+    const onConnectFailed = (): void => this.#onClose(failure);
     socket.on("error", (error) => {
       failure ??= error;
     });
-    socket.once("close", unreached);
+    socket.once("close", onConnectFailed);
     socket.once("connect", () => {
-      if (this.#state.step !== "dialling") return;
-      socket.off("close", unreached);
-      this.#opened(socket);
+      if (this.#state.phase !== "dialling") return;
+      socket.off("close", onConnectFailed);
+      this.#onConnect(socket);
     });
   }
 
-  /** Who is there; null before the handshake is done, and once it is dropped. */
-  get peer(): OutgoingPeer | null {
-    return this.#state.step === "ready" ? this.#state.peer : null;
+  /** The connected peer. Null before the handshake completes and after `drop`. */
+  get peer(): OutboundPeer | null {
+    return this.#state.phase === "ready" ? this.#state.peer : null;
   }
 
-  /** Whether there was an answer from the address. Until then nobody has heard of this connection. */
+  /** Whether the TCP connection has been established. Until then, it can be dropped without the remote end noticing. */
   get isOpen(): boolean {
-    return this.#state.step !== "dialling";
+    return this.#state.phase !== "dialling";
   }
 
   get queuedBytes(): number {
-    return this.#state.step === "ready" ? this.#state.connection.queuedBytes : 0;
+    return this.#state.phase === "ready" ? this.#state.connection.queuedBytes : 0;
   }
 
-  /** False when it was dropped: not ready, or closing. Throws `peer_overflow`. */
+  /**
+   * Returns false if the frame was dropped because the connection is not ready or is closing. Throws `peer_overflow`.
+   */
   send(frame: Buffer): boolean {
-    if (this.#state.step !== "ready") return false;
+    if (this.#state.phase !== "ready") return false;
     if (this.#state.connection.queuedBytes + frame.length > MAX_PEER_QUEUE_BYTES) {
-      throw new TenureError("peer_overflow", "reads too slowly: messages to it are dropped");
+      throw new TenureError("peer_overflow", "the peer is reading too slowly; messages to it are being dropped");
     }
     return this.#state.pings.write(frame);
   }
 
-  /** Every PEER_PING_INTERVAL_MS. */
+  /** Called every PEER_PING_INTERVAL_MS. */
   tick(): void {
-    if (this.#state.step !== "ready") return;
+    if (this.#state.phase !== "ready") return;
     if (isExpired(this.#state.certificate)) this.#state.connection.end();
     else this.#state.pings.tick();
   }
 
-  /** Closes in good order once it is ready, at once before, and within PEER_CLOSE_TIMEOUT_MS in any case. */
+  /** Closes within PEER_CLOSE_TIMEOUT_MS: gracefully if ready, after TLS if that is in progress, else immediately. */
   end(): void {
     const state = this.#state;
-    if (state.step === "ready") return state.connection.end();
-    if (state.step === "ending") return;
-    if (state.step !== "securing") return this.#fail(null);
-    this.#state = { ...state, step: "ending" };
+    if (state.phase === "ready") return state.connection.end();
+    if (state.phase === "ending") return;
+    if (state.phase !== "securing") return this.#fail(null);
+    this.#state = { ...state, phase: "ending" };
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#fail(null), PEER_CLOSE_TIMEOUT_MS);
   }
 
-  /** Closes at once; what is queued is lost. Neither a fault of this end nor of the other. */
+  /** Closes immediately and discards the send buffer. Neither end reports an error. */
   drop(): void {
     this.#fail(null);
-    this.#state = { step: "dropped" };
+    this.#state = { phase: "dropped" };
   }
 
-  #opened(socket: Socket): void {
+  #onConnect(socket: Socket): void {
     const { address, name, tls } = this.#options;
     clearTimeout(this.#timer);
-    this.#timer = this.#timeoutIn(PEER_HANDSHAKE_TIMEOUT_MS, "the handshake was not finished");
-    const secured = tls === null ? null : secure(socket, address.host, tls, name !== null);
-    const connection = new Connection<AcceptorFrame>(secured ?? socket, MAX_HANDSHAKE_FRAME_BYTES, {
-      decode: (body) => (this.#state.step === "ready" ? decodeAcceptorFrame(body) : decodeAnswer(body)),
-      frame: (frame) => this.#received(frame),
+    this.#timer = this.#startTimeout(PEER_HANDSHAKE_TIMEOUT_MS, "the handshake did not complete");
+    const tlsSocket = tls === null ? null : startTls(socket, address.host, tls, name !== null);
+    const connection = new Connection<AcceptorFrame>(tlsSocket ?? socket, MAX_HANDSHAKE_FRAME_BYTES, {
+      decode: (body) => (this.#state.phase === "ready" ? decodeAcceptorFrame(body) : decodeAnswer(body)),
+      frame: (frame) => this.#onFrame(frame),
       violation: (error) => connection.endWith(error, null),
-      closed: (error) => this.#closed(error),
+      closed: (error) => this.#onClose(error),
     });
-    this.#state = { step: "securing", connection, secured };
-    if (secured === null) this.#introduce();
-    else secured.once("secureConnect", () => this.#introduce());
+    this.#state = { phase: "securing", connection, tlsSocket };
+    if (tlsSocket === null) this.#sendHello();
+    else tlsSocket.once("secureConnect", () => this.#sendHello());
   }
 
-  #introduce(): void {
+  #sendHello(): void {
     const state = this.#state;
-    if (state.step === "ending") return state.connection.end();
-    if (state.step !== "securing") return;
-    const { connection, secured } = state;
-    if (secured?.authorized === false) {
-      const objection = validateChain(String(secured.authorizationError));
-      this.#state = { step: "distrusting", connection, secured, objection };
+    if (state.phase === "ending") return state.connection.end();
+    if (state.phase !== "securing") return;
+    const { connection, tlsSocket } = state;
+    if (tlsSocket?.authorized === false) {
+      const rejection = chainErrorOf(String(tlsSocket.authorizationError));
+      this.#state = { phase: "untrusted", connection, tlsSocket, rejection };
       return;
     }
-    this.#state = { step: "introducing", connection, secured };
+    this.#state = { phase: "awaitingWelcome", connection, tlsSocket };
     connection.write(encode(introduce("hello", this.#options.local, this.#options.name)));
   }
 
   #fail(error: TenureError | null): void {
     const state = this.#state;
-    if (state.step === "dialling") state.socket.destroy(error ?? undefined);
+    if (state.phase === "dialling") state.socket.destroy(error ?? undefined);
     else if ("connection" in state) state.connection.fail(error);
   }
 
-  #received(frame: AcceptorFrame): void {
+  #onFrame(frame: AcceptorFrame): void {
     const state = this.#state;
     if (!("connection" in state)) return;
-    if (state.step === "distrusting" && frame.kind !== "refusal") {
-      return state.connection.endWith(state.objection, null);
+    if (state.phase === "untrusted" && frame.kind !== "refusal") {
+      return state.connection.endWith(state.rejection, null);
     }
     switch (frame.kind) {
       case "welcome":
-        return state.step === "introducing" ? this.#welcomed(state, frame) : undefined;
+        return state.phase === "awaitingWelcome" ? this.#onWelcome(state, frame) : undefined;
       case "refusal":
-        return this.#refused(state, frame);
+        return this.#onRefusal(state, frame);
       case "pong":
-        return state.step === "ready" ? state.pings.ponged() : undefined;
+        return state.phase === "ready" ? state.pings.onPong() : undefined;
       case "unknown":
         return;
       default:
@@ -224,18 +228,18 @@ export class OutboundConnection {
     }
   }
 
-  #welcomed(state: Introducing, welcome: Welcome): void {
+  #onWelcome(state: AwaitingWelcome, welcome: Welcome): void {
     const { local, tls, address, events } = this.#options;
     const { connection } = state;
     if (isSelf(local, welcome.from)) {
-      this.#state = { ...state, step: "self" };
+      this.#state = { ...state, phase: "self" };
       return connection.end();
     }
-    const certificate = state.secured?.getPeerX509Certificate();
-    const objection = this.#objectionTo(welcome, certificate);
-    if (objection !== null) return connection.endWith(objection, encode(refusalOf(objection)));
+    const certificate = state.tlsSocket?.getPeerX509Certificate();
+    const rejection = this.#validateWelcome(welcome, certificate);
+    if (rejection !== null) return connection.endWith(rejection, encode(refusalOf(rejection)));
     clearTimeout(this.#timer);
-    tls?.ration.foundPeer(address.host);
+    tls?.rateLimiter.refund(address.host);
     const { from: member, groupId, version, waitMs } = welcome;
     const agreed = {
       agreedGroupId: agreedGroupId(local, welcome),
@@ -244,44 +248,49 @@ export class OutboundConnection {
     };
     const peer = { member, groupId, ...agreed, waitMs };
     const pings = new Pings(connection, (durationMs) => events.roundTrip(durationMs));
-    this.#state = { ...state, step: "ready", peer, certificate, pings };
+    this.#state = { ...state, phase: "ready", peer, certificate, pings };
     events.ready(peer);
   }
 
-  #objectionTo(welcome: Welcome, certificate: X509Certificate | undefined): TenureError | null {
+  #validateWelcome(welcome: Welcome, certificate: X509Certificate | undefined): TenureError | null {
     const { name, local, tls } = this.#options;
-    const rules = validateHandshake(local, welcome, name);
-    if (rules !== null || tls === null) return rules;
+    const handshakeError = validateHandshake(local, welcome, name);
+    if (handshakeError !== null || tls === null) return handshakeError;
     return validateCertificate(certificate, welcome.from.name, tls.service);
   }
 
-  #refused(state: State & Opened, refusal: Refusal): void {
+  #onRefusal(state: State & Connected, refusal: Refusal): void {
     this.#options.events.refused?.(refusal);
-    const refused = new TenureError(refusal.code, `refused by the other end: ${refusal.message}`);
-    state.connection.endWith(state.step === "distrusting" ? state.objection : refused, null);
+    const refused = new TenureError(refusal.code, `refused by the remote end: ${refusal.message}`);
+    state.connection.endWith(state.phase === "untrusted" ? state.rejection : refused, null);
   }
 
-  #closed(error: Error | null): void {
+  #onClose(error: Error | null): void {
     clearTimeout(this.#timer);
-    const { step } = this.#state;
-    const wasAnswered = step === "ready" || step === "dropped";
-    this.#options.events.closed(step === "self" ? null : (error ?? (wasAnswered ? null : this.#silence())));
+    const { phase } = this.#state;
+    const isExpected = phase === "ready" || phase === "dropped";
+    this.#options.events.closed(phase === "self" ? null : (error ?? (isExpected ? null : this.#noResponseError())));
   }
 
-  #silence(): TenureError {
-    const hint = this.#options.tls === null ? "; does it want TLS?" : "";
-    return new TenureError("peer_unreachable", `the other end closed the connection without an answer${hint}`);
+  #noResponseError(): TenureError {
+    const hint = this.#options.tls === null ? "; it may require TLS" : "";
+    return new TenureError("peer_unreachable", `the remote end closed the connection without responding${hint}`);
   }
 
-  #timeoutIn(timeoutMs: number, what: string): NodeJS.Timeout {
+  #startTimeout(timeoutMs: number, problem: string): NodeJS.Timeout {
     return setTimeout(() => {
-      const objection = this.#state.step === "distrusting" ? this.#state.objection : null;
-      this.#fail(objection ?? new TenureError("peer_timeout", `${what} within ${timeoutMs} ms`));
+      const rejection = this.#state.phase === "untrusted" ? this.#state.rejection : null;
+      this.#fail(rejection ?? new TenureError("peer_timeout", `${problem} within ${timeoutMs} ms`));
     }, timeoutMs);
   }
 }
 
-function secure(socket: Socket, host: string, { files, ration }: TlsSide, endsAtStrangers: boolean): TLSSocket {
-  const gate = new HandshakeGate(socket, host, ration);
-  return files.connect(gate, endsAtStrangers).once("secureConnect", () => gate.open());
+function startTls(
+  socket: Socket,
+  host: string,
+  { files, rateLimiter }: PeerTls,
+  rejectUnauthorized: boolean,
+): TLSSocket {
+  const gate = new HandshakeGate(socket, host, rateLimiter);
+  return files.connect(gate, rejectUnauthorized).once("secureConnect", () => gate.open());
 }

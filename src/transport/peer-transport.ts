@@ -1,6 +1,8 @@
 /**
- * The transport: a listener, a dialler per peer, and the certificates. A message goes out on the connection that this
- * node dialled and comes in on the one that the peer dialled, so neither end has to agree on which of two to keep.
+ * Implements the `Transport` port with one listener and one dialler per peer, over mutual TLS or plain TCP.
+ *
+ * Each pair of peers has two connections. A node sends messages on the connection that it dialled and receives them on
+ * the one that the peer dialled, so simultaneous connects need no tie-breaking.
  */
 import { assert, present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
@@ -24,42 +26,42 @@ import { encode, outsiderOf } from "./codec.ts";
 import { Dialler } from "./dialler.ts";
 import { explain } from "./explain.ts";
 import { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import { type Caller, type Found, type Introduced, messageFor } from "./handshake.ts";
+import { type InboundPeer, type PeerIdentity, type Introduced, messageFor } from "./handshake.ts";
 import { Listener } from "./listener.ts";
-import type { TlsSide } from "./outgoing.ts";
+import type { PeerTls } from "./outgoing.ts";
 import { reachableHost } from "./own-address.ts";
 import { Prober } from "./prober.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
 export interface PeerTransportOptions {
-  /** An IP address or "localhost"; "::" takes IPv4 and IPv6, or IPv4 alone where there is no IPv6. */
+  /** An IP address or "localhost". "::" listens on IPv4 and IPv6, or only on IPv4 if IPv6 is unavailable. */
   readonly host: string;
-  /** 0: any free one, for tests. */
+  /** Tests pass 0 to get any free port. */
   readonly port: number;
-  /** The headless service; certificates are checked against it. */
+  /** The headless service that peer certificates must name. */
   readonly service: string;
-  /** Holds tls.crt, tls.key and ca.crt. Null: plain TCP, which anyone on the network can speak. */
+  /** The directory with tls.crt, tls.key and ca.crt. Null selects plain TCP, which is unauthenticated. */
   readonly tlsDir: string | null;
-  /** From 0 up to, not including, 1: for the jitter of redials. */
+  /** Returns a number in [0, 1), for backoff jitter. */
   readonly random: () => number;
 }
 
 /** `start` throws `tls_unusable` or `listen_failed`. */
 export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
-  readonly #book = new AddressBook();
-  readonly #questions: Prober;
+  readonly #addressBook = new AddressBook();
+  readonly #prober: Prober;
   readonly #diallers = new Map<string, Dialler>();
-  /** Diallers at work or on their way out, until their last connection is closed. */
-  readonly #running = new Set<Promise<void>>();
-  /** One for both directions: they share the event loop. */
-  readonly #ration = new HandshakeRateLimiter();
+  /** The `run` promise of every dialler, including stopped ones whose connection is still closing. */
+  readonly #diallerRuns = new Set<Promise<void>>();
+  /** Shared by inbound and outbound handshakes, because they use the same event loop. */
+  readonly #rateLimiter = new HandshakeRateLimiter();
   #members: readonly Member[] = [];
   #local: LocalPeer | null = null;
   #handlers: TransportHandlers | null = null;
-  #files: TlsFiles | null = null;
+  #tlsFiles: TlsFiles | null = null;
   #listener: Listener | null = null;
-  #pulse: NodeJS.Timeout | null = null;
+  #ticker: NodeJS.Timeout | null = null;
   #port: number;
   #address = "";
   #isClosed = false;
@@ -67,9 +69,9 @@ export class PeerTransport implements Transport {
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#port = options.port;
-    this.#questions = new Prober({
-      found: (peer, address) => this.#met(peer, address),
-      failed: (error, address) => this.#fail(explain(error), hostPort(address)),
+    this.#prober = new Prober({
+      found: (peer, address) => this.#onProbe(peer, address),
+      failed: (error, address) => this.#reportError(explain(error), hostPort(address)),
     });
   }
 
@@ -77,36 +79,36 @@ export class PeerTransport implements Transport {
     return this.#address;
   }
 
-  /** The port listened on; after `start`. */
+  /** The bound port. Valid after `start`. */
   get port(): number {
     return this.#port;
   }
 
-  /** When this node's certificate in use runs out, in ms of the wall clock since 1970; null without TLS. */
+  /** The expiry of this node's current certificate as Unix time in milliseconds, or null without TLS. */
   certificateNotAfterMs(): number | null {
-    return this.#files?.material.notAfterMs ?? null;
+    return this.#tlsFiles?.material.notAfterMs ?? null;
   }
 
   async start(local: LocalPeer, handlers: TransportHandlers): Promise<void> {
-    assert(this.#local === null, "a transport is started once");
+    assert(this.#local === null, "the transport must be started only once");
     this.#local = local;
     this.#handlers = handlers;
     const { tlsDir, port } = this.#options;
     const host = this.#options.host === "localhost" ? "127.0.0.1" : this.#options.host;
     const files = tlsDir === null ? null : await openTls(tlsDir);
-    this.#files = files;
+    this.#tlsFiles = files;
     const listener = new Listener({
-      tls: this.#tlsSide(),
-      local: () => this.#localNow(),
+      tls: this.#peerTls(),
+      local: () => this.#localIdentity(),
       events: {
-        message: (...args) => this.#tell()?.message(...args),
+        message: (...args) => this.#activeHandlers()?.message(...args),
         failed: (source, cause) => {
           const outsider = outsiderOf(cause);
-          if (outsider !== null) this.#tell()?.outsider?.(outsider);
-          this.#fail(cause, source);
+          if (outsider !== null) this.#activeHandlers()?.outsider?.(outsider);
+          this.#reportError(cause, source);
         },
-        called: (caller) => this.#found(caller, addressOf(caller)),
-        asked: (caller) => this.#met(caller, addressOf(caller)),
+        admitted: (peer) => this.#onPeerSeen(peer, addressOf(peer)),
+        probed: (peer) => this.#onProbe(peer, addressOf(peer)),
       },
     });
     this.#port = await listener.listen(host, port);
@@ -114,31 +116,31 @@ export class PeerTransport implements Transport {
     if (this.#isClosed) return listener.close();
     this.#listener = listener;
     files?.watch(
-      (material, isTrustTaken) => {
+      (material, isCaRemoved) => {
         listener.useMaterial(material);
-        if (isTrustTaken) this.#connectAnew();
+        if (isCaRemoved) this.#reconnectAll();
       },
-      (error) => this.#tell()?.fault(error.code, tlsDir ?? "", error.message),
+      (error) => this.#activeHandlers()?.fault(error.code, tlsDir ?? "", error.message),
     );
-    this.#pulse = setInterval(() => this.#tick(), PEER_PING_INTERVAL_MS);
-    this.#dialNew();
+    this.#ticker = setInterval(() => this.#tick(), PEER_PING_INTERVAL_MS);
+    this.#startMissingDiallers();
   }
 
   setLocal(local: LocalPeer): void {
     this.#local = local;
-    this.#connectAnew();
+    this.#reconnectAll();
   }
 
   setPeers(peers: readonly Member[]): void {
     this.#members = peers;
     const names = new Set(peers.map(({ name }) => name));
-    this.#hangUpAll((name) => !names.has(name));
-    this.#dialNew();
+    this.#stopDiallers((name) => !names.has(name));
+    this.#startMissingDiallers();
   }
 
   async ask(address: PeerAddress): Promise<ProbeResult | null> {
     if (hostPort(address) === this.#address) return null;
-    return this.#questions.ask(address, { local: this.#localNow(), tls: this.#tlsSide() });
+    return this.#prober.probe(address, { local: this.#localIdentity(), tls: this.#peerTls() });
   }
 
   sendTo(name: string, message: MembershipMessage): boolean {
@@ -149,8 +151,8 @@ export class PeerTransport implements Transport {
     const peer = this.#diallers.get(to.name)?.peer ?? null;
     if (peer === null || peer.agreedGroupId === null) return false;
     if (peer.member.id === to.id) return this.#write(to.name, message);
-    const wrong = `is connected as incarnation ${peer.member.id}; messages for ${to.id} are dropped`;
-    this.#fail(new TenureError("peer_incarnation", wrong), to.name);
+    const mismatch = `connected to incarnation ${peer.member.id}; dropping messages for ${to.id}`;
+    this.#reportError(new TenureError("peer_incarnation", mismatch), to.name);
     return false;
   }
 
@@ -160,104 +162,107 @@ export class PeerTransport implements Transport {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#files?.stop();
-    if (this.#pulse !== null) clearInterval(this.#pulse);
-    this.#hangUpAll(() => true);
-    await Promise.all([this.#listener?.close(), this.#questions.close(), ...this.#running]);
+    this.#tlsFiles?.stop();
+    if (this.#ticker !== null) clearInterval(this.#ticker);
+    this.#stopDiallers(() => true);
+    await Promise.all([this.#listener?.close(), this.#prober.close(), ...this.#diallerRuns]);
   }
 
-  /** Null once closed: a closed transport tells nothing more. */
-  #tell(): TransportHandlers | null {
+  /** Returns null after `close`, because a closed transport must not call its handlers. */
+  #activeHandlers(): TransportHandlers | null {
     return this.#isClosed ? null : this.#handlers;
   }
 
-  #fail({ code, message }: TenureError, where: string): void {
-    this.#tell()?.fault(code, where, message);
+  #reportError({ code, message }: TenureError, where: string): void {
+    this.#activeHandlers()?.fault(code, where, message);
   }
 
-  #localNow(): Introduced {
-    const local = present(this.#local, "a transport knows its own node once it is started");
+  #localIdentity(): Introduced {
+    const local = present(this.#local, "the transport must be started first");
     const waitMs = this.#handlers?.waitMs?.() ?? 0;
     return { ...local, self: { ...local.self, address: this.#address }, waitMs };
   }
 
-  #connectAnew(): void {
+  #reconnectAll(): void {
     this.#listener?.endPeers();
-    this.#hangUpAll(() => true);
-    this.#dialNew();
+    this.#stopDiallers(() => true);
+    this.#startMissingDiallers();
   }
 
-  #dialNew(): void {
+  #startMissingDiallers(): void {
     if (this.#listener === null || this.#isClosed) return;
-    const local = this.#localNow();
+    const local = this.#localIdentity();
     for (const { name } of this.#members) {
-      assert(name !== local.self.name, "a node is not its own peer");
-      if (!this.#diallers.has(name)) this.#dial(name, local);
+      assert(name !== local.self.name, "a node must not be its own peer");
+      if (!this.#diallers.has(name)) this.#startDialler(name, local);
     }
   }
 
-  /** A peer that keeps a connection here from now on has shown who and where it is. */
-  #found(peer: Found, address: PeerAddress): void {
-    this.#book.found(peer.member, address);
-    this.#diallers.get(peer.member.name)?.hurry(peer);
+  /** Records a peer's current address, and redials if the outbound connection is missing or stale. */
+  #onPeerSeen(peer: PeerIdentity, address: PeerAddress): void {
+    this.#addressBook.found(peer.member, address);
+    this.#diallers.get(peer.member.name)?.wake(peer);
   }
 
-  /** The same by a question. It is asked again and again, also by a pod that was replaced: the new one stays. */
-  #met(peer: Found, address: PeerAddress): void {
-    this.#tell()?.met?.(peer.member);
+  /**
+   * Like `#onPeerSeen`, for a probe in either direction. Probes repeat, and a pod that has been replaced may still send
+   * them, so a probe never displaces the connection to another incarnation.
+   */
+  #onProbe(peer: PeerIdentity, address: PeerAddress): void {
+    this.#activeHandlers()?.met?.(peer.member);
     const connected = this.connectedId(peer.member.name);
-    if (connected === null || connected === peer.member.id) this.#found(peer, address);
+    if (connected === null || connected === peer.member.id) this.#onPeerSeen(peer, address);
   }
 
-  #dial(name: string, local: Introduced): void {
+  #startDialler(name: string, local: Introduced): void {
     const dialler = new Dialler({
       name,
       local,
-      tls: this.#tlsSide(),
-      addresses: () => this.#book.addressesOf(name, this.#members),
+      tls: this.#peerTls(),
+      addresses: () => this.#addressBook.addressesOf(name, this.#members),
       random: this.#options.random,
       events: {
         connected: ({ member, agreedGroupId, version, revision }, address) => {
-          this.#book.found(member, address);
-          this.#tell()?.connected(member, agreedGroupId, version, revision);
+          this.#addressBook.found(member, address);
+          this.#activeHandlers()?.connected(member, agreedGroupId, version, revision);
         },
-        disconnected: () => this.#tell()?.disconnected(name),
+        disconnected: () => this.#activeHandlers()?.disconnected(name),
         failed: ({ code, message }, where) =>
-          this.#tell()?.fault(code, name, where === null ? message : `${where}: ${message}`),
-        roundTrip: (durationMs) => this.#tell()?.roundTrip(name, durationMs),
+          this.#activeHandlers()?.fault(code, name, where === null ? message : `${where}: ${message}`),
+        roundTrip: (durationMs) => this.#activeHandlers()?.roundTrip(name, durationMs),
       },
     });
     this.#diallers.set(name, dialler);
-    const running = dialler.run().finally(() => this.#running.delete(running));
-    this.#running.add(running);
+    const running = dialler.run().finally(() => this.#diallerRuns.delete(running));
+    this.#diallerRuns.add(running);
   }
 
-  /** All at once before any is told: what a handler does about it must meet a transport that is done. */
-  #hangUpAll(isChosen: (name: string) => boolean): void {
-    const chosen = [...this.#diallers].filter(([name]) => isChosen(name));
-    for (const [name] of chosen) this.#diallers.delete(name);
-    for (const [, dialler] of chosen) dialler.stop();
+  /** Removes all diallers before stopping any, because `stop` calls handlers that may re-enter the transport. */
+  #stopDiallers(shouldStop: (name: string) => boolean): void {
+    const stopping = [...this.#diallers].filter(([name]) => shouldStop(name));
+    for (const [name] of stopping) this.#diallers.delete(name);
+    for (const [, dialler] of stopping) dialler.stop();
   }
 
-  #tlsSide(): TlsSide | null {
-    const files = this.#files;
+  #peerTls(): PeerTls | null {
+    const files = this.#tlsFiles;
     if (files === null) return null;
-    return { files, service: this.#options.service, ration: this.#ration };
+    return { files, service: this.#options.service, rateLimiter: this.#rateLimiter };
   }
 
-  /** False when it was dropped. */
+  /** Returns false if the message was dropped. */
   #write(name: string, message: PeerMessage): boolean {
     try {
       const dialler = this.#diallers.get(name);
       const revision = dialler?.peer?.revision ?? null;
       if (dialler === undefined || revision === null) return false;
-      const known = messageFor(revision, message);
-      if (known === null || (isLockMessage(message) && dialler.queuedBytes > MAX_QUEUE_BEFORE_LOCKS_BYTES))
+      const downgraded = messageFor(revision, message);
+      if (downgraded === null || (isLockMessage(message) && dialler.queuedBytes > MAX_QUEUE_BEFORE_LOCKS_BYTES))
         return false;
-      return dialler.send(encode(known));
+      return dialler.send(encode(downgraded));
     } catch (error) {
       if (!(error instanceof TenureError)) throw error;
-      this.#fail(error, name);
+      this.#reportError(error, name);
       return false;
     }
   }
@@ -273,8 +278,8 @@ async function openTls(directory: string): Promise<TlsFiles> {
   return new TlsFiles(directory);
 }
 
-/** A caller listens at the port that it names, on the machine that it has called from. */
-function addressOf({ member, host }: Caller): PeerAddress {
-  const { port } = present(parseHostPort(member.address), "the codec lets no other address through");
+/** Combines the source address of an inbound connection with the port that the peer advertises. */
+function addressOf({ member, host }: InboundPeer): PeerAddress {
+  const { port } = present(parseHostPort(member.address), "the codec must have validated the address");
   return { host, port };
 }

@@ -1,6 +1,6 @@
 /**
- * Ping and pong of a connection that this node has dialled: one ping at a time, the round trip told, and the end when
- * the pong does not come. All that is written passes here, so that a ping can go along with it.
+ * Keepalive for an outbound connection. At most one ping is outstanding. A pong yields a round-trip time, and a missing
+ * pong closes the connection. All writes go through this class, so that a ping can piggyback on a message.
  */
 import { TenureError } from "../base/errors.ts";
 import { PEER_PING_INTERVAL_MS, PEER_SILENCE_MS } from "../base/limits.ts";
@@ -9,56 +9,56 @@ import { encode } from "./codec.ts";
 import type { Connection } from "./connection.ts";
 
 const PING = encode({ kind: "ping" });
-const NOTHING = Buffer.alloc(0);
-/** Counted in ticks, too: a pause of this process must not look like a silence of the other. */
-const MISSED_TICKS = Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS);
+const EMPTY = Buffer.alloc(0);
+/** The timeout must also elapse in ticks, so that a pause of this process is not mistaken for an unresponsive peer. */
+const MAX_MISSED_TICKS = Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS);
 
 type Writer = Pick<Connection<object>, "write" | "endWith" | "fail">;
 
 export class Pings {
   readonly #connection: Writer;
-  readonly #roundTrip: (durationMs: number) => void;
+  readonly #onRoundTrip: (durationMs: number) => void;
   #isDue = false;
-  /** Null: no pong is awaited. */
-  #sentMs: number | null = null;
+  /** The send time of the outstanding ping, or null. */
+  #sentAtMs: number | null = null;
   #missedTicks = 0;
 
-  constructor(connection: Writer, roundTrip: (durationMs: number) => void) {
+  constructor(connection: Writer, onRoundTrip: (durationMs: number) => void) {
     this.#connection = connection;
-    this.#roundTrip = roundTrip;
+    this.#onRoundTrip = onRoundTrip;
   }
 
-  /** With the ping that is due. False when the connection is closing. */
+  /** Writes a frame, followed by a ping if one is due. Returns false if the connection is closing. */
   write(frame: Buffer): boolean {
     if (!this.#isDue) return this.#connection.write(frame);
     if (!this.#connection.write(Buffer.concat([frame, PING]))) return false;
     this.#isDue = false;
-    this.#sentMs = clockMs();
+    this.#sentAtMs = clockMs();
     return true;
   }
 
   /**
-   * Every PEER_PING_INTERVAL_MS. A ping goes with the next message, or alone at the next call: each waking of an idle
-   * process costs more than what it then does.
+   * Called every PEER_PING_INTERVAL_MS. A due ping is sent with the next message, or alone on the next tick.
+   * Piggybacking saves CPU, because waking an idle process costs more than handling the ping.
    */
   tick(): void {
-    if (this.#sentMs === null) {
+    if (this.#sentAtMs === null) {
       this.#missedTicks = 0;
-      if (this.#isDue) this.write(NOTHING);
-      this.#isDue = this.#sentMs === null;
+      if (this.#isDue) this.write(EMPTY);
+      this.#isDue = this.#sentAtMs === null;
       return;
     }
     this.#missedTicks += 1;
-    if (this.#missedTicks < MISSED_TICKS || clockMs() - this.#sentMs < PEER_SILENCE_MS) return;
-    this.#connection.fail(new TenureError("peer_timeout", `a ping was not answered within ${PEER_SILENCE_MS} ms`));
+    if (this.#missedTicks < MAX_MISSED_TICKS || clockMs() - this.#sentAtMs < PEER_SILENCE_MS) return;
+    this.#connection.fail(new TenureError("peer_timeout", `no pong received within ${PEER_SILENCE_MS} ms`));
   }
 
-  ponged(): void {
-    if (this.#sentMs === null) {
-      return this.#connection.endWith(new TenureError("frame_malformed", "a pong without a ping"), null);
+  onPong(): void {
+    if (this.#sentAtMs === null) {
+      return this.#connection.endWith(new TenureError("frame_malformed", "received a pong without a ping"), null);
     }
-    const durationMs = clockMs() - this.#sentMs;
-    this.#sentMs = null;
-    this.#roundTrip(durationMs);
+    const durationMs = clockMs() - this.#sentAtMs;
+    this.#sentAtMs = null;
+    this.#onRoundTrip(durationMs);
   }
 }

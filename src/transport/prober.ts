@@ -1,45 +1,51 @@
 /**
- * Asks who listens at an address: this node introduces itself, reads the answer, and closes the connection.
+ * Probes an address to identify the peer behind it. A probe sends a hello without a recipient, reads the response and
+ * closes the connection. At most MAX_CONCURRENT_PROBES run at a time.
  */
 import { systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { ProbeResult } from "../ports/transport.ts";
 import { OutboundConnection } from "./outgoing.ts";
-import type { OutgoingOptions, OutgoingPeer } from "./outgoing.ts";
+import type { OutboundOptions, OutboundPeer } from "./outgoing.ts";
 
 const UNCLEAR = { kind: "unclear" } as const;
-/** With these, a peer of this protocol says that it is there, and not for this node. */
-const CLEAR_REFUSALS: ReadonlySet<string> = new Set(["peer_group", "peer_name", "peer_certificate", "peer_too_many"]);
+/** These errors prove that the address has a peer of this protocol, but one that this node cannot form a group with. */
+const CONCLUSIVE_ERRORS: ReadonlySet<string> = new Set([
+  "peer_group",
+  "peer_name",
+  "peer_certificate",
+  "peer_too_many",
+]);
 
 export interface ProbeEvents {
-  found(peer: OutgoingPeer, address: PeerAddress): void;
+  found(peer: OutboundPeer, address: PeerAddress): void;
   failed(error: Error, address: PeerAddress): void;
 }
 
 export class Prober {
   readonly #events: ProbeEvents;
-  /** Connections, each with the promise of its end. */
-  readonly #open = new Map<OutboundConnection, Promise<void>>();
-  /** Who waits for one of them to end, in order. */
-  readonly #waiting: (() => void)[] = [];
+  /** Open probes, each with a promise that resolves when it closes. */
+  readonly #connections = new Map<OutboundConnection, Promise<void>>();
+  /** Probes that are waiting for a free slot, in FIFO order. */
+  readonly #waiters: (() => void)[] = [];
   #isClosed = false;
 
   constructor(events: ProbeEvents) {
     this.#events = events;
   }
 
-  /** Unclear when nobody answers within PEER_QUESTION_TIMEOUT_MS. A later answer is `found` all the same. */
-  async ask(address: PeerAddress, ends: Pick<OutgoingOptions, "local" | "tls">): Promise<ProbeResult | null> {
-    while (this.#open.size >= MAX_CONCURRENT_PROBES && !this.#isClosed) {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  /** Resolves to "unclear" after PROBE_TIMEOUT_MS without a response. A later response still emits `found`. */
+  async probe(address: PeerAddress, options: Pick<OutboundOptions, "local" | "tls">): Promise<ProbeResult | null> {
+    while (this.#connections.size >= MAX_CONCURRENT_PROBES && !this.#isClosed) {
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
     if (this.#isClosed) return null;
     const { promise, resolve } = Promise.withResolvers<ProbeResult | null>();
     const closed = Promise.withResolvers<void>();
     const timer = setTimeout(() => resolve(UNCLEAR), PROBE_TIMEOUT_MS);
-    const outgoing = new OutboundConnection({
-      ...ends,
+    const connection = new OutboundConnection({
+      ...options,
       address,
       name: null,
       events: {
@@ -47,39 +53,39 @@ export class Prober {
           this.#events.found(peer, address);
           const { member, groupId, waitMs } = peer;
           resolve({ kind: "peer", member, groupId, waitMs });
-          outgoing.end();
+          connection.end();
         },
-        // Whatever it objects to: only protocol 2 says who refuses.
+        // Only protocol 2 includes the sender in a refusal, so the field identifies that protocol whatever the code.
         refused: ({ from }) => {
           if (from !== undefined) resolve({ kind: "otherProtocol", name: from.name });
         },
         closed: (error) => {
           clearTimeout(timer);
-          this.#open.delete(outgoing);
-          this.#waiting.shift()?.();
+          this.#connections.delete(connection);
+          this.#waiters.shift()?.();
           closed.resolve();
           if (error !== null) this.#events.failed(error, address);
-          resolve(error === null ? null : meaningOf(error));
+          resolve(error === null ? null : resultOf(error));
         },
         roundTrip: () => undefined,
       },
     });
-    this.#open.set(outgoing, closed.promise);
+    this.#connections.set(connection, closed.promise);
     return promise;
   }
 
-  /** Resolves when every connection is closed. */
+  /** Resolves when all probes have closed. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const outgoing of this.#open.keys()) outgoing.end();
-    for (const wake of this.#waiting.splice(0)) wake();
-    await Promise.all(this.#open.values());
+    for (const connection of this.#connections.keys()) connection.end();
+    for (const wake of this.#waiters.splice(0)) wake();
+    await Promise.all(this.#connections.values());
   }
 }
 
-/** What it says of an address that a question has failed there. */
-function meaningOf(error: Error): ProbeResult | null {
+/** Classifies a failed probe. Null means that no potential member of this node's group is at the address. */
+function resultOf(error: Error): ProbeResult | null {
   if (!(error instanceof TenureError)) return systemCodeOf(error) === "ECONNREFUSED" ? null : UNCLEAR;
   if (error.code === "peer_protocol") return { kind: "otherProtocol", name: null };
-  return CLEAR_REFUSALS.has(error.code) ? null : UNCLEAR;
+  return CONCLUSIVE_ERRORS.has(error.code) ? null : UNCLEAR;
 }

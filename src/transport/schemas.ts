@@ -1,6 +1,6 @@
 /**
- * What each message must look like, field by field, as the state in src/schemas. The entries of an append follow each
- * other without a gap.
+ * The schema of each peer message. Beyond field types, the schemas enforce the structural rules of Raft: the entries of
+ * an append are contiguous, and their terms never decrease. State shared with the disk format is in src/schemas.
  */
 import * as v from "valibot";
 import { MAX_APPEND_ENTRIES, MAX_GROUP_LEASE_DURATION_MS, MAX_LEASE_DURATION_MS, MAX_MEMBERS } from "../base/limits.ts";
@@ -18,12 +18,12 @@ const { liveTerm, memberId, memberSchema, snapshot, term } = state;
 const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
 const flag = v.boolean();
 
-const spanMs = durationUpTo(MAX_LEASE_DURATION_MS);
+const durationMs = durationUpTo(MAX_LEASE_DURATION_MS);
 
-/** D of a leader: above 0, or no promise could be made of it. */
+/** The leader's lease duration. It must be positive, because followers base their promises on it. */
 const leaseMs = v.pipe(
-  spanMs,
-  v.check((value) => value > 0, "must be a lease duration in ms, above 0"),
+  durationMs,
+  v.check((value) => value > 0, "must be a positive lease duration in ms"),
 );
 
 const leaseTerms = {
@@ -45,7 +45,7 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     ineligible: v.exactOptional(list(memberId, 0, MAX_MEMBERS)),
   }),
   v.check(isContiguous, "must have entries that follow prevIndex without a gap"),
-  v.check(hasRisingTerms, "must have entries whose terms rise from prevTerm to the term of the leader"),
+  v.check(hasMonotonicTerms, "must have entries with non-decreasing terms between prevTerm and the leader's term"),
 );
 
 const appendReply: Schema<AppendReply> = v.object({
@@ -79,7 +79,7 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
   ),
 );
 
-/** A schema per kind: a kind that is added to the port does not compile until it has one. */
+/** The mapped type makes it a compile error to add a message kind without a schema. */
 export const MESSAGE_SCHEMAS: {
   readonly [Kind in PeerMessage["kind"]]: Schema<Extract<PeerMessage, { readonly kind: Kind }>>;
 } = {
@@ -92,7 +92,7 @@ export const MESSAGE_SCHEMAS: {
   }),
   preVoteReply: v.object({ kind: v.literal("preVoteReply"), term, granted: flag }),
   voteRequest: v.object({ kind: v.literal("voteRequest"), term: liveTerm, lastIndex: index, lastTerm: term }),
-  voteReply: v.object({ kind: v.literal("voteReply"), term, granted: flag, remainingMs: spanMs }),
+  voteReply: v.object({ kind: v.literal("voteReply"), term, granted: flag, remainingMs: durationMs }),
   appendRequest,
   appendReply,
   installSnapshot,
@@ -101,7 +101,7 @@ export const MESSAGE_SCHEMAS: {
     term: liveTerm,
     round: count,
     lastIndex: index,
-    leaseLeftMs: spanMs,
+    leaseLeftMs: durationMs,
     word,
   }),
   lockAsk,
@@ -113,13 +113,13 @@ export const MESSAGE_SCHEMAS: {
   removed: v.object({ kind: v.literal("removed"), groupId: groupIdSchema, member: memberId }),
 };
 
-/** Raft paper, 5.3: an append carries the entries right after `prevIndex`. */
+/** The entries must directly follow `prevIndex` (Raft paper, section 5.3). */
 function isContiguous({ prevIndex, entries }: AppendRequest): boolean {
   return entries.every((each, at) => each.index === prevIndex + 1 + at);
 }
 
-/** Raft paper, 5.3: terms never fall along a log, and no leader has an entry of a later term. */
-function hasRisingTerms({ term: leaderTerm, prevTerm, entries }: AppendRequest): boolean {
+/** Terms never decrease along a log, and never exceed the leader's term (Raft paper, section 5.3). */
+function hasMonotonicTerms({ term: leaderTerm, prevTerm, entries }: AppendRequest): boolean {
   let lastTerm: number = prevTerm;
   for (const each of entries) {
     if (each.term < lastTerm) return false;

@@ -1,19 +1,20 @@
-/** Spans, instants and words, as messages have them. */
+/** Schemas for the durations and timestamps in peer messages. */
 import * as v from "valibot";
 import type { HolderMs } from "../base/types.ts";
 import type { OriginTimestamp } from "../raft/message.ts";
 import { count, type Schema } from "../schemas/state.ts";
 
 /**
- * A span in ms, with fractions. One more than the longest: the difference of two instants may be a rounding error above
- * what was promised.
+ * A duration in milliseconds, possibly fractional. The limit has 1 ms of slack, because the difference of two
+ * timestamps can exceed it by a rounding error.
  */
-export const durationUpTo = (mostMs: number): Schema<number> =>
+export const durationUpTo = (maxMs: number): Schema<number> =>
   v.custom<number>(
-    (value) => typeof value === "number" && value >= 0 && value <= mostMs + 1,
-    "must be a span in ms within the longest lease",
+    (value) => typeof value === "number" && value >= 0 && value <= maxMs + 1,
+    "must be a duration in ms within the maximum lease duration",
   );
 
-/** The receiver made it itself, so it only has to be a number. */
-export const instant = v.custom<HolderMs>((value) => Number.isFinite(value), "must be an instant in ms");
+/** A timestamp is meaningful only to the node that created it, so any finite number is valid. */
+export const instant = v.custom<HolderMs>((value) => Number.isFinite(value), "must be a timestamp in ms");
+/** The wire format names the boot ID `life`. */
 export const word: Schema<OriginTimestamp> = v.object({ life: count, at: instant });

@@ -1,11 +1,12 @@
 /**
- * The files of TENURE_TLS_DIR: read, checked for use, and read again when they change. A directory that has become
- * unusable is a fault, and what was in use stays.
+ * Loads and validates the certificates in TENURE_TLS_DIR, and reloads them when they change. If the files become
+ * unusable, the error is reported and the last valid set stays in use.
  *
- * Loaded only where there is TLS, and alone in loading Node's modules for it: they take 4 MiB.
+ * This is the only module of the transport that imports node:tls, and it is loaded only when TLS is enabled.
  *
- * No file watcher: a mounted secret is replaced by a symbolic link two levels up, which watchers miss on some kernels.
- * It is in memory, so it is read at once: each read by Node's threads would wake up several of them.
+ * Changes are detected by polling. The kubelet updates a mounted Secret by swapping a symbolic link two levels up,
+ * which file watchers miss on some kernels. The reads are synchronous because the Secret is in memory, and an
+ * asynchronous read would wake several pool threads.
  */
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -16,18 +17,18 @@ import type { SecureContext, SecureContextOptions, Server, TLSSocket } from "nod
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_CERTIFICATE_CHAIN_BYTES, PEER_HANDSHAKE_TIMEOUT_MS, TLS_RELOAD_INTERVAL_MS } from "../base/limits.ts";
 
-/** What one reading of the files gave, ready for use. */
+/** A validated set of certificates and key. */
 export interface TlsMaterial {
-  /** For the listener, which makes its context itself. */
+  /** For the listener, which creates its own context. */
   readonly options: SecureContextOptions & { readonly ca: string[] };
-  /** For diallers. */
+  /** For outbound connections. */
   readonly context: SecureContext;
-  /** When this node's certificate runs out, in ms of the wall clock since 1970. */
+  /** The expiry of this node's certificate, as Unix time in milliseconds. */
   readonly notAfterMs: number;
 }
 
-/** `isTrustTaken`: a CA is no longer among those of ca.crt. */
-type Changed = (material: TlsMaterial, isTrustTaken: boolean) => void;
+/** `isCaRemoved` is true if a previously trusted CA is no longer in ca.crt. */
+type ChangeListener = (material: TlsMaterial, isCaRemoved: boolean) => void;
 
 interface Contents {
   readonly cert: string;
@@ -37,8 +38,8 @@ interface Contents {
 
 const FILES = { cert: "tls.crt", key: "tls.key", ca: "ca.crt" } as const;
 const ENCRYPTED_KEY = /^(-----BEGIN ENCRYPTED PRIVATE KEY-----|Proc-Type: 4,ENCRYPTED)/mu;
-/** In DER, two lists around the OIDs of serverAuth and clientAuth (openssl-x509(1), trust settings). */
-const TRUSTED_FOR = Buffer.from("3016301406082b0601050507030106082b06010505070302", "hex");
+/** DER for two nested sequences with the OIDs of serverAuth and clientAuth. See "Trust Settings" in openssl-x509(1). */
+const TRUST_SETTINGS = Buffer.from("3016301406082b0601050507030106082b06010505070302", "hex");
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 export class TlsFiles {
@@ -46,14 +47,14 @@ export class TlsFiles {
   #contents: Contents;
   #material: TlsMaterial;
   #timer: NodeJS.Timeout | null = null;
-  /** Of the last look, which may have met the files as they were replaced. */
-  #fault: string | null = null;
+  /** The error message of the previous reload, or null. */
+  #lastError: string | null = null;
 
-  /** Throws `tls_unusable` naming the file. */
+  /** Throws `tls_unusable` with the path of the offending file. */
   constructor(directory: string) {
     this.#directory = directory;
     this.#contents = read(directory);
-    this.#material = materialOf(directory, this.#contents);
+    this.#material = parseMaterial(directory, this.#contents);
   }
 
   get material(): TlsMaterial {
@@ -61,37 +62,37 @@ export class TlsFiles {
   }
 
   /**
-   * Does the TLS of connections that another server has accepted. `rejectUnauthorized` is false only so that a refused
-   * peer can be told why: `Incoming` refuses a connection without an accepted chain before it reads a byte from it.
+   * Creates a server that performs TLS on sockets accepted elsewhere. `rejectUnauthorized` is false only so that a
+   * rejected peer can be sent the reason. `InboundConnection` refuses an unverified chain before reading any data.
    */
   createServer(): Server {
     return createServer({
       ...this.#material.options,
       requestCert: true,
       rejectUnauthorized: false,
-      // Longer than the bound of a pending connection, which covers TLS and hello together.
+      // Longer than the listener's timeout for a pending connection, which covers both TLS and the hello.
       handshakeTimeout: 2 * PEER_HANDSHAKE_TIMEOUT_MS,
     });
   }
 
   /**
-   * Over a connection that this node has opened. The chain is verified before a byte is sent. Whom the certificate
-   * names is checked when the other end has said who it is (certificate.ts): the address says nothing about it.
+   * Starts TLS on an outbound socket. The chain is verified before any application data is sent. The certificate's name
+   * is checked later, against the welcome (certificate.ts), because the address does not identify the peer.
    *
-   * @param endsAtStrangers false: the caller looks at `authorized` itself, and says nothing to a stranger
+   * @param rejectUnauthorized if false, the caller must check `authorized` and send nothing to an untrusted peer
    */
-  connect(socket: Duplex, endsAtStrangers: boolean): TLSSocket {
+  connect(socket: Duplex, rejectUnauthorized: boolean): TLSSocket {
     return connect({
       socket,
       secureContext: this.#material.context,
       minVersion: "TLSv1.3",
-      rejectUnauthorized: endsAtStrangers,
+      rejectUnauthorized: rejectUnauthorized,
       checkServerIdentity: () => undefined,
     });
   }
 
-  /** Looks again every TLS_RELOAD_INTERVAL_MS. Does not keep the process alive. */
-  watch(changed: Changed, failed: (error: TenureError) => void): void {
+  /** Reloads every TLS_RELOAD_INTERVAL_MS. Does not keep the process alive. */
+  watch(changed: ChangeListener, failed: (error: TenureError) => void): void {
     this.#timer = setInterval(() => this.reload(changed, failed), TLS_RELOAD_INTERVAL_MS).unref();
   }
 
@@ -99,22 +100,25 @@ export class TlsFiles {
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
-  /** One look. `failed` is told `tls_unusable` of a fault that the look before has met, too. */
-  reload(changed: Changed, failed: (error: TenureError) => void): void {
-    const before = this.#fault;
-    this.#fault = null;
+  /**
+   * Reads the files once. `failed` receives `tls_unusable` only if the previous reload had the same error, because a
+   * single failure may come from reading the files while they are being replaced.
+   */
+  reload(changed: ChangeListener, failed: (error: TenureError) => void): void {
+    const previousError = this.#lastError;
+    this.#lastError = null;
     try {
       const contents = read(this.#directory);
       if (isSame(contents, this.#contents)) return;
-      const material = materialOf(this.#directory, contents);
-      const isTrustTaken = this.#material.options.ca.some((ca) => !material.options.ca.includes(ca));
+      const material = parseMaterial(this.#directory, contents);
+      const isCaRemoved = this.#material.options.ca.some((ca) => !material.options.ca.includes(ca));
       this.#contents = contents;
       this.#material = material;
-      changed(material, isTrustTaken);
+      changed(material, isCaRemoved);
     } catch (error) {
       if (!(error instanceof TenureError)) throw error;
-      this.#fault = error.message;
-      if (before === error.message) failed(error);
+      this.#lastError = error.message;
+      if (previousError === error.message) failed(error);
     }
   }
 }
@@ -135,61 +139,62 @@ function readText(path: string): string {
   }
 }
 
-/** Parses everything: Node takes an empty or broken `ca` without a word, and would then trust public CAs or nobody. */
-function materialOf(directory: string, { cert, key, ca }: Contents): TlsMaterial {
+/** Parses every file, because Node.js silently accepts an empty or invalid `ca`, and then trusts public CAs or none. */
+function parseMaterial(directory: string, { cert, key, ca }: Contents): TlsMaterial {
   const certPath = join(directory, FILES.cert);
   const keyPath = join(directory, FILES.key);
-  const chain = certificatesOf(certPath, cert);
+  const chain = parseCertificates(certPath, cert);
   const chainBytes = chain.reduce((sum, { raw }) => sum + raw.length, 0);
   if (chainBytes > MAX_CERTIFICATE_CHAIN_BYTES) {
-    const limit = `peers read at most ${MAX_CERTIFICATE_CHAIN_BYTES} of a chain: leave out the root`;
-    throw unusable(certPath, `holds ${chainBytes} bytes of certificates, and ${limit}`);
+    const limit = `peers accept at most ${MAX_CERTIFICATE_CHAIN_BYTES}: omit the root certificate`;
+    throw unusable(certPath, `contains ${chainBytes} bytes of certificates, but ${limit}`);
   }
-  const cas = certificatesOf(join(directory, FILES.ca), ca);
+  const cas = parseCertificates(join(directory, FILES.ca), ca);
   if (ENCRYPTED_KEY.test(key)) throw unusable(keyPath, "has a passphrase: store the key without one");
-  const privateKey = tryTo(keyPath, "holds no private key in PEM", () => createPrivateKey(key));
-  const own = chain.find((each) => each.checkPrivateKey(privateKey));
-  if (own === undefined) throw unusable(keyPath, `is the key of no certificate in ${FILES.cert}`);
+  const privateKey = attempt(keyPath, "contains no private key in PEM format", () => createPrivateKey(key));
+  const leaf = chain.find((each) => each.checkPrivateKey(privateKey));
+  if (leaf === undefined) throw unusable(keyPath, `does not match any certificate in ${FILES.cert}`);
   const options: TlsMaterial["options"] = {
-    // OpenSSL wants the one with the key first, and takes the others in any order.
-    cert: [own, ...chain.filter((each) => each !== own)].join(""),
+    // OpenSSL requires the leaf certificate first, and accepts the rest in any order.
+    cert: [leaf, ...chain.filter((each) => each !== leaf)].join(""),
     key,
-    ca: cas.map(anchorOf),
+    ca: cas.map(toTrustAnchor),
     minVersion: "TLSv1.3",
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
-  const context = tryTo(certPath, "cannot be used", () => createSecureContext(options));
-  return { options, context, notAfterMs: own.validToDate.getTime() };
+  const context = attempt(certPath, "cannot be used", () => createSecureContext(options));
+  return { options, context, notAfterMs: leaf.validToDate.getTime() };
 }
 
-function certificatesOf(path: string, pem: string): readonly X509Certificate[] {
+function parseCertificates(path: string, pem: string): readonly X509Certificate[] {
   const blocks = pem.match(PEM_CERTIFICATE) ?? [];
-  if (blocks.length === 0) throw unusable(path, "holds no certificate in PEM");
-  return blocks.map((block) => tryTo(path, "holds a broken certificate", () => new X509Certificate(block)));
+  if (blocks.length === 0) throw unusable(path, "contains no certificate in PEM format");
+  return blocks.map((block) => attempt(path, "contains an invalid certificate", () => new X509Certificate(block)));
 }
 
 /**
- * As OpenSSL's TRUSTED CERTIFICATE: a chain may end there, also at an intermediate CA, whose root would let in every
- * certificate of a company. Node has an option for it, which its servers ignore.
+ * Encodes a CA as an OpenSSL TRUSTED CERTIFICATE, so that a chain may end at it even if it is an intermediate CA.
+ * Trusting its root instead would admit every certificate of the organization. Node.js has `allowPartialTrustChain` for
+ * this purpose, but its TLS servers ignore that option.
  */
-function anchorOf({ raw }: X509Certificate): string {
+function toTrustAnchor({ raw }: X509Certificate): string {
   const lines =
-    Buffer.concat([raw, TRUSTED_FOR])
+    Buffer.concat([raw, TRUST_SETTINGS])
       .toString("base64")
       .match(/.{1,64}/gu) ?? [];
   return ["-----BEGIN TRUSTED CERTIFICATE-----", ...lines, "-----END TRUSTED CERTIFICATE-----", ""].join("\n");
 }
 
-function tryTo<T>(path: string, what: string, make: () => T): T {
+function attempt<T>(path: string, problem: string, create: () => T): T {
   try {
-    return make();
+    return create();
   } catch (error) {
-    throw unusable(path, `${what} (${systemCodeOf(error) ?? messageOf(error)})`);
+    throw unusable(path, `${problem} (${systemCodeOf(error) ?? messageOf(error)})`);
   }
 }
 
-function unusable(path: string, what: string): TenureError {
-  return new TenureError("tls_unusable", `${path} ${what}`);
+function unusable(path: string, problem: string): TenureError {
+  return new TenureError("tls_unusable", `${path} ${problem}`);
 }
 
 function isSame(left: Contents, right: Contents): boolean {

@@ -1,9 +1,9 @@
 /**
- * The frames that only the transport sees: handshake and liveness. Written down for people in
- * docs/internals/peer-protocol.md.
+ * The frames that are internal to the transport: handshake and keepalive. docs/internals/peer-protocol.md specifies
+ * them.
  *
- * The fields `magic` and `protocol` of the first frame, and `kind`, `code` and `message` of a refusal, keep their names
- * and types in every later version, so that two versions can always tell each other why they part.
+ * Invariant: `magic` and `protocol` in the first frame, and `kind`, `code` and `message` in a refusal, keep their names
+ * and types in all future versions. Incompatible versions can therefore always report why they cannot connect.
  */
 import * as v from "valibot";
 import { MAX_NAME_LENGTH, MAX_REFUSAL_LENGTH, MAX_VERSION_LENGTH } from "../base/limits.ts";
@@ -13,34 +13,35 @@ import { groupIdSchema, nameSchema, peerSchema } from "../schemas/state.ts";
 export const MAGIC = "tenure";
 export const PROTOCOL = 4;
 /**
- * What this version can read. It rises with every field and kind that others want to know of (see `Versions` on the
- * page). 0: exactly the fields of the first protocol 4, nothing else. From 1 on, what is not known is ignored.
+ * The backward-compatible revision within PROTOCOL. It increases whenever senders need to know that a field or kind is
+ * supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore unknown
+ * fields and kinds.
  */
 export const REVISION = 4;
 
-const introduction = {
+const handshakeFields = {
   magic: v.literal(MAGIC),
   protocol: v.literal(PROTOCOL),
   version: v.pipe(v.string(), v.maxLength(MAX_VERSION_LENGTH)),
   group: v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH)),
-  /** Null before the sender is a member of a group. */
+  /** Null while the sender is not a member of a group. */
   groupId: v.nullable(groupIdSchema),
-  /** With the address at which others reach the sender. */
+  /** Includes the address that the sender advertises. */
   from: peerSchema,
 };
 
-/** The dialler's first frame. `to`: the pod that it means to talk to; null: it only asks who is there. */
-export const helloSchema = v.object({ kind: v.literal("hello"), ...introduction, to: v.nullable(nameSchema) });
-/** The acceptor's answer; from here on the dialler may send messages. */
+/** The dialler's first frame. `to` is the expected pod name, or null for a probe. */
+export const helloSchema = v.object({ kind: v.literal("hello"), ...handshakeFields, to: v.nullable(nameSchema) });
+/** The acceptor's response. After receiving it, the dialler may send messages. */
 export const welcomeSchema = v.object({
   kind: v.literal("welcome"),
-  ...introduction,
+  ...handshakeFields,
   to: nameSchema,
-  /** Revision 1. For so long the sender founds no group yet: see TransportHandlers. */
+  /** Since revision 1: how long the sender will wait before it bootstraps a group. See `TransportHandlers.waitMs`. */
   waitMs: v.exactOptional(v.pipe(v.number(), v.finite(), v.minValue(0))),
 });
 
-/** A hello of protocol 2, from a pod that is in no group. */
+/** A protocol 2 hello from a pod that belongs to no group. */
 export const outsiderSchema = v.object({
   kind: v.literal("hello"),
   protocol: v.literal(2),
@@ -48,7 +49,7 @@ export const outsiderSchema = v.object({
   from: v.object({ name: nameSchema }),
 });
 
-/** Why an end gives up during the handshake. */
+/** The reasons for which either end can reject a connection. */
 export const REFUSAL_CODES = [
   "frame_malformed",
   "frame_too_large",
@@ -60,8 +61,8 @@ export const REFUSAL_CODES = [
 ] as const;
 
 /**
- * The last frame of an end that gives up; the connection is closed after it. Loose, and forgiving of a code from a
- * later version: a refusal must be readable between any two versions.
+ * The last frame before a rejected connection is closed. The schema is lenient, for example about unknown codes,
+ * because a refusal must be readable between any two versions.
  */
 export const refusalSchema = v.object({
   kind: v.literal("refusal"),
@@ -70,11 +71,11 @@ export const refusalSchema = v.object({
     v.string(),
     v.transform((text) => text.slice(0, MAX_REFUSAL_LENGTH)),
   ),
-  /** Who refuses. Protocol 2 says it, this one does not. */
+  /** The sender. Only protocol 2 sets this field. */
   from: v.fallback(v.optional(v.object({ name: nameSchema })), undefined),
 });
 
-/** "Are you there?", by the dialler, one at a time. */
+/** A keepalive from the dialler. At most one is outstanding. */
 export const pingSchema = v.object({ kind: v.literal("ping") });
 export const pongSchema = v.object({ kind: v.literal("pong") });
 
@@ -84,14 +85,14 @@ export type Refusal = v.InferOutput<typeof refusalSchema>;
 type Ping = v.InferOutput<typeof pingSchema>;
 type Pong = v.InferOutput<typeof pongSchema>;
 
-/** A frame of a kind that a later version has added: it is dropped. */
-interface Unknown {
+/** Stands for a frame kind that a later version added. It is ignored. */
+interface UnknownFrame {
   readonly kind: "unknown";
 }
 
-/** What an acceptor reads after the handshake. A refusal: the dialler did not like the welcome. */
-export type DiallerFrame = PeerMessage | Ping | Refusal | Unknown;
-/** What a dialler reads, before and after its handshake is done. */
-export type AcceptorFrame = Welcome | Refusal | Pong | Unknown;
+/** The frames that an acceptor receives after the handshake. A refusal means that the dialler rejected the welcome. */
+export type DiallerFrame = PeerMessage | Ping | Refusal | UnknownFrame;
+/** The frames that a dialler receives, during and after the handshake. */
+export type AcceptorFrame = Welcome | Refusal | Pong | UnknownFrame;
 
 export type WireFrame = Hello | DiallerFrame | AcceptorFrame;

@@ -1,4 +1,4 @@
-/** The contract of src/ports/discovery.ts, on DNS and on the fake list that tests use. */
+/** The contract of src/ports/discovery.ts, run against DNS and against the static fake. */
 import { afterEach, describe, expect, it } from "vitest";
 import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { createDnsDiscovery } from "../../src/discovery/dns-discovery.ts";
@@ -6,7 +6,7 @@ import type { Discovery } from "../../src/ports/discovery.ts";
 import { startDnsServer, type DnsPeer } from "../support/dns-server.ts";
 import { StaticDiscovery } from "./support/static-discovery.ts";
 
-/** A discovery, and what the test does to its surroundings. */
+/** An implementation under test, with controls for its data source. */
 interface Subject {
   readonly discovery: Discovery;
   publish(peers: readonly DnsPeer[]): void;
@@ -56,7 +56,7 @@ describe.each([
     return subject;
   }
 
-  it("gives address and port of every pod, as they are now", async () => {
+  it("returns the current address and port of every pod", async () => {
     const { discovery, publish } = await fresh();
     expect(await discovery.addresses()).toEqual([]);
     publish([
@@ -71,7 +71,7 @@ describe.each([
     expect(await discovery.addresses()).toEqual([{ host: "127.0.0.9", port: 7409 }]);
   });
 
-  it("rejects with discovery_failed while its source fails, and answers again after that", async () => {
+  it("rejects with discovery_failed while its source fails, and then recovers", async () => {
     const { discovery, publish, setFailing } = await fresh();
     publish([{ name: "app-1", host: "127.0.0.2", port: 7401 }]);
     setFailing(true);
@@ -80,7 +80,7 @@ describe.each([
     expect(await discovery.addresses()).toHaveLength(1);
   });
 
-  it("bounds what it gives", async () => {
+  it("returns at most MAX_DNS_RECORDS addresses", async () => {
     const { discovery, publish } = await fresh();
     const host = (n: number): string => `127.0.${n >> 8}.${n & 255}`;
     publish(Array.from({ length: MAX_DNS_RECORDS + 44 }, (_, n) => ({ name: `app-${n}`, host: host(n), port: 7400 })));

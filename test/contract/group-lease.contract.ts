@@ -1,14 +1,14 @@
-/** The contract of src/ports/group-lease.ts, for the real stores and the fake. */
+/** The contract of src/ports/group-lease.ts, run against the real stores and the fake. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { GroupLeaseStore, GroupRecord } from "../../src/ports/group-lease.ts";
 
-/** One object, and what the test does to it. */
+/** One group lease object, with controls for external changes and outages. */
 export interface GroupLeaseWorld {
-  /** The store of one more pod. */
+  /** Opens a store for another pod. */
   open(): Promise<GroupLeaseStore>;
-  /** An operator deletes the object. */
+  /** Deletes the object, as an operator might. */
   delete(): Promise<void>;
-  /** The object is there, without a record: made by hand, or emptied. */
+  /** Leaves the object in place without a record, as if it had been created or cleared by hand. */
   empty(): Promise<void>;
   setAway(isAway: boolean): Promise<void>;
   close(): Promise<void>;
@@ -51,7 +51,7 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       await world.close();
     });
 
-    it("begins without an object, and keeps what is written", async () => {
+    it("starts without an object, and reads back each write", async () => {
       expect(await one.read()).toBeNull();
       const version = await one.write(RECORD, null);
       expect(version).toEqual(expect.any(String));
@@ -71,7 +71,7 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       expect(versions).not.toContain(null);
     });
 
-    it("writes nothing when somebody else was first", async () => {
+    it("rejects a write that is based on a stale version", async () => {
       const first = await one.write(RECORD, null);
       expect(await two.write(OTHER, null)).toBeNull();
       const second = await one.write(RECORD, first);
@@ -79,20 +79,22 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       expect(await two.read()).toEqual({ version: second, record: RECORD });
     });
 
-    it("lets one of many writers through, each time", async () => {
+    it("lets exactly one of many concurrent writers succeed", async () => {
       const stores = [one, two, ...(await Promise.all(Array.from({ length: 6 }, () => world.open())))];
-      let seen: string | null = null;
+      let current: string | null = null;
       for (let round = 0; round < 10; round += 1) {
-        const results: readonly (string | null)[] = await Promise.all(stores.map((store) => store.write(RECORD, seen)));
+        const results: readonly (string | null)[] = await Promise.all(
+          stores.map((store) => store.write(RECORD, current)),
+        );
         const written = results.filter((version) => version !== null);
         expect(written).toHaveLength(1);
-        [seen = null] = written;
-        expect((await two.read())?.version).toBe(seen);
+        [current = null] = written;
+        expect((await two.read())?.version).toBe(current);
       }
       for (const store of stores) store.close();
     });
 
-    it("does not make a deleted object again for a writer that knew it", async () => {
+    it("does not recreate a deleted object from a stale version", async () => {
       const version = await one.write(RECORD, null);
       await world.delete();
       expect(await one.write(RECORD, version)).toBeNull();
@@ -103,7 +105,7 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       expect(await one.read()).toEqual({ version: again, record: RECORD });
     });
 
-    it("shows an object without a record, and writes into it", async () => {
+    it("reads and updates an object that has no record", async () => {
       await one.write(RECORD, null);
       await world.empty();
       const object = await two.read();
@@ -113,7 +115,7 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       expect((await two.read())?.record).toEqual(OTHER);
     });
 
-    it("says so while it is away, and goes on after that", async () => {
+    it("rejects with group_lease_unavailable during an outage, and then recovers", async () => {
       const version = await one.write(RECORD, null);
       await world.setAway(true);
       await expect(one.read()).rejects.toMatchObject(UNAVAILABLE);
@@ -122,7 +124,7 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
       expect(await one.read()).toEqual({ version, record: RECORD });
     });
 
-    it("does nothing more once it is closed", async () => {
+    it("rejects all calls after close", async () => {
       one.close();
       one.close();
       await expect(one.read()).rejects.toMatchObject(UNAVAILABLE);

@@ -1,4 +1,4 @@
-/** Runs the contract of group lease stores on each of them. */
+/** Runs the group lease contract against each store. */
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { vi } from "vitest";
@@ -11,12 +11,12 @@ import { groupLeaseContract } from "./group-lease.contract.ts";
 
 groupLeaseContract("in memory", async () => {
   const lease = new MemoryGroupLease();
-  let journey = PROMPT;
+  let network = PROMPT;
   return {
-    open: async () => lease.connect(() => journey),
+    open: async () => lease.connect(() => network),
     delete: async () => lease.delete(),
     empty: async () => void lease.put(null),
-    setAway: async (isAway) => void (journey = isAway ? AWAY : PROMPT),
+    setAway: async (isAway) => void (network = isAway ? AWAY : PROMPT),
     close: async () => undefined,
   };
 });

@@ -1,13 +1,13 @@
 /**
- * The contract of src/ports/storage.ts, for the disk and the fake in memory. Tests of files and bytes are in
- * test/unit/storage. Longer than 300 lines because a port has one contract.
+ * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/storage covers the files
+ * and their format.
  */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AssertionError } from "../../src/base/assert.ts";
 import { logIndex } from "../../src/base/types.ts";
 import type { Storage, StorageObserver, StoredState } from "../../src/ports/storage.ts";
-import { createDiskBench, createMemoryBench, type StorageBench } from "./support/storage-benches.ts";
+import { createDiskFixture, createMemoryFixture, type StorageFixture } from "./support/storage-fixtures.ts";
 import {
   anyMove,
   appendOf,
@@ -26,27 +26,27 @@ import { carryOut, EMPTY_STATE, stateAfter, statesOf, type StorageCall } from ".
 
 const LOG_1_TO_4 = appendOf({ hardState: hardState(2), entries: [noop(1, 1), noop(2, 1), noop(3, 2), noop(4, 2)] });
 
-function describeStorage(name: string, createBench: () => Promise<StorageBench>): void {
+function describeStorage(name: string, createFixture: () => Promise<StorageFixture>): void {
   describe(`storage contract: ${name}`, () => {
-    let bench: StorageBench;
+    let fixture: StorageFixture;
     let syncs: number[];
     const observer: StorageObserver = {
       synced: (durationMs) => syncs.push(durationMs),
-      tailCut: (bytes) => expect.fail(`a tail of ${bytes} bytes was cut off`),
+      tailCut: (bytes) => expect.fail(`a tail of ${bytes} bytes was truncated`),
     };
 
     beforeEach(async () => {
       syncs = [];
-      bench = await createBench();
+      fixture = await createFixture();
     });
-    afterEach(async () => bench.dispose());
+    afterEach(async () => fixture.dispose());
 
     async function opened(): Promise<{ storage: Storage; state: StoredState }> {
-      const storage = await bench.open(observer);
+      const storage = await fixture.open(observer);
       return { storage, state: await storage.load() };
     }
 
-    /** A loaded member with a snapshot at index 0 and whatever `calls` add. */
+    /** Returns a loaded storage with an identity, a snapshot at index 0, and the effects of `calls`. */
     async function member(...calls: readonly StorageCall[]): Promise<Storage> {
       const { storage } = await opened();
       for (const call of [...FOUNDED, ...calls]) await carryOut(storage, call);
@@ -60,19 +60,19 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       return state;
     }
 
-    it("reads as empty at first, and again when nothing was saved", async () => {
+    it("loads as empty until something is saved", async () => {
       const { storage, state } = await opened();
       expect(state).toStrictEqual(EMPTY_STATE);
       expect(await reopened(storage)).toStrictEqual(EMPTY_STATE);
     });
 
-    it("keeps every call of a whole life, whenever it is closed or crashes", async () => {
+    it("keeps every acknowledged call across closes and crashes", async () => {
       let { storage } = await opened();
       let expected = EMPTY_STATE;
       for (const [step, call] of LIVES.entries()) {
         await carryOut(storage, call);
         expected = stateAfter(expected, call);
-        await (step % 2 === 0 ? storage.close() : bench.crash());
+        await (step % 2 === 0 ? storage.close() : fixture.crash());
         const next = await opened();
         expect(next.state, `after call ${step}, ${call.kind}`).toStrictEqual(expected);
         storage = next.storage;
@@ -80,12 +80,12 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       await storage.close();
     });
 
-    it("keeps an append in flight as a whole, or not at all, when it crashes", async () => {
+    it("keeps all or none of an append that is in flight during a crash", async () => {
       const storage = await member(LOG_1_TO_4);
       const inFlight = storage.append({ hardState: hardState(3), truncateAfter: logIndex(3), entries: [noop(4, 3)] });
-      // It may never settle: the process is dead.
+      // The promise may never settle after the simulated crash.
       inFlight.catch(() => undefined);
-      await bench.crash();
+      await fixture.crash();
       const { storage: next, state } = await opened();
       const found = [state.hardState.term, state.entries.length, state.entries.at(-1)?.term];
       expect([
@@ -98,7 +98,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
     it("keeps any sequence of appends and snapshots", async () => {
       await fc.assert(
         fc.asyncProperty(fc.array(anyMove, { maxLength: 12 }), fc.boolean(), async (moves, crashes) => {
-          const other = await createBench();
+          const other = await createFixture();
           try {
             const storage = await other.open(observer);
             await storage.load();
@@ -116,18 +116,18 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       );
     });
 
-    it("takes entries of every kind and gives them back as they were", async () => {
+    it("round-trips entries of every kind", async () => {
       const storage = await member({ kind: "append", batch: { hardState: hardState(3), entries: oneOfEach(1, 3) } });
       expect((await reopened(storage)).entries).toStrictEqual(oneOfEach(1, 3));
     });
 
-    it("cuts off what a batch truncates before it takes the batch's entries", async () => {
+    it("truncates before it appends a batch's entries", async () => {
       const storage = await member(LOG_1_TO_4);
       await storage.append({ hardState: hardState(3), truncateAfter: logIndex(2), entries: [noop(3, 3)] });
       expect((await reopened(storage)).entries).toStrictEqual([noop(1, 1), noop(2, 1), noop(3, 3)]);
     });
 
-    it("cuts off down to the snapshot, and without entries of its own", async () => {
+    it("truncates to the snapshot with an empty batch", async () => {
       const storage = await member(LOG_1_TO_4);
       await storage.append({ truncateAfter: logIndex(0), entries: [] });
       const state = await reopened(storage);
@@ -136,10 +136,10 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
     });
 
     it.each([
-      ["in the middle of the log: the entries behind it stay", 2, 1, [noop(3, 2), noop(4, 2)]],
-      ["at the end of the log: none stay", 4, 2, []],
-      ["beyond the end of the log: none stay", 9, 2, []],
-      ["of another history than the log: none stay", 2, 2, []],
+      ["in the middle of the log: keeps the later entries", 2, 1, [noop(3, 2), noop(4, 2)]],
+      ["at the end of the log: keeps no entries", 4, 2, []],
+      ["beyond the end of the log: keeps no entries", 9, 2, []],
+      ["that conflicts with the log: keeps no entries", 2, 2, []],
     ])("saves a snapshot %s (Raft paper, figure 13)", async (_case, index, atTerm, expected) => {
       const storage = await member(LOG_1_TO_4);
       await storage.saveSnapshot(snapshotAt(index, atTerm));
@@ -149,7 +149,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect(state.hardState).toStrictEqual(hardState(2));
     });
 
-    it("goes on behind a snapshot, before and after it is opened again", async () => {
+    it("appends after a snapshot, before and after reopening", async () => {
       const storage = await member(LOG_1_TO_4, { kind: "saveSnapshot", snapshot: snapshotAt(3, 2) });
       await storage.append({ entries: [noop(5, 2)] });
       await storage.close();
@@ -158,7 +158,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect((await reopened(second)).entries).toStrictEqual([noop(4, 2), noop(5, 2), noop(6, 2)]);
     });
 
-    it("saves a snapshot of a later term than its own, and goes on in that term: a node that joins", async () => {
+    it("accepts a snapshot of a later term and appends in that term, as a joining node does", async () => {
       const { storage } = await opened();
       for (const call of JOINED) await carryOut(storage, call);
       await storage.close();
@@ -174,7 +174,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect(last.hardState).toStrictEqual(hardState(8, 1));
     });
 
-    it("is empty once it is wiped, and takes a new incarnation without being opened again", async () => {
+    it("is empty after a wipe, and accepts a new incarnation without reopening", async () => {
       const storage = await member(LOG_1_TO_4);
       await storage.wipe();
       await expect(storage.append({ hardState: hardState(3), entries: [] })).rejects.toThrow(AssertionError);
@@ -194,7 +194,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect((await reopened((await opened()).storage)).entries).toStrictEqual(entries.slice(1));
     });
 
-    it("hands out a state that later calls do not change", async () => {
+    it("returns a state that later calls do not modify", async () => {
       const first = await member(LOG_1_TO_4);
       await first.close();
       const { storage, state } = await opened();
@@ -215,27 +215,27 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       await storage.close();
     });
 
-    it("refuses a second storage on the same disk until the first is closed or dead", async () => {
+    it("refuses a second storage on the same disk until the first is closed or crashes", async () => {
       const storage = await member();
-      await expect(bench.open(observer)).rejects.toMatchObject({ code: "storage_in_use" });
+      await expect(fixture.open(observer)).rejects.toMatchObject({ code: "storage_in_use" });
       await storage.close();
       await (await opened()).storage.close();
       await opened();
-      await bench.crash();
+      await fixture.crash();
       await (await opened()).storage.close();
     });
 
     it("asserts that calls do not overlap", async () => {
       const storage = await member();
       const first = storage.append({ hardState: hardState(1), entries: [noop(1, 1)] });
-      // Legal calls at the wrong moment.
+      // Both calls would be valid if no append were in flight.
       const others = [storage.append({ hardState: hardState(1), entries: [] }), storage.saveSnapshot(snapshotAt(0, 0))];
       await Promise.all(others.map(async (other) => expect(other).rejects.toThrow("do not overlap")));
       await first;
       expect((await reopened(storage)).entries).toStrictEqual([noop(1, 1)]);
     });
 
-    it("closes after the append in flight, and closes twice", async () => {
+    it("waits for the append in flight when closing, and can be closed twice", async () => {
       const storage = await member();
       let done = false;
       const append = storage.append({ hardState: hardState(1), entries: [noop(1, 1)] }).then(() => (done = true));
@@ -248,7 +248,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
     });
 
     it("asserts that it is loaded once, first, and not used after close", async () => {
-      const unloaded = await bench.open(observer);
+      const unloaded = await fixture.open(observer);
       await expect(unloaded.saveIdentity(IDENTITY)).rejects.toThrow(AssertionError);
       await unloaded.close();
       const { storage } = await opened();
@@ -260,19 +260,22 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
     it.each<[string, StorageCall]>([
       ["a second identity", { kind: "saveIdentity", identity: IDENTITY }],
       ["a gap in the log", appendOf({ entries: [noop(6, 2)] })],
-      ["an entry that is there already", appendOf({ entries: [noop(4, 2)] })],
+      ["a duplicate entry", appendOf({ entries: [noop(4, 2)] })],
       ["a gap inside a batch", appendOf({ entries: [noop(5, 2), noop(7, 2)] })],
-      ["a term that falls along the log", appendOf({ entries: [noop(5, 1)] })],
-      ["a term that falls inside a batch", appendOf({ hardState: hardState(3), entries: [noop(5, 3), noop(6, 2)] })],
-      ["an entry of a term to come", appendOf({ entries: [noop(5, 3)] })],
-      ["a current term that falls", appendOf({ hardState: hardState(1), entries: [] })],
-      ["a cut beyond the end", appendOf({ truncateAfter: logIndex(5), entries: [] })],
+      ["a term that decreases along the log", appendOf({ entries: [noop(5, 1)] })],
+      [
+        "a term that decreases inside a batch",
+        appendOf({ hardState: hardState(3), entries: [noop(5, 3), noop(6, 2)] }),
+      ],
+      ["an entry of a future term", appendOf({ entries: [noop(5, 3)] })],
+      ["a current term that decreases", appendOf({ hardState: hardState(1), entries: [] })],
+      ["truncation beyond the end", appendOf({ truncateAfter: logIndex(5), entries: [] })],
       [
         "a snapshot of another group",
         { kind: "saveSnapshot", snapshot: { ...snapshotAt(4, 2), groupId: "9".repeat(32) } },
       ],
-      ["a snapshot that goes back", { kind: "saveSnapshot", snapshot: { ...snapshotAt(0, 0), index: logIndex(1) } }],
-    ])("refuses %s as the caller's error", async (_case, call) => {
+      ["an older snapshot", { kind: "saveSnapshot", snapshot: { ...snapshotAt(0, 0), index: logIndex(1) } }],
+    ])("fails an assertion for %s", async (_case, call) => {
       const storage = await member(LOG_1_TO_4, { kind: "saveSnapshot", snapshot: snapshotAt(2, 1) });
       await expect(carryOut(storage, call)).rejects.toThrow(AssertionError);
       const state = await reopened(storage);
@@ -280,7 +283,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect(state.hardState).toStrictEqual(hardState(2));
     });
 
-    it("keeps a smaller largest promise, and what comes after it", async () => {
+    it("keeps a reduced largestPromiseMs and later appends", async () => {
       const storage = await member(LOG_1_TO_4);
       await storage.append({ hardState: hardState(2, null, 500), entries: [noop(5, 2)] });
       await storage.append({ entries: [noop(6, 2)] });
@@ -289,7 +292,7 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
       expect(state.entries.at(-1)).toStrictEqual(noop(6, 2));
     });
 
-    it("refuses to cut off what a snapshot covers", async () => {
+    it("refuses to truncate entries that a snapshot covers", async () => {
       const storage = await member(LOG_1_TO_4, { kind: "saveSnapshot", snapshot: snapshotAt(2, 1) });
       await expect(storage.append({ truncateAfter: logIndex(1), entries: [] })).rejects.toThrow(AssertionError);
       await storage.close();
@@ -323,5 +326,5 @@ function describeStorage(name: string, createBench: () => Promise<StorageBench>)
   });
 }
 
-describeStorage("disk", createDiskBench);
-describeStorage("memory", createMemoryBench);
+describeStorage("disk", createDiskFixture);
+describeStorage("memory", createMemoryFixture);

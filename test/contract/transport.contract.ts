@@ -1,6 +1,6 @@
 /**
- * The contract of src/ports/transport.ts, for sockets and the fake in memory. Tests of sockets are in
- * test/unit/transport. Longer than 300 lines because a port has one contract.
+ * The contract of src/ports/transport.ts, run against real sockets and the simulated network. test/unit/transport
+ * covers behavior that is specific to sockets.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
@@ -13,14 +13,14 @@ import { appendReply } from "../support/messages.ts";
 import { GROUP_ID, idOf, localPeer, OTHER_GROUP_ID, Recorder } from "../support/transport-recorder.ts";
 
 export interface TransportWorld {
-  /** A transport that listens under `local`, at an address of its own. */
+  /** Starts a transport with the identity `local` at a new address. */
   start(local: LocalPeer, handlers: Recorder): Promise<Transport>;
   close(): Promise<void>;
 }
 
 interface Node {
   readonly local: LocalPeer;
-  /** With its address. */
+  /** The local member, including its address. */
   readonly self: Required<Member>;
   readonly transport: Transport;
   readonly seen: Recorder;
@@ -58,7 +58,7 @@ const INSTALL: InstallSnapshot = {
 };
 
 const JOIN: MembershipMessage = { kind: "joinRequest" };
-const INTRODUCTIONS: readonly MembershipMessage[] = [
+const MEMBERSHIP_MESSAGES: readonly MembershipMessage[] = [
   JOIN,
   { kind: "joinElsewhere", leader: { id: idOf(7), name: "app-7", address: "127.0.0.7:7400" } },
   { kind: "joinAccepted", snapshot: { ...STATE, groupId: GROUP_ID, tokenBase: 1 } },
@@ -99,7 +99,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       await world.close();
     });
 
-    it("connects both ways and tells who is there", async () => {
+    it("connects in both directions and reports the peer's identity", async () => {
       const [one, two] = await connectedPair({}, { version: "0.2.0" });
       expect(one.seen.of("connected")).toEqual([
         { kind: "connected", peer: two.self, groupId: GROUP_ID, version: "0.2.0" },
@@ -109,7 +109,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(one.transport.connectedId("app-7")).toBeNull();
     });
 
-    it("carries raft messages both ways, equal by value, with sender and group id", async () => {
+    it("delivers copies of Raft messages in both directions, with the sender and group ID", async () => {
       const [one, two] = await connectedPair();
       const sent = heartbeat(7);
       expect(one.transport.send(two.local.self, sent)).toBe(true);
@@ -121,14 +121,14 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(one.seen.messages()).toEqual([reply(7)]);
     });
 
-    it("does not deliver during the call that sends", async () => {
+    it("does not deliver synchronously", async () => {
       const [one, two] = await connectedPair();
       one.transport.send(two.local.self, heartbeat(1));
       expect(two.seen.messages()).toEqual([]);
       await two.seen.until(() => two.seen.messages().length === 1);
     });
 
-    it("keeps the order of one sender", async () => {
+    it("preserves the order of one sender's messages", async () => {
       const [one, two] = await connectedPair();
       const rounds = Array.from({ length: 500 }, (_, at) => at);
       for (const round of rounds) expect(one.transport.send(two.local.self, heartbeat(round))).toBe(true);
@@ -137,22 +137,25 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
     });
 
     it.each<[string, string | null, string | null, string | null]>([
-      ["where there is no group id", null, null, null],
-      ["to a member from a node that is none", null, GROUP_ID, null],
-      ["from a member to a node that is none", GROUP_ID, null, null],
-      ["in a group too", GROUP_ID, GROUP_ID, GROUP_ID],
-    ])("carries talk about joining %s, and raft messages in a group alone", async (_where, left, right, agreed) => {
-      const [one, two] = await connectedPair({ groupId: left }, { groupId: right });
-      expect(one.seen.of("connected")[0]?.groupId).toBe(agreed);
-      const raft = [heartbeat(1), INSTALL];
-      for (const message of raft) expect(one.transport.send(two.local.self, message)).toBe(agreed !== null);
-      for (const message of INTRODUCTIONS) expect(one.transport.sendTo("app-1", message)).toBe(true);
-      const expected = [...(agreed === null ? [] : raft), ...INTRODUCTIONS];
-      await two.seen.until(() => two.seen.messages().length >= expected.length);
-      expect(two.seen.of("message")).toEqual(
-        expected.map((message) => ({ kind: "message", from: one.self, message, groupId: agreed })),
-      );
-    });
+      ["between non-members", null, null, null],
+      ["from a non-member to a member", null, GROUP_ID, null],
+      ["from a member to a non-member", GROUP_ID, null, null],
+      ["between members", GROUP_ID, GROUP_ID, GROUP_ID],
+    ])(
+      "delivers membership messages %s, and Raft messages only between members",
+      async (_where, left, right, agreed) => {
+        const [one, two] = await connectedPair({ groupId: left }, { groupId: right });
+        expect(one.seen.of("connected")[0]?.groupId).toBe(agreed);
+        const raft = [heartbeat(1), INSTALL];
+        for (const message of raft) expect(one.transport.send(two.local.self, message)).toBe(agreed !== null);
+        for (const message of MEMBERSHIP_MESSAGES) expect(one.transport.sendTo("app-1", message)).toBe(true);
+        const expected = [...(agreed === null ? [] : raft), ...MEMBERSHIP_MESSAGES];
+        await two.seen.until(() => two.seen.messages().length >= expected.length);
+        expect(two.seen.of("message")).toEqual(
+          expected.map((message) => ({ kind: "message", from: one.self, message, groupId: agreed })),
+        );
+      },
+    );
 
     it("agrees on no group id while one end has none", async () => {
       const [one, two] = await connectedPair({ groupId: null }, {});
@@ -163,7 +166,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       await one.seen.until(() => one.seen.messages().length === 1);
     });
 
-    it("opens every connection again when its own node changes", async () => {
+    it("reopens all connections when the local identity changes", async () => {
       const [one, two] = await connectedPair({ groupId: null }, { groupId: null });
       for (const { seen } of [one, two]) seen.clear();
       one.transport.setLocal({ ...one.local, groupId: GROUP_ID });
@@ -175,7 +178,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       await two.seen.until(() => two.seen.messages().length === 1);
     });
 
-    it("agrees on the group in both directions when one end gets into it", async () => {
+    it("agrees on the group ID in both directions after one end joins", async () => {
       const [one, two] = await connectedPair({ groupId: null }, {});
       for (const { seen } of [one, two]) seen.clear();
       one.transport.setLocal({ ...one.local, groupId: GROUP_ID });
@@ -196,7 +199,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(one.seen.of("connected")).toEqual([]);
     });
 
-    it("tells a fault as often as it happens: ten refusals are ten faults", async () => {
+    it("reports each of ten refusals", async () => {
       const other = await node(localPeer("app-1", 2, { group: "other" }), []);
       const one = await node(localPeer("app-0", 1), []);
       for (let nth = 1; nth <= 10; nth += 1) {
@@ -215,7 +218,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(one.seen.of("connected")).toEqual([]);
     });
 
-    it("sends to nobody but the incarnation that is meant", async () => {
+    it("sends only to the addressed incarnation", async () => {
       const [one, two] = await connectedPair();
       expect(one.transport.send({ name: "app-1", id: idOf(9) }, heartbeat(1))).toBe(false);
       expect(one.transport.send({ name: "app-9", id: idOf(2) }, heartbeat(1))).toBe(false);
@@ -225,7 +228,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(two.seen.messages()).toEqual([heartbeat(2)]);
     });
 
-    it("finds a peer that comes back as another incarnation", async () => {
+    it("reconnects to a peer that restarts as a new incarnation", async () => {
       const [one, two] = await connectedPair();
       await two.transport.close();
       await one.seen.until(() => one.seen.of("disconnected").length === 1);
@@ -239,32 +242,32 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(again.seen.messages()).toEqual([heartbeat(3)]);
     });
 
-    it("turns to an incarnation that calls, though the one before it never said goodbye", async () => {
+    it("switches to a new incarnation that connects while the old connection is still open", async () => {
       const [one, two] = await connectedPair();
       one.seen.clear();
-      const reborn = await node(localPeer("app-1", 3, { groupId: null }), [one.self]);
+      const restarted = await node(localPeer("app-1", 3, { groupId: null }), [one.self]);
       await one.seen.until(() => one.transport.connectedId("app-1") === idOf(3));
       expect(one.seen.events.map(({ kind }) => kind)).toEqual(["disconnected", "connected"]);
       expect(one.transport.send(two.local.self, heartbeat(1))).toBe(false);
       expect(one.transport.sendTo("app-1", JOIN)).toBe(true);
-      await reborn.seen.until(() => reborn.seen.messages().length === 1);
+      await restarted.seen.until(() => restarted.seen.messages().length === 1);
       expect(two.seen.messages()).toEqual([]);
     });
 
-    it("connects to the members it was given, and no others", async () => {
+    it("dials only the configured peers", async () => {
       const [one, two] = await connectedPair();
       const three = await node(localPeer("app-2", 3), []);
       one.transport.setPeers([three.self]);
       await one.seen.until(() => one.transport.connectedId("app-2") === idOf(3));
       expect(one.seen.of("disconnected")).toEqual([{ kind: "disconnected", name: "app-1" }]);
       expect(one.transport.send(two.local.self, heartbeat(1))).toBe(false);
-      // The other direction is the others' own.
+      // Each node controls only its outbound connections.
       expect(two.transport.send(one.local.self, heartbeat(2))).toBe(true);
       await one.seen.until(() => one.seen.messages().length === 1);
       expect(three.transport.connectedId("app-0")).toBeNull();
     });
 
-    it("finds a peer that has moved by its call, whatever address the configuration has", async () => {
+    it("learns a moved peer's address from its inbound connection, overriding the configuration", async () => {
       const [one, two] = await connectedPair();
       await two.transport.close();
       const moved = await node(localPeer("app-1", 2), [one.self]);
@@ -273,18 +276,22 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       expect(one.seen.of("connected").at(-1)?.peer).toEqual(moved.self);
     });
 
-    describe("asked who listens at an address", () => {
-      const addressOf = ({ self }: Node): HostPort => present(parseHostPort(self.address), "it is host:port");
+    describe("probe", () => {
+      const addressOf = ({ self }: Node): HostPort =>
+        present(parseHostPort(self.address), "the address must be host:port");
 
-      it.each([null, GROUP_ID])("tells it and its group, %s, without a connection that stays", async (groupId) => {
-        const one = await node(localPeer("app-0", 1, { groupId: null }), []);
-        const two = await node(localPeer("app-1", 2, { groupId }), []);
-        expect(await one.transport.ask(addressOf(two))).toEqual({ kind: "peer", member: two.self, groupId });
-        expect(one.transport.connectedId("app-1")).toBeNull();
-        expect([...one.seen.events, ...two.seen.events]).toEqual([]);
-      });
+      it.each([null, GROUP_ID])(
+        "returns the peer and its group ID (%s) without leaving a connection open",
+        async (groupId) => {
+          const one = await node(localPeer("app-0", 1, { groupId: null }), []);
+          const two = await node(localPeer("app-1", 2, { groupId }), []);
+          expect(await one.transport.ask(addressOf(two))).toEqual({ kind: "peer", member: two.self, groupId });
+          expect(one.transport.connectedId("app-1")).toBeNull();
+          expect([...one.seen.events, ...two.seen.events]).toEqual([]);
+        },
+      );
 
-      it("remembers where that peer is, and the peer who has asked", async () => {
+      it("records the other end's address at both ends", async () => {
         const one = await node(localPeer("app-0", 1), []);
         const two = await node(localPeer("app-1", 2), [one.local.self]);
         await one.transport.ask(addressOf(two));
@@ -293,10 +300,10 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
         await two.seen.untilConnected("app-0");
       });
 
-      it("leaves the connections of both ends alone", async () => {
+      it("does not disturb established connections", async () => {
         const [one, two] = await connectedPair();
-        const answers = await Promise.all([1, 2, 3].map(() => one.transport.ask(addressOf(two))));
-        expect(answers.map((answer) => answer?.kind)).toEqual(["peer", "peer", "peer"]);
+        const results = await Promise.all([1, 2, 3].map(() => one.transport.ask(addressOf(two))));
+        expect(results.map((result) => result?.kind)).toEqual(["peer", "peer", "peer"]);
         for (const [from, to] of [[one, two] as const, [two, one] as const]) {
           from.transport.send(to.local.self, heartbeat(1));
           await to.seen.until(() => to.seen.messages().length === 1);
@@ -304,7 +311,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
         }
       });
 
-      it("is not taken from the peer that is connected by a namesake that asks, or is asked", async () => {
+      it("does not replace a connected peer with another incarnation of the same name", async () => {
         const [one, two] = await connectedPair();
         const namesake = await node(localPeer("app-1", 9), []);
         expect(await namesake.transport.ask(addressOf(one))).toMatchObject({ member: one.self });
@@ -314,7 +321,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
         expect(one.seen.of("disconnected")).toEqual([]);
       });
 
-      it("tells of nobody where nobody is, or itself, or a peer of another group", async () => {
+      it("returns null for a closed port, the local node and a peer of another group", async () => {
         const one = await node(localPeer("app-0", 1), []);
         const gone = await node(localPeer("app-1", 2), []);
         await gone.transport.close();
@@ -322,26 +329,26 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
           await node(localPeer("app-2", 3, { group: "other" }), []),
           await node(localPeer("app-3", 4, { groupId: OTHER_GROUP_ID }), []),
         ];
-        const answers = [one, gone, ...others].map((each) => one.transport.ask(addressOf(each)));
-        expect(await Promise.all(answers)).toEqual([null, null, null, null]);
+        const results = [one, gone, ...others].map((each) => one.transport.ask(addressOf(each)));
+        expect(await Promise.all(results)).toEqual([null, null, null, null]);
         await one.transport.close();
         expect(await one.transport.ask(addressOf(gone))).toBeNull();
       });
     });
 
-    it("tells nothing any more once it is closed", async () => {
+    it("calls no handler after close", async () => {
       const [one, two] = await connectedPair();
-      const told = one.seen.events.length;
+      const eventCount = one.seen.events.length;
       const closed = one.transport.close();
       two.transport.send(one.local.self, heartbeat(1));
       await closed;
       await two.seen.until(() => two.seen.of("disconnected").length > 0);
-      expect(one.seen.events.length).toBe(told);
+      expect(one.seen.events.length).toBe(eventCount);
       expect(one.transport.connectedId("app-1")).toBeNull();
       expect(one.transport.send(two.local.self, heartbeat(1))).toBe(false);
     });
 
-    it("lets handlers call back into it", async () => {
+    it("allows handlers to re-enter the transport", async () => {
       const [one, two] = await connectedPair();
       const seen = one.seen;
       two.seen.message = (from): void => {

@@ -1,4 +1,4 @@
-/** Runs the contract of transports on each of them. */
+/** Runs the transport contract against each implementation. */
 import { present } from "../../src/base/assert.ts";
 import { faultless } from "../simulation/faultless.ts";
 import { Life } from "../simulation/node-process.ts";
@@ -17,7 +17,7 @@ transportContract("TCP", () => Promise.resolve(new SocketWorld(null)));
 transportContract("mutual TLS", tlsWorld);
 
 transportContract("simulated", () => {
-  // There are no nodes behind these transports, so what is said breaks the rules of nodes.
+  // No nodes run behind these transports, so the test messages would violate the simulator's other invariants.
   lookOnlyFor("connections");
   const nodes = Array.from({ length: MACHINES }, () => ({ timing: TIMING, priority: 0 }));
   const world = new World(1, (drawn) => faultless(drawn, nodes, 1));
@@ -27,17 +27,17 @@ transportContract("simulated", () => {
   const passTime = async (): Promise<void> => {
     while (!end.signal.aborted) await outsideMicrotasks(() => world.runUntil(world.agenda.nowMs + STEP_MS));
   };
-  const isOver = passTime();
+  const stopped = passTime();
   return Promise.resolve({
     start: async (local, handlers) => {
-      const machine = present(machines.next().value, "a machine is free");
+      const machine = present(machines.next().value, "a simulated machine must be available");
       machine.life = new Life(machine, world.around);
       await machine.life.transport.start(local, handlers);
       return machine.life.transport;
     },
     close: () => {
       end.abort();
-      return isOver;
+      return stopped;
     },
   });
 });

@@ -1,4 +1,4 @@
-/** The holder clock: the fastest of both, in spite of the steps of /proc/uptime (docs/adr/0003-clock.md). */
+/** Tests that the holder clock follows the faster clock, despite the 10 ms resolution of /proc/uptime. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../../src/base/types.ts";
@@ -8,14 +8,14 @@ function uptime(trueMs: number): number {
   return Math.floor(trueMs / 10) * 10;
 }
 
-describe("the holder clock", () => {
-  it("runs with CLOCK_MONOTONIC where there is no boot-time clock", () => {
+describe("HolderClock", () => {
+  it("follows CLOCK_MONOTONIC if there is no boot-time clock", () => {
     const clock = new HolderClock();
     expect(clock.read(monotonicMs(100), null)).toBe(100);
     expect(clock.read(monotonicMs(350), null)).toBe(350);
   });
 
-  it("shows a suspension that CLOCK_MONOTONIC does not", () => {
+  it("includes a suspension that CLOCK_MONOTONIC misses", () => {
     const clock = new HolderClock();
     const before = clock.read(monotonicMs(1_000), uptime(5_000));
     const after = clock.read(monotonicMs(1_001), uptime(5_000 + 1 + 3_600_000));
@@ -23,8 +23,8 @@ describe("the holder clock", () => {
     expect(after - before).toBeLessThanOrEqual(3_600_001 + 10);
   });
 
-  it("never goes back, and is behind neither clock by more than a step, whatever is suspended when", () => {
-    const spans = fc.array(
+  it("never goes backwards or lags either clock by more than 10 ms, for any suspensions", () => {
+    const intervals = fc.array(
       fc.record({
         run: fc.double({ min: 0, max: 500, noNaN: true }),
         suspended: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 5_000 })),
@@ -32,7 +32,7 @@ describe("the holder clock", () => {
       { minLength: 1, maxLength: 60 },
     );
     fc.assert(
-      fc.property(spans, fc.double({ min: 0, max: 1e6, noNaN: true }), (steps, offset) => {
+      fc.property(intervals, fc.double({ min: 0, max: 1e6, noNaN: true }), (steps, offset) => {
         const clock = new HolderClock();
         let monotonic = 0;
         let boot = offset;
@@ -45,7 +45,7 @@ describe("the holder clock", () => {
           last = clock.read(monotonicMs(monotonic), uptime(boot));
           expect(last).toBeGreaterThanOrEqual(fromHolder);
           expect(last - fromHolder).toBeGreaterThanOrEqual(monotonic - fromMonotonic - 1e-6);
-          // The file is rounded down to 10 ms.
+          // /proc/uptime is rounded down to 10 ms.
           expect(last - fromHolder).toBeGreaterThanOrEqual(boot - fromBoot - 10 - 1e-6);
         }
       }),

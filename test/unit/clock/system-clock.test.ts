@@ -1,4 +1,4 @@
-/** The clocks of the machine that runs this test. */
+/** Tests the system clock against the real clocks and timers. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,8 +10,8 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-describe("the system clock", () => {
-  it("reads CLOCK_MONOTONIC, to the nanoseconds that a pod's containers share", () => {
+describe("SystemClock", () => {
+  it("reports the CLOCK_MONOTONIC nanoseconds that a pod's containers share", () => {
     const clock = new SystemClock();
     const before = process.hrtime.bigint();
     const now = clock.toMonotonicNs(clock.now().monotonicMs);
@@ -21,7 +21,7 @@ describe("the system clock", () => {
     expect(now).toBeLessThanOrEqual(after);
   });
 
-  it("ends everything when CLOCK_MONOTONIC goes back", () => {
+  it("throws clock_backwards if CLOCK_MONOTONIC goes backwards", () => {
     const clock = new SystemClock();
     vi.spyOn(process.hrtime, "bigint").mockReturnValueOnce(5_000_000n).mockReturnValueOnce(4_999_999n);
     clock.monotonic();
@@ -29,7 +29,7 @@ describe("the system clock", () => {
     clock.close();
   });
 
-  it("takes suspensions from the boot-time clock", () => {
+  it("detects suspensions through the boot-time clock", () => {
     const directory = mkdtempSync(join(tmpdir(), "tenure-clock-"));
     const path = join(directory, "uptime");
     writeFileSync(path, "1000.00 4000.00\n");
@@ -43,13 +43,13 @@ describe("the system clock", () => {
     expect(after.holderMs - before.holderMs).toBeGreaterThanOrEqual(60_000);
   });
 
-  it("runs on CLOCK_MONOTONIC alone where there is no boot-time clock", () => {
+  it("uses only CLOCK_MONOTONIC if there is no boot-time clock", () => {
     const clock = new SystemClock("/nonexistent");
     const { monotonicMs: monotonic, holderMs } = clock.now();
     expect(holderMs).toBe(monotonic);
   });
 
-  it("wakes not before the instant asked for by more than a timer's step, and not when cancelled", async () => {
+  it("fires a timer at most 1 ms early, and not after it is cancelled", async () => {
     const clock = new SystemClock();
     const at = monotonicMs(clock.monotonic() + 20);
     const cancel = clock.wakeAt(at, () => expect.unreachable("it was cancelled"));
@@ -59,7 +59,7 @@ describe("the system clock", () => {
     expect(woken).toBeGreaterThanOrEqual(at - 1);
   });
 
-  it("knows how late its timers ran", async () => {
+  it("measures timer lag", async () => {
     const clock = new SystemClock();
     const woken = new Promise<void>((resolve) => clock.wakeAt(monotonicMs(clock.monotonic() + 5), resolve));
     const until = clock.monotonic() + 60;
@@ -69,23 +69,23 @@ describe("the system clock", () => {
     clock.close();
   });
 
-  it("wakes in time for an instant that is nearer than a timer's error, without a warning of Node", async () => {
+  it("fires a precise timer inside the spin window without a Node.js warning", async () => {
     const clock = new SystemClock();
     const warnings: Error[] = [];
-    const note = (warning: Error): void => void warnings.push(warning);
-    process.on("warning", note);
+    const onWarning = (warning: Error): void => void warnings.push(warning);
+    process.on("warning", onWarning);
     const at = monotonicMs(clock.monotonic() + 1.5);
     const woken = await new Promise<number>((resolve) => {
       clock.wakeAt(at, () => resolve(clock.monotonic()), true);
     });
     await new Promise(setImmediate);
-    process.off("warning", note);
+    process.off("warning", onWarning);
     clock.close();
     expect(woken).toBeGreaterThanOrEqual(at);
     expect(warnings).toEqual([]);
   });
 
-  it("wakes exactly not before the instant that is awaited", async () => {
+  it("never fires a precise timer early", async () => {
     const clock = new SystemClock();
     const at = monotonicMs(clock.monotonic() + 10);
     const woken = await new Promise<number>((resolve) => {
@@ -95,20 +95,20 @@ describe("the system clock", () => {
     expect(woken).toBeGreaterThanOrEqual(at);
   });
 
-  it("wakes nobody who has cancelled, also when it looks at the clock in each turn", async () => {
-    let held = monotonicMs(1_000);
-    class HeldClock extends SystemClock {
+  it("does not fire a precise timer that is cancelled while polling", async () => {
+    let frozen = monotonicMs(1_000);
+    class FrozenClock extends SystemClock {
       override monotonic(): MonotonicMs {
-        return held;
+        return frozen;
       }
     }
-    const clock = new HeldClock();
+    const clock = new FrozenClock();
     const woken: string[] = [];
     const cancel = clock.wakeAt(monotonicMs(1_001), () => void woken.push("cancelled"), true);
     clock.wakeAt(monotonicMs(1_001), () => void woken.push("kept"), true);
     for (let turns = 0; turns < 3; turns += 1) await new Promise(setImmediate);
     cancel();
-    held = monotonicMs(1_001);
+    frozen = monotonicMs(1_001);
     for (let turns = 0; turns < 3; turns += 1) await new Promise(setImmediate);
     clock.close();
     expect(woken).toEqual(["kept"]);

@@ -1,6 +1,4 @@
-/**
- * The rules of DNS discovery, against a real server on loopback.
- */
+/** Tests DNS discovery against a real DNS server on loopback. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DNS_TIMEOUT_MS, DNS_TRIES, MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
 import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
@@ -29,15 +27,15 @@ function a(name: string, data: string): DnsRecord {
   return { type: "A", name, data };
 }
 
-it("asks nobody for localhost", async () => {
+it("sends no query for localhost", async () => {
   const local = createDnsDiscovery({ service: "localhost", defaultPort: 7400, server: server.address });
   expect(await local.addresses()).toEqual([]);
   local.close();
   expect(server.queries()).toBe(0);
 });
 
-describe("SRV records", () => {
-  it("give every address of every target with its port, each once", async () => {
+describe("discovery with SRV records", () => {
+  it("returns every address of every target with its port, without duplicates", async () => {
     server.set([
       srv({ target: "10-0-0-1.test", port: 1 }),
       srv({ target: "app-2.test", port: 2 }),
@@ -55,25 +53,25 @@ describe("SRV records", () => {
     ]);
   });
 
-  it("without a port or a target are no hint", async () => {
+  it("ignores records without a port or a target", async () => {
     server.set([srv({ target: "a.test", port: 0 }), srv({ target: ".", port: 7400 }), a("a.test", "127.0.0.1")]);
     expect(await discovery.addresses()).toEqual([]);
   });
 
-  it("of a whole large group arrive, over TCP when they do not fit", async () => {
+  it("falls back to TCP for a large group", async () => {
     const peers = Array.from({ length: 50 }, (_, n) => ({ name: `app-${n}`, host: `127.0.1.${n}`, port: 7400 + n }));
     server.setPeers(SERVICE, peers);
     expect(await discovery.addresses()).toEqual(peers.map(({ host, port }) => ({ host, port })));
     expect(server.queries("SRV")).toBe(2);
   });
 
-  it("whose target is known in one address family alone have that address", async () => {
+  it("returns the IPv4 address if the AAAA query fails", async () => {
     server.set([srv({ target: "a.test", port: 2 }), a("a.test", "127.0.0.1")]);
     server.setMode("servfail", ["AAAA"]);
     expect(await discovery.addresses()).toEqual([{ host: "127.0.0.1", port: 2 }]);
   });
 
-  it("with a target that has no address give the rest; with one that fails, no list of everybody", async () => {
+  it("skips a target without an address, but discards the list if a target fails", async () => {
     const [gone, known] = [srv({ target: "gone.test", port: 1 }), srv({ target: "a.test", port: 2 })];
     server.set([gone, known, a("a.test", "127.0.0.1"), a(SERVICE, "127.0.0.9")]);
     expect(await discovery.addresses()).toEqual([{ host: "127.0.0.1", port: 2 }]);
@@ -82,9 +80,9 @@ describe("SRV records", () => {
   });
 });
 
-describe("without SRV records", () => {
+describe("discovery without SRV records", () => {
   it.each(["normal", "servfail", "refused", "garbage"] as const)(
-    "the service's own addresses count, with the default port (SRV: %s)",
+    "returns the service's addresses with the default port (SRV: %s)",
     async (mode) => {
       server.set([a(SERVICE, "127.0.0.5"), { type: "AAAA", name: SERVICE, data: "::1" }]);
       server.setMode(mode, ["SRV"]);
@@ -95,18 +93,21 @@ describe("without SRV records", () => {
     },
   );
 
-  it.each([["SRV"], ["A"], ["AAAA"]] as const)("nobody is said to be there while %s fails", async (type) => {
-    server.setMode("servfail", [type]);
-    await expect(discovery.addresses()).rejects.toMatchObject({ code: "discovery_failed" });
-  });
+  it.each([["SRV"], ["A"], ["AAAA"]] as const)(
+    "fails instead of returning an empty list when the %s query fails",
+    async (type) => {
+      server.setMode("servfail", [type]);
+      await expect(discovery.addresses()).rejects.toMatchObject({ code: "discovery_failed" });
+    },
+  );
 });
 
-describe("a bad server", () => {
+describe("discovery with a faulty server", () => {
   it.each([
     ["servfail", "ESERVFAIL"],
     ["refused", "EREFUSED"],
     ["garbage", "EBADRESP"],
-  ] as const)("that answers with %s is a failure, never an empty answer", async (mode, message) => {
+  ] as const)("fails instead of returning an empty list on %s", async (mode, message) => {
     server.setPeers(SERVICE, [POD]);
     server.setMode(mode);
     const failure = discovery.addresses();
@@ -115,23 +116,23 @@ describe("a bad server", () => {
     await expect(failure).rejects.toThrow(server.address);
   });
 
-  it("that is silent is a failure, within the bound for each of the two steps", async () => {
+  it("times out within the limit of both lookups", async () => {
     server.setMode("silent");
-    const begun = performance.now();
+    const startMs = performance.now();
     await expect(discovery.addresses()).rejects.toThrow("ETIMEOUT");
-    expect(performance.now() - begun).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
+    expect(performance.now() - startMs).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
     expect(server.queries("SRV")).toBe(DNS_TRIES);
   });
 
-  it("that names many targets and is silent about them is waited for twice, not once for each", async () => {
+  it("waits for two timeouts, not one per target, if many targets time out", async () => {
     server.set(Array.from({ length: 200 }, (_, n) => srv({ target: `x${n}.test`, port: 1 })));
     server.setMode("silent", ["A", "AAAA"]);
-    const begun = performance.now();
+    const startMs = performance.now();
     await expect(discovery.addresses()).rejects.toThrow("ETIMEOUT");
-    expect(performance.now() - begun).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
+    expect(performance.now() - startMs).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
   });
 
-  it("that does not run is a failure", async () => {
+  it("fails if the server is not running", async () => {
     const gone = await startDnsServer();
     await gone.close();
     const other = createDnsDiscovery({ service: SERVICE, defaultPort: 7400, server: gone.address });
@@ -139,7 +140,7 @@ describe("a bad server", () => {
     other.close();
   });
 
-  it("that denies every name gives an empty answer, as does one that has other records of them", async () => {
+  it("returns an empty list for NXDOMAIN and NODATA", async () => {
     server.setPeers(SERVICE, [POD]);
     server.setMode("empty");
     expect(await discovery.addresses()).toEqual([]);
@@ -149,40 +150,40 @@ describe("a bad server", () => {
     expect(await discovery.addresses()).toEqual([]);
   });
 
-  it("that cuts every UDP answer is asked over TCP", async () => {
+  it("retries truncated UDP responses over TCP", async () => {
     server.setPeers(SERVICE, [POD]);
     server.setMode("truncated");
     expect(await discovery.addresses()).toEqual([{ host: "127.0.0.1", port: 7401 }]);
   });
 
-  it("that floods every answer is asked little more: each answer takes time from everything else", async () => {
+  it("limits follow-up queries when responses are flooded with records", async () => {
     server.setMode("poisoned");
     expect(await discovery.addresses()).toHaveLength(MAX_DNS_RECORDS);
-    // Thousands of targets are named; a question may be put again when the answer is late.
+    // The response names thousands of targets. The bound allows for retries of slow queries.
     expect(server.queries()).toBeLessThan(64);
   });
 });
 
-describe("closing", () => {
-  it("ends a question that is under way at once", async () => {
+describe("closing discovery", () => {
+  it("fails a pending query immediately", async () => {
     server.setMode("silent");
     const failure = discovery.addresses();
-    const begun = performance.now();
+    const startMs = performance.now();
     discovery.close();
     await expect(failure).rejects.toThrow("closed");
-    expect(performance.now() - begun).toBeLessThan(DNS_TIMEOUT_MS / 4);
+    expect(performance.now() - startMs).toBeLessThan(DNS_TIMEOUT_MS / 4);
   });
 });
 
-describe("the name of the service", () => {
-  it("may be written with a trailing dot and in any case", async () => {
+describe("service name", () => {
+  it("accepts a trailing dot and uppercase letters", async () => {
     const other = createDnsDiscovery({ service: "APP.test.", defaultPort: 7400, server: server.address });
     server.setPeers("app.test", [POD]);
     expect(await other.addresses()).toEqual([{ host: "127.0.0.1", port: 7401 }]);
     other.close();
   });
 
-  it("is a failure with that reason when DNS cannot hold it", async () => {
+  it("fails with EBADNAME if it is not a valid DNS name", async () => {
     const other = createDnsDiscovery({ service: "a".repeat(64), defaultPort: 7400, server: server.address });
     await expect(other.addresses()).rejects.toThrow("EBADNAME");
     other.close();

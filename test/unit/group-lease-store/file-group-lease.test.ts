@@ -1,4 +1,4 @@
-/** What a directory adds to the contract of group leases: people and other programs that touch it. */
+/** Tests what the file store adds to the group lease contract: handling manual edits and foreign files. */
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -15,7 +15,7 @@ const RECORD: GroupRecord = {
   holder: { name: "app-0", token: 268_435_460 },
 };
 
-describe("a group lease in a directory", () => {
+describe("FileGroupLease", () => {
   let directory: TemporaryDirectory;
   let path: string;
   let first: string;
@@ -29,14 +29,14 @@ describe("a group lease in a directory", () => {
   });
   afterEach(() => directory.remove());
 
-  it("is JSON that people can read", async () => {
+  it("writes human-readable JSON", async () => {
     await lease.write(RECORD, null);
     const text = await readFile(first, "utf8");
     expect(JSON.parse(text)).toMatchObject(RECORD);
     expect(text).toContain('\n  "tokenBase": 268435456,\n');
   });
 
-  it("keeps the latest version only, and what is not its own", async () => {
+  it("removes old versions but not unrelated files", async () => {
     const others = ["0.json", "01.json", "1.json.orig", "7.new", "notes.json"];
     await mkdir(path);
     for (const name of others) await writeFile(join(path, name), "");
@@ -49,7 +49,7 @@ describe("a group lease in a directory", () => {
     expect(await readdir(path)).toEqual(expect.arrayContaining(others));
   });
 
-  it("has a new version when it was edited, or copied back", async () => {
+  it("changes the version when the file is edited or restored from a copy", async () => {
     const version = await lease.write(RECORD, null);
     const copy = join(directory.path, "copy");
     await copyFile(first, copy);
@@ -62,9 +62,9 @@ describe("a group lease in a directory", () => {
   });
 
   it.each([
-    ["no JSON", "root:x:0:0"],
+    ["not JSON", "root:x:0:0"],
     ["other JSON", '{ "name": "app" }'],
-  ])("does not touch a file that is something else: %s", async (_, text) => {
+  ])("does not modify a foreign file: %s", async (_, text) => {
     await mkdir(path);
     await writeFile(first, text);
     for (const request of [lease.read(), lease.write(RECORD, null)]) {
@@ -86,7 +86,7 @@ describe("a group lease in a directory", () => {
     await expect(lease.read()).rejects.toThrow("correct it, because deleting it can lower the fencing tokens");
   });
 
-  it("says what to do where a file has its name, such as that of an older release", async () => {
+  it("explains the fix if the path is a file, such as one from an older release", async () => {
     await writeFile(path, JSON.stringify(RECORD));
     for (const request of [lease.read(), lease.write(RECORD, null)]) {
       await expect(request).rejects.toMatchObject({ code: "group_lease_foreign" });

@@ -1,4 +1,4 @@
-/** How the group lease looks as a Lease, and what others may do to it. */
+/** Tests how the group lease maps to a Lease object, and how external changes to that object are handled. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../src/ports/group-lease.ts";
@@ -18,7 +18,7 @@ const RECORD: GroupRecord = {
 };
 const ANNOTATIONS = { "tenure/group": GROUP_ID, "tenure/token-base": "268435456", "tenure/released": "false" };
 
-describe("a group lease at the API server", () => {
+describe("KubernetesGroupLease", () => {
   let directory: TemporaryDirectory;
   let server: KubernetesServer;
   let lease: GroupLeaseStore;
@@ -41,7 +41,7 @@ describe("a group lease at the API server", () => {
     await directory.remove();
   });
 
-  it("is a Lease that tools can read, with the label of the group's pods", async () => {
+  it("writes a standard Lease with the label of the group's pods", async () => {
     await lease.write(RECORD, null);
     expect(server.objects.get(PATH)).toMatchObject({
       apiVersion: "coordination.k8s.io/v1",
@@ -58,7 +58,7 @@ describe("a group lease at the API server", () => {
     }
   });
 
-  it("specs tenures by their tokens", async () => {
+  it("increments leaseTransitions for each new token", async () => {
     const holders = [null, { name: "app-0", token: 5 }, { name: "app-0", token: 5 }, null, { name: "app-0", token: 6 }];
     const specs: unknown[] = [];
     let version: string | null = null;
@@ -70,9 +70,9 @@ describe("a group lease at the API server", () => {
   });
 
   it.each([
-    ["counts if it was written with the last renewal", "2026-01-01T00:00:00.123000Z", 500, 500],
-    ["gives way to the fixed range once an older version has renewed", "2026-01-01T00:00:09.000000Z", 500, 2 ** 36],
-    ["counts if an operator has raised it above that range", "2026-01-01T00:00:09.000000Z", 2 ** 40, 2 ** 40],
+    ["applies if it was written with the last renewal", "2026-01-01T00:00:00.123000Z", 500, 500],
+    ["is replaced by the fixed range once an older version has renewed", "2026-01-01T00:00:09.000000Z", 500, 2 ** 36],
+    ["applies if an operator has raised it above that range", "2026-01-01T00:00:09.000000Z", 2 ** 40, 2 ** 40],
   ])("has a token ceiling that %s", async (_, renewTime, written, expected) => {
     const ceiling = {
       "tenure/token-ceiling": String(RECORD.tokenBase + written),
@@ -92,13 +92,13 @@ describe("a group lease at the API server", () => {
     expect((await lease.read())?.record?.tokenCeiling).toBe(2 ** 50);
   });
 
-  it("names the longest lease duration only while it is released", async () => {
+  it("stores the longest lease duration only while the group lease is released", async () => {
     const released = await lease.write({ ...RECORD, isReleased: true, longestLeaseMs: 60_000 }, null);
     await lease.write(RECORD, released);
     expect(server.objects.get(PATH)).not.toHaveProperty(["metadata", "annotations", "tenure/longest-lease-ms"]);
   });
 
-  it("keeps what others added, and asks for one object at a time", async () => {
+  it("preserves foreign annotations, and requests only its own object", async () => {
     put({ mine: "yes" }, {});
     const object = await lease.read();
     await lease.write(RECORD, object?.version ?? null);
@@ -106,16 +106,16 @@ describe("a group lease at the API server", () => {
     expect(server.requests).toEqual([`GET ${PATH}`, `PATCH ${PATH}`]);
   });
 
-  it("does not take an object that has another uid, whatever its version", async () => {
+  it("does not update an object with another uid, even if the resourceVersion matches", async () => {
     put({}, {});
     expect(await lease.write(RECORD, "other/7")).toBeNull();
     expect(await lease.write(RECORD, "u/7")).not.toBeNull();
   });
 
-  it("does not touch another program's election", async () => {
+  it("does not modify a Lease that belongs to another election", async () => {
     put({}, { holderIdentity: "app-1", leaseDurationSeconds: 15 });
     await expect(lease.read()).rejects.toMatchObject({ code: "group_lease_foreign" });
-    await expect(lease.read()).rejects.toThrow("name another one in TENURE_GROUP_LEASE");
+    await expect(lease.read()).rejects.toThrow("choose another name in TENURE_GROUP_LEASE");
     expect(await lease.write(RECORD, null)).toBeNull();
     expect(server.objects.get(PATH)).toMatchObject({ spec: { holderIdentity: "app-1" } });
   });
@@ -123,14 +123,18 @@ describe("a group lease at the API server", () => {
   it.each([
     ["a blank object", {}, {}],
     ["no duration", ANNOTATIONS, {}],
-    ["a token base that is no number", { ...ANNOTATIONS, "tenure/token-base": "1e9" }, { leaseDurationSeconds: 15 }],
-    ["a group that is none", { ...ANNOTATIONS, "tenure/group": "x" }, { leaseDurationSeconds: 15 }],
-  ])("has no record where somebody left %s", async (_, annotations, spec) => {
+    [
+      "a token base that is not an integer",
+      { ...ANNOTATIONS, "tenure/token-base": "1e9" },
+      { leaseDurationSeconds: 15 },
+    ],
+    ["a malformed group ID", { ...ANNOTATIONS, "tenure/group": "x" }, { leaseDurationSeconds: 15 }],
+  ])("returns no record for %s", async (_, annotations, spec) => {
     put(annotations, spec);
     expect(await lease.read()).toEqual({ version: "u/7", record: null });
   });
 
-  it("says which right is missing", async () => {
+  it("reports the missing permission", async () => {
     server.intercept = (_, response) => {
       response.writeHead(403).end('{"kind":"Status","message":"app cannot get leases"}');
       return true;
@@ -141,7 +145,7 @@ describe("a group lease at the API server", () => {
     });
   });
 
-  it("cuts a long group name to what a label may be", async () => {
+  it("truncates a long group name to a valid label value", async () => {
     await (await open(`${"a".repeat(62)}.${"b".repeat(100)}`)).write(RECORD, null);
     expect(server.objects.get(PATH)).toMatchObject({ metadata: { labels: { "tenure/group": "a".repeat(62) } } });
   });

@@ -1,4 +1,4 @@
-/** Requests to the Kubernetes API server: what they send, and what a caller is told when they fail. */
+/** Tests requests to the Kubernetes API server, and the errors that callers receive. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -10,7 +10,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../support
 const SECRETS = "/api/v1/namespaces/test/secrets";
 const SECRET = { apiVersion: "v1", kind: "Secret", metadata: { name: "app", labels: { a: "1" } }, data: {} };
 
-describe("requests to the Kubernetes API server", () => {
+describe("KubernetesApi", () => {
   let directory: TemporaryDirectory;
   let server: KubernetesServer;
   let api: KubernetesApi;
@@ -31,7 +31,7 @@ describe("requests to the Kubernetes API server", () => {
     await directory.remove();
   });
 
-  it("create, read and patch an object, over one connection", async () => {
+  it("creates, reads and patches an object over one connection", async () => {
     expect(api.namespace).toBe("test");
     const created = await api.create(SECRETS, SECRET);
     expect(await api.get(`${SECRETS}/app`)).toEqual(created);
@@ -42,7 +42,7 @@ describe("requests to the Kubernetes API server", () => {
     expect(server.connections()).toBe(1);
   });
 
-  it("say what is missing, what changed meanwhile, and which right is missing", async () => {
+  it("distinguishes not found, conflict and forbidden", async () => {
     await expect(api.get(`${SECRETS}/app`)).rejects.toMatchObject({ code: "kubernetes_not_found" });
     await api.create(SECRETS, SECRET);
     await expect(api.create(SECRETS, SECRET)).rejects.toMatchObject({ code: "kubernetes_conflict" });
@@ -58,7 +58,7 @@ describe("requests to the Kubernetes API server", () => {
     });
   });
 
-  it("use a renewed token at once", async () => {
+  it("uses a rotated token immediately", async () => {
     await api.create(SECRETS, SECRET);
     await server.renewToken({ file: false });
     await expect(api.get(`${SECRETS}/app`)).rejects.toMatchObject({ code: "kubernetes_forbidden" });
@@ -66,7 +66,7 @@ describe("requests to the Kubernetes API server", () => {
     await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
   });
 
-  it("trust a renewed CA at once, and no other", async () => {
+  it("trusts a rotated CA immediately, and no other CA", async () => {
     await api.create(SECRETS, SECRET);
     await server.renewCa();
     await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
@@ -78,9 +78,9 @@ describe("requests to the Kubernetes API server", () => {
   });
 
   it.each([
-    ["does not answer", () => undefined],
-    ["stops in the middle of an answer", (write: (text: string) => void) => write("{")],
-  ])("end after their time limit when the server %s, and the next one uses a new connection", async (_, begin) => {
+    ["does not respond", () => undefined],
+    ["stalls in the middle of a response", (write: (text: string) => void) => write("{")],
+  ])("times out when the server %s, and then uses a new connection", async (_, begin) => {
     api = await connect(200);
     server.intercept = (_request, response) => {
       begin((text) => void response.writeHead(200).write(text));
@@ -93,12 +93,12 @@ describe("requests to the Kubernetes API server", () => {
   });
 
   it.each([
-    ["500", 500, '{"kind":"Status","message":"etcd is away"}'],
-    ["404 of a proxy", 404, "page not found"],
+    ["500", 500, '{"kind":"Status","message":"etcd is unavailable"}'],
+    ["a 404 from a proxy", 404, "page not found"],
     ["429", 429, "Too many requests"],
-    ["no JSON", 200, "<html>"],
-    ["more than an object can be", 200, `"${"x".repeat(1_048_576)}"`],
-  ])("take for no answer: %s", async (_, status, body) => {
+    ["a body that is not JSON", 200, "<html>"],
+    ["an oversized body", 200, `"${"x".repeat(1_048_576)}"`],
+  ])("reports kubernetes_unreachable for %s", async (_, status, body) => {
     server.intercept = (_request, response) => {
       response.writeHead(status).end(body);
       return true;
@@ -106,7 +106,7 @@ describe("requests to the Kubernetes API server", () => {
     await expect(api.get(SECRETS)).rejects.toMatchObject({ code: "kubernetes_unreachable" });
   });
 
-  it("are sent again, over a new connection, when there is no answer", async () => {
+  it("hedges an unanswered request on a new connection", async () => {
     await api.create(SECRETS, SECRET);
     let requests = 0;
     server.intercept = () => (requests += 1) === 1;
@@ -115,7 +115,7 @@ describe("requests to the Kubernetes API server", () => {
     expect(server.connections()).toBe(2);
   });
 
-  it("are sent again when a server that shuts down says so, over a new connection", async () => {
+  it("honors Retry-After from a terminating server, and retries on a new connection", async () => {
     const refusedAt: number[] = [];
     server.intercept = (_request, response) => {
       if (refusedAt.push(performance.now()) > 1) return false;
@@ -128,7 +128,7 @@ describe("requests to the Kubernetes API server", () => {
     expect(server.connections()).toBe(2);
   });
 
-  it("repeat the words of a server that shuts down for longer than they may take", async () => {
+  it("reports the server's message if Retry-After exceeds the timeout", async () => {
     let requests = 0;
     server.intercept = (_request, response) => {
       requests += 1;
@@ -142,7 +142,7 @@ describe("requests to the Kubernetes API server", () => {
     expect(requests).toBe(1);
   });
 
-  it("fail when nobody listens, and outside of a pod", async () => {
+  it("fails if the connection is refused, and outside a pod", async () => {
     await server.close();
     await expect(api.get(SECRETS)).rejects.toThrow(/ECONNREFUSED/u);
     const outside = connectToKubernetes({ timeoutMs: 1_000, root: join(directory.path, "elsewhere") });

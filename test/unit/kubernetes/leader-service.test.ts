@@ -1,4 +1,4 @@
-/** The Service that names the holder: whose write wins, and what is left alone. */
+/** Tests updates of the leader Service, including races between holders. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { connectToKubernetes } from "../../../src/kubernetes/api.ts";
 import { updateLeaderService } from "../../../src/kubernetes/leader-service.ts";
@@ -8,7 +8,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../support
 const PATH = "/api/v1/namespaces/test/services/app-leader";
 const POD_NAME = "statefulset.kubernetes.io/pod-name";
 
-describe("the leader Service", () => {
+describe("leader Service", () => {
   let directory: TemporaryDirectory;
   let server: KubernetesServer;
 
@@ -39,7 +39,7 @@ describe("the leader Service", () => {
     await directory.remove();
   });
 
-  it("names the holder's pod and its token, in one write", async () => {
+  it("sets the holder's pod and token in one write", async () => {
     await update("app-0", 5);
     expect(server.objects.get(PATH)).toMatchObject({
       metadata: { annotations: { "tenure/token": "5" } },
@@ -49,13 +49,13 @@ describe("the leader Service", () => {
     expect(writes()).toEqual([`PATCH ${PATH}`]);
   });
 
-  it("follows an API server that takes 3.5 s for each answer", { timeout: 30_000 }, async () => {
+  it("is updated when each response takes 3.5 s", { timeout: 30_000 }, async () => {
     server.queueMs = 3_500;
     await update("app-0", 5);
     expect(selector()).toEqual({ [POD_NAME]: "app-0" });
   });
 
-  it("names a Deployment's pod by a label that the pod gives itself first", async () => {
+  it("selects a Deployment's pod by a label that the pod first adds to itself", async () => {
     const pod = "app-7d9c8b6f5-24568";
     const status = `/api/v1/namespaces/test/pods/${pod}/status`;
     server.objects.set(status, { metadata: { name: pod, labels: { app: "app" } } });
@@ -66,15 +66,15 @@ describe("the leader Service", () => {
     expect(selector()).toEqual({ "tenure/member": pod });
   });
 
-  it("is not taken back by an earlier holder", async () => {
+  it("is not overwritten by a previous holder", async () => {
     await update("app-1", 6);
     await expect(update("app-0", 5)).rejects.toThrow("its annotation tenure/token is 6, above the holder's 5");
     expect(selector()).toEqual({ [POD_NAME]: "app-1" });
   });
 
-  it("is not taken back by an earlier holder whose write comes late", async () => {
+  it("is not overwritten by a delayed write from a previous holder", async () => {
     server.intercept = ({ method }) => {
-      // The next holder writes between the look of the earlier one and its write.
+      // The next holder writes between the previous holder's read and write.
       if (method === "PATCH") put({ [POD_NAME]: "app-1" }, "6", "8");
       return false;
     };
@@ -82,7 +82,7 @@ describe("the leader Service", () => {
     expect(selector()).toEqual({ [POD_NAME]: "app-1" });
   });
 
-  it("names nobody when its pod does not hold the lock, and keeps the token", async () => {
+  it("selects no pod after the lock is lost, and keeps the token", async () => {
     await update("app-0", 5);
     await update("app-1", null);
     expect(selector()).toEqual({ [POD_NAME]: "app-0" });
@@ -93,23 +93,23 @@ describe("the leader Service", () => {
     expect(selector()).toEqual({ [POD_NAME]: "app-0" });
   });
 
-  it("is not one that the application uses for all of its pods", async () => {
+  it("is not modified if it has the application's own selector", async () => {
     put({ app: "app" });
-    await expect(update("app-0", 5)).rejects.toThrow("it has a selector of its own: name a Service without one");
+    await expect(update("app-0", 5)).rejects.toThrow("it already has a selector: use a Service without one");
     expect(writes()).toEqual([]);
   });
 
-  it("gets a selector again after somebody has applied an old manifest", async () => {
+  it("is repaired after an old manifest is reapplied", async () => {
     put({ app: "app", [POD_NAME]: "app-2" }, "5");
     await update("app-0", 5);
     expect(selector()).toEqual({ [POD_NAME]: "app-0" });
   });
 
-  it("that is missing, or that the pod may not read, is told with the server's words", async () => {
+  it("reports the server's message if it is missing or forbidden", async () => {
     server.objects.delete(PATH);
     await expect(update("app-0", 5)).rejects.toMatchObject({
       code: "leader_service_stale",
-      message: `Service app-leader may not name the holder: GET ${PATH}: 404, not found`,
+      message: `Service app-leader may not point to the leader: GET ${PATH}: 404, not found`,
     });
     server.intercept = (_, response) => {
       response.writeHead(403).end('{"kind":"Status","message":"app cannot get services"}');

@@ -1,4 +1,4 @@
-/** The certificates that the chart's Job makes, and that a rotation never separates the peers. */
+/** Tests the certificates that the chart's Job creates, and that a rotation never partitions the peers. */
 import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { connectToKubernetes } from "../../../src/kubernetes/api.ts";
@@ -11,10 +11,10 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../support
 const SERVICE = "app-peers.test.svc.cluster.local";
 const PATH = "/api/v1/namespaces/test/secrets/app-peers-tls";
 const DAY_MS = 86_400_000;
-const atOnce = (): Promise<void> => Promise.resolve();
+const noWait = (): Promise<void> => Promise.resolve();
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
-/** What a pod has mounted. */
+/** The files that a pod has mounted. */
 interface Files {
   readonly certificate: X509Certificate;
   readonly cas: readonly X509Certificate[];
@@ -23,10 +23,10 @@ interface Files {
 const trusts = (pod: Files, other: Files): boolean =>
   pod.cas.some((ca) => other.certificate.checkIssued(ca) && other.certificate.verify(ca.publicKey));
 
-describe("a certificate for a group", () => {
-  it("is one that every pod of the service takes, for both ends, from a CA that signed nothing else", async () => {
-    const made = await makePeerCertificate(SERVICE);
-    const [ca, certificate] = [new X509Certificate(made.ca), new X509Certificate(made.certificate)];
+describe("makePeerCertificate", () => {
+  it("issues a client and server certificate for every pod of the service, from a new CA", async () => {
+    const created = await makePeerCertificate(SERVICE);
+    const [ca, certificate] = [new X509Certificate(created.ca), new X509Certificate(created.certificate)];
     for (const pod of ["app-0", "app-7d9c8b6f5-x2k4q"]) {
       expect(validateCertificate(certificate, pod, SERVICE)).toBeNull();
     }
@@ -36,11 +36,11 @@ describe("a certificate for a group", () => {
     expect(certificate.verify(ca.publicKey)).toBe(true);
     expect(Date.parse(certificate.validTo)).toBeGreaterThan(Date.now() + 729 * DAY_MS);
     expect(Date.parse(certificate.validFrom)).toBeLessThan(Date.now() - 3_000_000);
-    expect(made.key).not.toBe((await makePeerCertificate(SERVICE)).key);
+    expect(created.key).not.toBe((await makePeerCertificate(SERVICE)).key);
   });
 });
 
-describe("the Secret of the peers", () => {
+describe("peer Secret", () => {
   let directory: TemporaryDirectory;
   let server: KubernetesServer;
   let options: PeerSecretOptions;
@@ -66,31 +66,31 @@ describe("the Secret of the peers", () => {
     await directory.remove();
   });
 
-  it("is made when it is missing, and left alone when it is there", async () => {
-    await ensurePeerSecret(options, atOnce);
-    const made = server.objects.get(PATH);
-    expect(made).toMatchObject({ type: "kubernetes.io/tls" });
+  it("is created if it is missing, and unchanged otherwise", async () => {
+    await ensurePeerSecret(options, noWait);
+    const created = server.objects.get(PATH);
+    expect(created).toMatchObject({ type: "kubernetes.io/tls" });
     expect(trusts(mounted(), mounted())).toBe(true);
-    // No key of a CA is kept.
-    expect(Object.keys(made?.["data"] ?? {})).toEqual(["ca.crt", "tls.crt", "tls.key"]);
-    await ensurePeerSecret(options, atOnce);
-    expect(server.objects.get(PATH)).toBe(made);
+    // The CA's key is not stored.
+    expect(Object.keys(created?.["data"] ?? {})).toEqual(["ca.crt", "tls.crt", "tls.key"]);
+    await ensurePeerSecret(options, noWait);
+    expect(server.objects.get(PATH)).toBe(created);
   });
 
-  it("gets a certificate with another name when the service has one", async () => {
-    await ensurePeerSecret(options, atOnce);
+  it("gets a new certificate when the service name changes", async () => {
+    await ensurePeerSecret(options, noWait);
     const old = mounted();
     const service = "app-peers.test.svc.example.org";
-    await ensurePeerSecret({ ...options, service }, atOnce);
+    await ensurePeerSecret({ ...options, service }, noWait);
     expect(validateCertificate(mounted().certificate, "app-0", service)).toBeNull();
     expect(trusts(mounted(), old)).toBe(true);
   });
 
-  it("is rotated at once when its certificate ends before the next rotation", async () => {
-    await ensurePeerSecret(options, atOnce);
+  it("is rotated immediately if its certificate expires before the next rotation", async () => {
+    await ensurePeerSecret(options, noWait);
     const old = mounted();
     vi.spyOn(Date, "now").mockReturnValue(Date.now() + 529 * DAY_MS);
-    await ensurePeerSecret(options, atOnce);
+    await ensurePeerSecret(options, noWait);
     expect(mounted()).toEqual(old);
     vi.spyOn(Date, "now").mockReturnValue(Date.now() + 2 * DAY_MS);
     const steps: Files[] = [];
@@ -100,7 +100,7 @@ describe("the Secret of the peers", () => {
     expect(trusts(mounted(), old)).toBe(false);
   });
 
-  /** Rotates it, and expects pods to trust each other, whichever of two neighbouring steps each of them has. */
+  /** Rotates the Secret, and checks that pods in any two adjacent phases trust each other. */
   const rotate = async (interruptedAt: number | null = null): Promise<void> => {
     const seen = [mounted()];
     const done = rotatePeerSecret(options, async () => {
@@ -116,9 +116,9 @@ describe("the Secret of the peers", () => {
   };
 
   it.each([{ interruptions: [] }, { interruptions: [1] }, { interruptions: [2, 1, 2] }, { interruptions: [3] }])(
-    "is rotated without parting the pods, and shuts out the old certificate; interrupted at $interruptions",
+    "keeps mutual trust during a rotation and revokes the old certificate (interrupted at $interruptions)",
     async ({ interruptions }) => {
-      await ensurePeerSecret(options, atOnce);
+      await ensurePeerSecret(options, noWait);
       const stolen = mounted();
       for (const step of interruptions) await rotate(step);
       await rotate();
@@ -127,8 +127,8 @@ describe("the Secret of the peers", () => {
     },
   );
 
-  it("is not changed by two rotations at once", async () => {
-    await ensurePeerSecret(options, atOnce);
+  it("aborts a rotation after a concurrent write", async () => {
+    await ensurePeerSecret(options, noWait);
     const other = async (): Promise<void> => void (await options.api.patch(PATH, { metadata: { labels: { a: "b" } } }));
     await expect(rotatePeerSecret(options, other)).rejects.toMatchObject({ code: "kubernetes_conflict" });
     expect(trusts(mounted(), mounted())).toBe(true);

@@ -1,19 +1,19 @@
-/** Work that is asked for while it is being done. */
+/** Tests scheduling a reconcile loop while its task is running. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { startReconcileLoop } from "../../../src/kubernetes/reconcile-loop.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-it("is done again right after it has ended, and never twice at once", async () => {
+it("reruns after the current run ends, and never overlaps runs", async () => {
   const ends: (() => void)[] = [];
   const work = startReconcileLoop(
     () => new Promise((resolve) => ends.push(resolve)),
     () => undefined,
   );
-  work.again(0);
+  work.schedule(0);
   await vi.advanceTimersByTimeAsync(1);
-  work.again(0);
+  work.schedule(0);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(ends).toHaveLength(1);
   ends[0]?.();

@@ -1,8 +1,8 @@
 /**
- * The disk storage over a file system that loses power or fails, at every single step of a member's life.
+ * Tests crash consistency by injecting a power loss or an I/O error at every file system operation.
  *
- * After a crash the state is the one after the last acknowledged call, or after the call that was under way. What
- * load() has returned once, no later crash takes back.
+ * After a crash, the state must be that after either the last acknowledged call or the call in flight. Once `load` has
+ * returned a state, no later crash may revert it.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -35,8 +35,8 @@ interface Run {
   readonly storage: DiskStorage;
 }
 
-/** Loads, then makes `calls` until one fails. */
-async function live(disk: CrashDisk, calls: readonly StorageCall[], script: Script): Promise<Run> {
+/** Loads the storage, then performs `calls` until one fails. */
+async function run(disk: CrashDisk, calls: readonly StorageCall[], script: Script): Promise<Run> {
   const storage = storageOn(disk.open(script));
   let acknowledged = 0;
   try {
@@ -51,14 +51,14 @@ async function live(disk: CrashDisk, calls: readonly StorageCall[], script: Scri
   }
 }
 
-const cutAt =
+const powerLossAt =
   (at: number): Script =>
   (_step, _name, count) =>
     count >= at ? "powerCut" : "go";
 
 async function stepsOf(calls: readonly StorageCall[]): Promise<number> {
   let steps = 0;
-  const { error } = await live(new CrashDisk(), calls, () => {
+  const { error } = await run(new CrashDisk(), calls, () => {
     steps += 1;
     return "go";
   });
@@ -66,63 +66,63 @@ async function stepsOf(calls: readonly StorageCall[]): Promise<number> {
   return steps;
 }
 
-/** The heart of this file: `disk` was left by a run; what does the next process find, and does it last? */
-async function expectSurvives(
+/** Checks that the next process recovers a permitted state from `disk`, and that this state is durable. */
+async function expectRecovery(
   disk: CrashDisk,
   calls: readonly StorageCall[],
   acknowledged: number,
-  what: string,
+  label: string,
 ): Promise<void> {
   const states = statesOf(calls);
   const state = await loadFrom(disk);
-  expect([states[acknowledged], states[acknowledged + 1]], what).toContainEqual(state);
+  expect([states[acknowledged], states[acknowledged + 1]], label).toContainEqual(state);
   const again = await loadFrom(disk.afterPowerLoss(NOTHING_SURVIVES));
-  expect(again, `${what}, and again`).toStrictEqual(state);
+  expect(again, `${label}, and again`).toStrictEqual(state);
 }
 
-const LUCKS: readonly (readonly [string, Luck])[] = [
+const SURVIVAL_PATTERNS: readonly (readonly [string, Luck])[] = [
   ["nothing", NOTHING_SURVIVES],
   ["everything", EVERYTHING_SURVIVES],
-  ["the names alone", (max) => (max > 1 ? max : 0)],
+  ["only directory entries", (max) => (max > 1 ? max : 0)],
   ...[3, 77, 511, 640, 1001].map((seed) => [`a part (${seed})`, luckOf([seed, seed * 7, 1, seed * 3, 0])] as const),
 ];
 
-describe("the disk storage, when the power goes", () => {
-  it("at any step, whatever survives: has all that was acknowledged, and no part of a call", async () => {
+describe("DiskStorage after a power loss", () => {
+  it("keeps every acknowledged call and no partial call, at any step", async () => {
     const steps = await stepsOf(LIVES);
     expect(steps).toBeGreaterThan(50);
     for (let at = 0; at <= steps; at += 1) {
       const disk = new CrashDisk();
-      const { acknowledged } = await live(disk, LIVES, cutAt(at));
-      for (const [name, luck] of LUCKS) {
-        await expectSurvives(disk.afterPowerLoss(luck), LIVES, acknowledged, `step ${at}, ${name} survives`);
+      const { acknowledged } = await run(disk, LIVES, powerLossAt(at));
+      for (const [name, pattern] of SURVIVAL_PATTERNS) {
+        await expectRecovery(disk.afterPowerLoss(pattern), LIVES, acknowledged, `step ${at}, ${name} survives`);
       }
       for (let seed = 1; seed < 8; seed += 1) {
         const left = disk.afterPowerLoss(luckOf([seed, seed >> 1, seed >> 2, 1, 0]), "none");
-        await expectSurvives(left, LIVES, acknowledged, `step ${at}, seed ${seed}, without a journal`);
+        await expectRecovery(left, LIVES, acknowledged, `step ${at}, seed ${seed}, without a journal`);
       }
     }
   });
 
-  it("at any step of loading: finds the same again", async () => {
+  it("recovers the same state if the power loss occurs during load", async () => {
     for (let calls = 0; calls <= LIVES.length; calls += 1) {
       const part = LIVES.slice(0, calls);
       for (let at = 0; at < 6; at += 1) {
         const disk = new CrashDisk();
-        await live(disk, part, () => "go");
+        await run(disk, part, () => "go");
         const left = disk.afterPowerLoss(NOTHING_SURVIVES);
-        await storageOn(left.open(cutAt(at)))
+        await storageOn(left.open(powerLossAt(at)))
           .load()
           .catch(() => undefined);
-        for (const [name, luck] of LUCKS) {
-          const state = await loadFrom(left.afterPowerLoss(luck));
+        for (const [name, pattern] of SURVIVAL_PATTERNS) {
+          const state = await loadFrom(left.afterPowerLoss(pattern));
           expect(state, `${calls} calls, step ${at}, ${name} survives`).toStrictEqual(statesOf(part).at(-1));
         }
       }
     }
   });
 
-  it("in any life, at any step, with any luck: the same", async () => {
+  it("recovers from random call sequences, crash points and surviving data", async () => {
     const anyCrash = fc.record({
       moves: fc.array(anyMove, { maxLength: 10 }),
       cut: fc.nat(),
@@ -133,38 +133,38 @@ describe("the disk storage, when the power goes", () => {
         const calls = callsOf(moves);
         const steps = await stepsOf(calls);
         const disk = new CrashDisk();
-        const { acknowledged } = await live(disk, calls, cutAt(cut % (steps + 1)));
-        await expectSurvives(disk.afterPowerLoss(luckOf(picks)), calls, acknowledged, "a random life");
+        const { acknowledged } = await run(disk, calls, powerLossAt(cut % (steps + 1)));
+        await expectRecovery(disk.afterPowerLoss(luckOf(picks)), calls, acknowledged, "a random sequence");
       }),
       { numRuns: 200 },
     );
   });
 
-  it("after a crash, goes on from what it found", async () => {
+  it("continues from the recovered state", async () => {
     const steps = await stepsOf(LIVES);
     for (let at = 0; at <= steps; at += 1) {
       const disk = new CrashDisk();
-      const first = await live(disk, LIVES, cutAt(at));
+      const first = await run(disk, LIVES, powerLossAt(at));
       const left = disk.afterPowerLoss(luckOf([at, 1, at * 3]));
       const found = await loadFrom(left);
       const states = statesOf(LIVES);
-      // The call in flight may have been kept; it is not made twice then.
+      // Do not repeat the call in flight if it survived.
       const kept = isSame(found, states[first.acknowledged + 1]) ? 1 : 0;
       const rest = LIVES.slice(first.acknowledged + kept);
-      const second = await live(left, rest, () => "go");
+      const second = await run(left, rest, () => "go");
       expect(second.error, `cut at step ${at}`).toBeNull();
       expect(await loadFrom(left.afterPowerLoss(NOTHING_SURVIVES))).toStrictEqual(states.at(-1));
     }
   });
 });
 
-describe("the disk storage, when a step fails", () => {
-  it("rejects that call and all later ones in the same way, and touches the disk no more", async () => {
+describe("DiskStorage after an I/O error", () => {
+  it("rejects that call and all later ones with the same code, without further I/O", async () => {
     const steps = await stepsOf(LIVES);
     for (let at = 0; at < steps; at += 1) {
       let failed = "";
       let later = 0;
-      const { error, storage } = await live(new CrashDisk(), LIVES, (step, _name, count) => {
+      const { error, storage } = await run(new CrashDisk(), LIVES, (step, _name, count) => {
         if (count > at) later += 1;
         if (count !== at) return "go";
         failed = step;
@@ -179,18 +179,18 @@ describe("the disk storage, when a step fails", () => {
     }
   });
 
-  it("is read again by the next process, and what that one finds is on the disk", async () => {
+  it("lets the next process recover a durable state", async () => {
     const steps = await stepsOf(LIVES);
     for (let at = 0; at < steps; at += 1) {
       const disk = new CrashDisk();
-      const { acknowledged } = await live(disk, LIVES, (_step, _name, count) => (count === at ? "fail" : "go"));
-      await expectSurvives(disk, LIVES, acknowledged, `after a fault at step ${at}`);
+      const { acknowledged } = await run(disk, LIVES, (_step, _name, count) => (count === at ? "fail" : "go"));
+      await expectRecovery(disk, LIVES, acknowledged, `after a fault at step ${at}`);
     }
   });
 
-  it("fails an append whose file was deleted meanwhile", async () => {
+  it("rejects an append to a file that has been deleted", async () => {
     const disk = new CrashDisk();
-    const { storage } = await live(disk, LIFE.slice(0, 3), () => "go");
+    const { storage } = await run(disk, LIFE.slice(0, 3), () => "go");
     await disk.open().remove("wal");
     await expect(carryOut(storage, LIFE[3] as StorageCall)).rejects.toMatchObject({ code: "storage_unreadable" });
   });

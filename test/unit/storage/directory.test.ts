@@ -1,4 +1,4 @@
-/** The data directory as a whole: which files belong together, and what the file system may refuse. */
+/** Tests the data directory on a real file system: permissions, stray files and I/O errors. */
 import { chmod, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(async () => temporary.remove());
 
-async function live(calls: readonly StorageCall[]): Promise<StoredState> {
+async function run(calls: readonly StorageCall[]): Promise<StoredState> {
   const storage = await openDiskStorage({ directory, observer: NOBODY });
   try {
     const state = await storage.load();
@@ -31,43 +31,43 @@ async function live(calls: readonly StorageCall[]): Promise<StoredState> {
 
 const failing = (code: string, part: string) => ({ code, message: expect.stringContaining(part) as string });
 
-const load = async (): Promise<StoredState> => live([]);
+const load = async (): Promise<StoredState> => run([]);
 const file = (name: string): string => join(directory, name);
 
-describe("a data directory", () => {
-  it("is made with its parents, for its owner alone", async () => {
+describe("data directory", () => {
+  it("is created with its parents, accessible only to its owner", async () => {
     directory = join(temporary.path, "a", "b", "data");
-    await live(FOUNDED);
+    await run(FOUNDED);
     expect((await stat(directory)).mode & 0o777).toBe(0o700);
     for (const name of await readdir(directory)) expect((await stat(file(name))).mode & 0o777, name).toBe(0o600);
   });
 
-  it("that exists keeps its mode", async () => {
+  it("keeps its mode if it already exists", async () => {
     await mkdir(directory);
     await chmod(directory, 0o770);
-    await live(FOUNDED);
+    await run(FOUNDED);
     expect((await stat(directory)).mode & 0o777).toBe(0o770);
   });
 
-  it("holds one file and nothing else", async () => {
-    await live(LIFE);
+  it("contains only the WAL", async () => {
+    await run(LIFE);
     expect(await readdir(directory)).toStrictEqual(["wal"]);
   });
 
-  it("is rid of the temporary file that a crash left", async () => {
-    await live(LIFE);
+  it("is cleared of a temporary file left by a crash", async () => {
+    await run(LIFE);
     await writeFile(file("wal.tmp"), "half");
     expect(await load()).toStrictEqual(statesOf(LIFE).at(-1));
     expect(await readdir(directory)).toStrictEqual(["wal"]);
   });
 
-  it("with nothing but a temporary file reads as empty", async () => {
+  it("loads as empty if it contains only a temporary file", async () => {
     await mkdir(directory);
     await writeFile(file("wal.tmp"), "half");
     expect(await load()).toStrictEqual(EMPTY_STATE);
   });
 
-  it("with files of something else is no fresh start", async () => {
+  it("is rejected if it contains foreign files and no WAL", async () => {
     await mkdir(directory);
     await mkdir(file("lost+found"));
     await writeFile(file(".hidden"), "a volume's own");
@@ -76,8 +76,8 @@ describe("a data directory", () => {
     await expect(load()).rejects.toMatchObject(failing("storage_corrupt", "customers.db"));
   });
 
-  it("loads the same through a symbolic link, and is in use through it", async () => {
-    await live(LIFE);
+  it("has the same state and lock when opened through a symbolic link", async () => {
+    await run(LIFE);
     const storage = await openDiskStorage({ directory, observer: NOBODY });
     await symlink(directory, join(temporary.path, "link"));
     directory = join(temporary.path, "link");
@@ -86,8 +86,8 @@ describe("a data directory", () => {
     expect(await load()).toStrictEqual(statesOf(LIFE).at(-1));
   });
 
-  it("tells of every sync, and of a tail that it cut", async () => {
-    await live(LIFE);
+  it("reports syncs and a truncated tail to the observer", async () => {
+    await run(LIFE);
     const wal = await readFile(file("wal"));
     await writeFile(file("wal"), wal.subarray(0, wal.length - 5));
     const syncs: number[] = [];
@@ -102,19 +102,19 @@ describe("a data directory", () => {
   });
 });
 
-describe("what cannot be read", () => {
-  it("is named: a directory that is a file", async () => {
+describe("storage errors", () => {
+  it("names a data directory that is a file", async () => {
     await writeFile(directory, "");
     await expect(load()).rejects.toMatchObject(failing("storage_unreadable", `cannot create ${directory}`));
   });
 
-  it("is named: a file that is a directory", async () => {
+  it("names a WAL that is a directory", async () => {
     await mkdir(file("wal"), { recursive: true });
     await expect(load()).rejects.toMatchObject(failing("storage_unreadable", `cannot read ${file("wal")}`));
   });
 
-  it("stays shut after a failed load, and can be closed", async () => {
-    await live(LIFE);
+  it("rejects writes after a failed load, but can still be closed", async () => {
+    await run(LIFE);
     await writeFile(file("wal"), "");
     const storage = await openDiskStorage({ directory, observer: NOBODY });
     await expect(storage.load()).rejects.toMatchObject({ code: "storage_corrupt" });
@@ -123,8 +123,8 @@ describe("what cannot be read", () => {
     await storage.close();
   });
 
-  it("is a log that was removed while in use: the append is not acknowledged", async () => {
-    await live(FOUNDED);
+  it("does not acknowledge an append after the WAL has been removed", async () => {
+    await run(FOUNDED);
     const storage = await openDiskStorage({ directory, observer: NOBODY });
     await storage.load();
     await rm(file("wal"));

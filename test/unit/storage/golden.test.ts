@@ -1,6 +1,6 @@
 /**
- * One data directory of today's format (test/compat/golden/disk), made by the calls of disk.calls.json. If this test
- * fails, the format has changed and needs a new version.
+ * Compares against test/compat/golden/disk, which the calls in disk.calls.json produced. If this test fails, the disk
+ * format has changed and needs a new version.
  */
 import { cp, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../support
 
 const GOLDEN = join(import.meta.dirname, "../../compat/golden");
 const FILES = ["wal"];
-const OBSERVER = { synced: () => undefined, tailCut: (bytes: number) => expect.fail(`${bytes} bytes were cut off`) };
+const OBSERVER = { synced: () => undefined, tailCut: (bytes: number) => expect.fail(`${bytes} bytes were truncated`) };
 
 let calls: readonly StorageCall[];
 let temporary: TemporaryDirectory;
@@ -22,8 +22,8 @@ beforeEach(async () => {
 });
 afterEach(async () => temporary.remove());
 
-describe("the golden directory", () => {
-  it("loads", async () => {
+describe("golden data directory", () => {
+  it("loads with the expected state", async () => {
     const directory = join(temporary.path, "copy");
     await cp(join(GOLDEN, "disk"), directory, { recursive: true });
     const storage = await openDiskStorage({ directory, observer: OBSERVER });
@@ -34,7 +34,7 @@ describe("the golden directory", () => {
     expect(state.hardState).toStrictEqual({ term: 4, votedFor: null, largestPromiseMs: 2500.5 });
   });
 
-  it("is what is written, byte for byte", async () => {
+  it("is reproduced byte for byte", async () => {
     const directory = join(temporary.path, "fresh");
     const storage = await openDiskStorage({ directory, observer: OBSERVER });
     await storage.load();

@@ -1,4 +1,4 @@
-/** The fake in memory loses what the port allows to be lost, and nothing else. */
+/** Tests that the in-memory fake loses exactly the data that the storage port allows a crash to lose. */
 import { describe, expect, it } from "vitest";
 import { createMemoryDisk } from "../../support/memory-storage.ts";
 import { FOUNDED, hardState } from "../../support/storage-lives.ts";
@@ -6,11 +6,11 @@ import { carryOut } from "../../support/storage-model.ts";
 
 const VOTE = { hardState: hardState(1, 0), entries: [] };
 
-describe("the storage in memory", () => {
+describe("in-memory storage", () => {
   it.each([
     ["lost", 0],
     ["kept", 1],
-  ] as const)("crashes in the middle of a sync: unsynced data is %s", async (unsynced, expected) => {
+  ] as const)("simulates a crash during a sync in which unsynced data is %s", async (unsynced, expected) => {
     let gate = Promise.resolve();
     const disk = createMemoryDisk({ sync: async () => gate });
     const storage = disk.open();
@@ -30,7 +30,7 @@ describe("the storage in memory", () => {
     expect(settled).toBe(false);
   });
 
-  it("ends with a failed sync, which the next process sees and the next power loss does not", async () => {
+  it("rejects all calls after a failed sync, and loses the unsynced data in a crash", async () => {
     let failing = false;
     const disk = createMemoryDisk({
       sync: async () => {

@@ -1,4 +1,4 @@
-/** The files of a data directory stay bounded, also where nothing is committed and no snapshot comes. */
+/** Tests that the WAL stays bounded even if nothing is committed and no snapshot is taken. */
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
 import {
@@ -25,7 +25,7 @@ async function loaded(disk: CrashDisk): Promise<StoredState> {
   return storageOn(disk).load();
 }
 
-async function founded(disk: CrashDisk, script?: Script): Promise<DiskStorage> {
+async function bootstrapped(disk: CrashDisk, script?: Script): Promise<DiskStorage> {
   const storage = storageOn(disk, script);
   await storage.load();
   for (const call of FOUNDED) await carryOut(storage, call);
@@ -36,20 +36,20 @@ function walBytes(disk: CrashDisk): number {
   return disk.contents().get("wal")?.length ?? 0;
 }
 
-/** 64 KiB of entries from `index` on. */
+/** Returns 64 KiB of entries, starting at `index`. */
 function block(index: number, atTerm: number): readonly Entry[] {
   return Array.from({ length: 64 }, (_, at) => entryOfLength(index + at, atTerm, 1_024));
 }
 
-/** What a follower writes under leaders that never commit: the same entries in ever new terms. */
+/** Returns the append of a follower whose leaders never commit: it overwrites the same entries in each new term. */
 function replaced(atTerm: number): StorageCall {
   return appendOf({ hardState: hardState(atTerm), truncateAfter: logIndex(0), entries: block(1, atTerm) });
 }
 
-describe("the log file", () => {
-  it("stays below its bound however often entries are replaced, and holds what it should", async () => {
+describe("WAL compaction", () => {
+  it("bounds the file and keeps its contents when entries are repeatedly replaced", async () => {
     const disk = new CrashDisk();
-    const storage = await founded(disk);
+    const storage = await bootstrapped(disk);
     const [first, second] = [replaced(1), replaced(2)];
     let longest = 0;
     let rewrites = 0;
@@ -65,10 +65,10 @@ describe("the log file", () => {
     expect(await loaded(disk.afterPowerLoss(NOTHING_SURVIVES))).toStrictEqual(expected);
   });
 
-  it("stays below its bound when there is nothing but terms and votes: elections that nobody wins", async () => {
+  it("bounds the file during repeated failed elections", async () => {
     const disk = new CrashDisk();
-    const storage = await founded(disk);
-    // Close to the bound at once; the elections do the rest.
+    const storage = await bootstrapped(disk);
+    // Fill the file almost to the limit, so that few elections are needed to reach it.
     for (let atTerm = 1; walBytes(disk) + 80_000 < WAL_REWRITE_BYTES; atTerm += 1) {
       await carryOut(storage, replaced(atTerm));
     }
@@ -83,10 +83,10 @@ describe("the log file", () => {
     expect(state).toMatchObject({ hardState: hardState(atTerm - 1, 1), entries: [] });
   });
 
-  it("that is long because it holds much is rewritten a few times in all, not at every append", async () => {
+  it("rewrites a file with much live data only a few times", async () => {
     const disk = new CrashDisk();
     let created = 0;
-    const storage = await founded(disk, (step, name) => {
+    const storage = await bootstrapped(disk, (step, name) => {
       if (step === "create" && name === "wal.tmp") created += 1;
       return "go";
     });
@@ -95,33 +95,33 @@ describe("the log file", () => {
       await storage.append({ hardState: hardState(1), entries: block(1 + 64 * nth, 1) });
     }
     expect(walBytes(disk)).toBeGreaterThan(WAL_REWRITE_FACTOR * WAL_REWRITE_BYTES);
-    // At 1 MiB, and at four times what it had then.
+    // One rewrite at 1 MiB, and one at four times that size.
     expect(created).toBe(2);
     expect((await loaded(disk)).entries).toHaveLength(80 * 64);
   });
 
-  it("is rewritten for a smaller promise: no release opens one in which the promise shrinks", async () => {
+  it("rewrites the file when the promise shrinks, because no release can load such a record", async () => {
     const disk = new CrashDisk();
-    const storage = await founded(disk);
+    const storage = await bootstrapped(disk);
     for (const promisedMs of [15_000, 2_000]) {
       await carryOut(storage, appendOf({ hardState: hardState(1, 0, promisedMs), entries: [] }));
     }
     expect((await loaded(disk)).hardState.largestPromiseMs).toBe(2_000);
   });
 
-  it("keeps all that was acknowledged when the power is lost while it is rewritten", async () => {
+  it("keeps all acknowledged data after a power loss during a rewrite", async () => {
     const calls = [...FOUNDED, ...Array.from({ length: 16 }, (_, at) => replaced(1 + at))];
     const last = calls.length - 1;
     const states = statesOf(calls);
     const outcomes = new Set<number>();
     for (let at = 0; at < 8; at += 1) {
       const disk = new CrashDisk();
-      let left = Infinity;
-      const storage = storageOn(disk, () => (left-- > 0 ? "go" : "powerCut"));
+      let remaining = Infinity;
+      const storage = storageOn(disk, () => (remaining-- > 0 ? "go" : "powerCut"));
       await storage.load();
       for (const call of calls.slice(0, last)) await carryOut(storage, call);
       const before = walBytes(disk);
-      left = at;
+      remaining = at;
       const isDone = await carryOut(storage, calls[last] ?? expect.fail("there is a last call")).then(
         () => true,
         () => false,
@@ -141,7 +141,7 @@ describe("the log file", () => {
   });
 });
 
-describe("a snapshot", () => {
+describe("snapshot limits", () => {
   const members = (count: number, from = 0): Member[] =>
     Array.from({ length: count }, (_, at) => {
       return { id: memberId((from + at).toString(16).padStart(32, "0")), name: `app-${from + at}` };
@@ -160,9 +160,9 @@ describe("a snapshot", () => {
     lock: tenures(MAX_HISTORY),
   };
 
-  it("of the largest group is kept", async () => {
+  it("stores the largest valid snapshot", async () => {
     const disk = new CrashDisk();
-    const storage = await founded(disk);
+    const storage = await bootstrapped(disk);
     await storage.saveSnapshot(largest);
     expect((await loaded(disk)).snapshot).toStrictEqual(largest);
   });
@@ -173,9 +173,9 @@ describe("a snapshot", () => {
     ["members", { configuration: { voters: members(5), learners: members(MAX_MEMBERS - 4, 5) } }],
     ["removed ids", { removed: ids(MAX_REMOVED + 1) }],
     ["tenures", { lock: tenures(MAX_HISTORY + 1) }],
-  ])("with more %s than there may be is the caller's error", async (_what, changes) => {
+  ])("fails an assertion for too many %s", async (_what, changes) => {
     const disk = new CrashDisk();
-    const storage = await founded(disk);
+    const storage = await bootstrapped(disk);
     await expect(storage.saveSnapshot({ ...largest, ...changes })).rejects.toThrow(AssertionError);
     expect((await loaded(disk)).snapshot).toStrictEqual(snapshotAt(0, 0));
   });

@@ -1,6 +1,6 @@
 /**
- * What a crash leaves of an unacknowledged append is cut off, and everything before it stays. Intact files of another
- * version are refused as such, not as damage.
+ * Tests that a torn, unacknowledged append is truncated and that earlier records are kept. Also tests that an intact
+ * file of another version is not reported as corrupt.
  */
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
@@ -16,8 +16,8 @@ import {
 } from "../../support/storage-contents.ts";
 import { LIFE } from "../../support/storage-lives.ts";
 
-describe("a torn tail", () => {
-  it("at any byte is cut off, and whole batches stay; what was sealed is never a tail", async () => {
+describe("torn write", () => {
+  it("is truncated to the last complete record, except within the sealed part", async () => {
     const { contents, wal, ends, states } = await longLog();
     const [sealed = 0] = ends;
     expect(ends).toHaveLength(6);
@@ -36,7 +36,7 @@ describe("a torn tail", () => {
     }
   });
 
-  it("of zeros, from the record's start or from a sector inside it, is cut off", async () => {
+  it("is truncated if zeros start at the record or at a sector boundary inside it", async () => {
     const { contents, wal, ends, states } = await longLog();
     const start = ends.at(-2) ?? 0;
     const boundaries = [start];
@@ -48,13 +48,13 @@ describe("a torn tail", () => {
     }
   });
 
-  it("of zeros that begin inside the record's header, at a sector boundary, is cut off", async () => {
+  it("is truncated if zeros start at a sector boundary inside the header", async () => {
     const contents = await contentsAfter(LIFE.slice(0, 3));
     const base = bytesOf(contents, "wal");
     for (let inside = 1; inside < RECORD_HEADER_BYTES; inside += 1) {
       const start = 1024 - inside;
       const first = recordOfLength(start - base.length, base.length);
-      // A length of 00 00 01 00: the header has zeros of its own in front of those that were never overwritten.
+      // The length 00 00 01 00 puts legitimate zeros in the header, just before the unwritten ones.
       const second = recordOfLength(RECORD_HEADER_BYTES + 256, start);
       expect(second.readUInt32BE(0)).toBe(256);
       second.fill(0, inside);
@@ -65,8 +65,8 @@ describe("a torn tail", () => {
   });
 });
 
-describe("another version", () => {
-  it("is named, and is no damage", async () => {
+describe("unsupported format version", () => {
+  it("is reported as storage_version, not as corruption", async () => {
     const contents = await contentsAfter(LIFE);
     const wal = bytesOf(contents, "wal");
     wal.writeUInt32BE(2, 8);

@@ -1,4 +1,4 @@
-/** A member that is removed from its group empties its directory. A wipe that is cut short: see crash.test.ts. */
+/** Tests wiping the directory of a member that was removed from its group. crash.test.ts covers interrupted wipes. */
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -8,7 +8,7 @@ import { LIFE, REBORN } from "../../support/storage-lives.ts";
 import { carryOut, EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
-it("a directory that was wiped holds nothing of tenure, and everything else", async () => {
+it("removes only tenure's files, and accepts a new identity afterwards", async () => {
   const temporary = await createTemporaryDirectory();
   const directory = join(temporary.path, "data");
   await mkdir(join(directory, "lost+found"), { recursive: true });

@@ -1,4 +1,3 @@
-/** Where a peer is dialled: the newest address first, and no more of them than needed. */
 import { describe, expect, it } from "vitest";
 import { MAX_KNOWN_PEERS } from "../../../src/base/limits.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
@@ -7,8 +6,8 @@ import { peerAt } from "../../support/transport-recorder.ts";
 const at = (end: number) => ({ host: `10.0.0.${end}`, port: 7400 });
 const memberAt = (end: number) => peerAt("app-1", end, `10.0.0.${end}:7400`);
 
-describe("an address book", () => {
-  it("has where the peer was found last, what it says itself, and what the configuration says, each once", () => {
+describe("AddressBook", () => {
+  it("returns the observed, advertised and configured addresses in that order, without duplicates", () => {
     const book = new AddressBook();
     expect(book.addressesOf("app-1", [memberAt(1), peerAt("app-2", 9)])).toEqual([at(1)]);
     book.found(memberAt(2), at(2));
@@ -17,12 +16,12 @@ describe("an address book", () => {
     expect(book.addressesOf("app-2", [])).toEqual([]);
   });
 
-  it("has nothing for a member whose address is none", () => {
+  it("skips missing and invalid addresses", () => {
     const { id, name } = memberAt(1);
     expect(new AddressBook().addressesOf("app-1", [{ id, name }, peerAt("app-1", 2, "app-1:7400")])).toEqual([]);
   });
 
-  it("forgets the one that was found first when there are too many", () => {
+  it("evicts the least recently seen peer when it is full", () => {
     const book = new AddressBook();
     for (let nth = 0; nth < MAX_KNOWN_PEERS; nth += 1) book.found(peerAt(`app-${nth}`, nth), at(1));
     book.found(peerAt("app-0", 1), at(2));

@@ -1,4 +1,4 @@
-/** Which names make a certificate a peer's. test/unit/transport/tls.test.ts has the same with real connections. */
+/** Tests the name check on peer certificates. tls.test.ts covers the same rules over real connections. */
 import { X509Certificate } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import { validateCertificate } from "../../../src/transport/certificate.ts";
@@ -12,13 +12,13 @@ beforeAll(async () => {
   ca = await makeCa();
 });
 
-async function isPeers(dnsNames: readonly string[], name: string, service = SERVICE): Promise<boolean> {
+async function isAccepted(dnsNames: readonly string[], name: string, service = SERVICE): Promise<boolean> {
   const { certPem } = await issue(ca, { dnsNames });
   return validateCertificate(new X509Certificate(certPem), name, service) === null;
 }
 
-describe("a certificate", () => {
-  it("that is missing is refused", () => {
+describe("validateCertificate", () => {
+  it("rejects a missing certificate", () => {
     expect(validateCertificate(undefined, "app-0", SERVICE)).toMatchObject({ code: "peer_certificate" });
   });
 
@@ -35,12 +35,12 @@ describe("a certificate", () => {
     [["*.*.test.svc"], "app-1", false],
     [["app-1"], "app-1", false],
     [["app-1.app.test.svc.evil.test"], "app-1", false],
-  ])("for %j is %s's: %s", async (dnsNames, name, expected) => {
-    expect(await isPeers(dnsNames, name)).toBe(expected);
+  ])("with the names %j, accepts pod %s: %s", async (dnsNames, name, expected) => {
+    expect(await isAccepted(dnsNames, name)).toBe(expected);
   });
 
-  it("is the same for a service that is written with the dot of the root", async () => {
-    expect(await isPeers(["*.app.test.svc"], "app-1", `${SERVICE}.`)).toBe(true);
-    expect(await isPeers([SERVICE], "app-1", `${SERVICE}.`)).toBe(true);
+  it("ignores a trailing dot in the service name", async () => {
+    expect(await isAccepted(["*.app.test.svc"], "app-1", `${SERVICE}.`)).toBe(true);
+    expect(await isAccepted([SERVICE], "app-1", `${SERVICE}.`)).toBe(true);
   });
 });

@@ -1,4 +1,4 @@
-/** The codec: the golden frames decode, and nothing else than a message of the protocol passes. */
+/** Tests that the golden frames round-trip and that the codec rejects invalid messages. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
@@ -34,7 +34,7 @@ function fieldsOf(value: unknown): [string, unknown][] {
   return typeof value === "object" && value !== null ? Object.entries(value) : [];
 }
 
-/** The same value with the field at a path replaced, or removed when undefined. */
+/** Returns a copy of `value` with the field at a path replaced, or removed if `to` is undefined. */
 function changed(value: unknown, at: readonly (string | number)[], to: unknown): unknown {
   const [key, ...rest] = at;
   if (key === undefined) return to;
@@ -45,15 +45,15 @@ function changed(value: unknown, at: readonly (string | number)[], to: unknown):
   return Object.fromEntries(entries);
 }
 
-/** Every path to a value inside. */
+/** Returns the path of every nested value. */
 function pathsOf(value: unknown, at: readonly (string | number)[] = []): (readonly (string | number)[])[] {
   if (Array.isArray(value)) return [at, ...value.flatMap((item, index) => pathsOf(item, [...at, index]))];
   if (typeof value !== "object" || value === null) return [at];
   return [at, ...Object.entries(value).flatMap(([key, item]) => pathsOf(item, [...at, key]))];
 }
 
-describe("the golden frames", () => {
-  it.each(golden)("$what: decodes to what was meant, and is written byte for byte as it was", (each) => {
+describe("golden frames", () => {
+  it.each(golden)("$what: decodes to the expected value and re-encodes to identical bytes", (each) => {
     const bytes = Buffer.concat([Buffer.from(each.length, "hex"), Buffer.from(each.body)]);
     expect(bytes.readUInt32BE(0)).toBe(bytes.length - 4);
     const decoded: WireFrame = DECODERS[each.by](bytes.subarray(4));
@@ -61,7 +61,7 @@ describe("the golden frames", () => {
     expect(encode(decoded).equals(bytes)).toBe(true);
   });
 
-  it("have one of each kind", () => {
+  it("cover every kind of frame", () => {
     const kinds = new Set(golden.map((each) => each.value.kind));
     for (const kind of [...Object.keys(MESSAGE_SCHEMAS), "hello", "welcome", "refusal", "ping", "pong"]) {
       expect(kinds).toContain(kind);
@@ -69,25 +69,25 @@ describe("the golden frames", () => {
   });
 });
 
-describe("the codec refuses", () => {
+describe("frame validation", () => {
   const strict = golden.filter((each) => each.value.kind !== "refusal");
 
-  it.each(strict)("$what: a field that is missing, or of another type", (each) => {
+  it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
     const paths = pathsOf(each.value).filter((at) => at.length > 0);
     for (const at of paths) {
       for (const wrong of [undefined, {}, [[]], "", -1, 0.5, 2 ** 53, "x".repeat(2_000)]) {
-        // Some fields may hold one of these: a time may have a fraction, a version any text, a priority any integer.
+        // Some of these values are valid: a time may be fractional, a version empty, and a priority negative.
         const field = at.at(-1);
         const isInstant = field === "at" || (field === "heard" && each.value.kind === "lockTell");
         if (String(field).endsWith("Ms") || isInstant) continue;
         if (wrong === "" && (field === "version" || field === "client")) continue;
-        // Messages of other kinds may come later.
+        // Unknown kinds are ignored rather than rejected.
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
         if (wrong === -1 && field === "priority") continue;
-        // Earlier releases have none of these.
+        // These fields are optional, because earlier releases do not send them.
         const isNew = ["ineligible", "seat", "shares", "wanted", "tokenCeiling"].includes(String(field));
         if (wrong === undefined && isNew) continue;
-        // A member may have none; one that introduces itself has.
+        // An address is optional except in the handshake.
         if (wrong === undefined && field === "address" && at[0] !== "from") continue;
         const value = changed(each.value, at, wrong);
         expect(codeOf(each.by, value), `${at.join(".")} = ${JSON.stringify(wrong)}`).not.toBeNull();
@@ -102,17 +102,17 @@ describe("the codec refuses", () => {
     ["a gap before the entries", { entries: [noop(43, 12)] }],
     ["a gap between entries", { entries: [noop(42, 12), noop(44, 12)] }],
     ["the same entry twice", { entries: [noop(42, 12), noop(42, 12)] }],
-    ["terms that fall", { entries: [noop(42, 12), noop(43, 11)] }],
+    ["decreasing terms", { entries: [noop(42, 12), noop(43, 11)] }],
     ["an entry older than the one before it", { entries: [noop(42, 10)] }],
     ["an entry of a later term than the leader's", { entries: [noop(42, 13)] }],
-    ["an entry before it of a later term", { prevTerm: 13 }],
-    ["no term", { term: 0 }],
-    ["a lease beyond the longest", { leaseDurationMs: 3_600_002 }],
+    ["a prevTerm above the leader's term", { prevTerm: 13 }],
+    ["term 0", { term: 0 }],
+    ["a lease above the maximum", { leaseDurationMs: 3_600_002 }],
     ["a negative lease", { leaseDurationMs: -1 }],
-    ["a lease without end", { leaseDurationMs: null }],
+    ["a null lease", { leaseDurationMs: null }],
     ["a holder without a claim", { holding: 0 }],
     ["too many entries", { entries: Array.from({ length: MAX_APPEND_ENTRIES + 1 }, (_, at) => noop(42 + at, 12)) }],
-    ["an entry of no kind", { entries: [{ ...noop(42, 12), kind: "constructor" }] }],
+    ["an entry of an invalid kind", { entries: [{ ...noop(42, 12), kind: "constructor" }] }],
     [
       "a member twice in a configuration",
       {
@@ -130,11 +130,11 @@ describe("the codec refuses", () => {
       "a configuration without voters",
       { entries: [{ kind: "config", index: 42, term: 12, configuration: { voters: [], learners: [] } }] },
     ],
-  ])("an append with %s", (_what, changes) => {
+  ])("rejects an append with %s", (_what, changes) => {
     expect(codeOf("dialler", { ...heartbeat, ...changes })).toBe("frame_malformed");
   });
 
-  it("no append of as many entries as are allowed", () => {
+  it("accepts an append with the maximum number of entries", () => {
     const entries = Array.from({ length: MAX_APPEND_ENTRIES }, (_, at) => noop(42 + at, 12));
     expect(codeOf("dialler", { ...heartbeat, entries })).toBeNull();
   });
@@ -144,20 +144,20 @@ describe("the codec refuses", () => {
     ["31 digits", "0".repeat(31)],
     ["33 digits", "0".repeat(33)],
     ["a line break at the end", `${"0".repeat(32)}\n`],
-  ])("an incarnation and a group id in %s", (_what, id) => {
+  ])("rejects an incarnation or group ID with %s", (_what, id) => {
     const hello = sample("a dialler in a group");
     expect(codeOf("hello", { ...hello, from: { id, name: "app-0" } })).toBe("frame_malformed");
     expect(codeOf("hello", { ...hello, groupId: id })).toBe("frame_malformed");
   });
 
-  it("text that is not UTF-8, in the middle of good JSON", () => {
+  it("rejects invalid UTF-8 inside valid JSON", () => {
     const body = Buffer.from(JSON.stringify({ ...sample("a dialler in a group"), group: "a~p" }));
     expect(codeOf("hello", body)).toBeNull();
     body[body.indexOf("~")] = 0xff;
     expect(codeOf("hello", body)).toBe("frame_malformed");
   });
 
-  it.each(["*", "a b", "a/b", "-a", "a.", "é", "a\n", "x".repeat(254), ""])("the name %j", (name) => {
+  it.each(["*", "a b", "a/b", "-a", "a.", "é", "a\n", "x".repeat(254), ""])("rejects the name %j", (name) => {
     expect(codeOf("hello", { ...sample("a dialler in a group"), to: name })).toBe("frame_malformed");
   });
 
@@ -165,12 +165,12 @@ describe("the codec refuses", () => {
     ["a name", "app-0:7400"],
     ["no port", "10.0.0.1"],
     ["port 0", "10.0.0.1:0"],
-    ["a port that is none", "10.0.0.1:65536"],
-    ["no IPv4 address", "10.0.0.256:7400"],
+    ["a port out of range", "10.0.0.1:65536"],
+    ["an invalid IPv4 address", "10.0.0.256:7400"],
     ["IPv6 without brackets", "fd00::1:7400"],
-    ["a zone, which means something on one machine alone", "[fe80::1%eth0]:7400"],
-    ["more behind it", "10.0.0.1:7400/"],
-  ])("an address with %s", (_what, address) => {
+    ["an IPv6 zone", "[fe80::1%eth0]:7400"],
+    ["trailing characters", "10.0.0.1:7400/"],
+  ])("rejects an address with %s", (_what, address) => {
     const hello = sample("a dialler in a group");
     const from = { id: idOf(0), name: "app-0" };
     expect(codeOf("hello", { ...hello, from: { ...from, address: "[fd00::1]:7400" } })).toBeNull();
@@ -178,21 +178,21 @@ describe("the codec refuses", () => {
   });
 
   it.each([
-    ["no JSON", "{"],
-    ["not UTF-8", Buffer.from([0x7b, 0x22, 0xff, 0x22, 0x7d])],
-    ["no object", "1"],
+    ["invalid JSON", "{"],
+    ["invalid UTF-8", Buffer.from([0x7b, 0x22, 0xff, 0x22, 0x7d])],
+    ["a number", "1"],
     ["null", "null"],
     ["a list", "[]"],
     ["deep nesting", "[".repeat(500_000)],
-    ["no kind", "{}"],
+    ["an object without a kind", "{}"],
     ["a kind that is a list", '{"kind":["ping"]}'],
-  ])("%s", (_what, body) => {
+  ])("rejects %s", (_what, body) => {
     expect(codeOf("dialler", body)).toBe("frame_malformed");
   });
 });
 
-describe("what a later version adds", () => {
-  it.each(golden)("is ignored in any place of $what", (each) => {
+describe("forward compatibility", () => {
+  it.each(golden)("ignores an unknown field anywhere in $what", (each) => {
     const decode = DECODERS[each.by];
     for (const at of pathsOf(each.value)) {
       const target = at.reduce<unknown>((value, key) => new Map(fieldsOf(value)).get(String(key)), each.value);
@@ -202,13 +202,13 @@ describe("what a later version adds", () => {
     }
   });
 
-  it.each(["dialler", "acceptor"] as const)("is no message that the %s sends", (by) => {
+  it.each(["dialler", "acceptor"] as const)("decodes an unrecognized kind from the %s as unknown", (by) => {
     for (const kind of ["moonRequest", "constructor", "hello"]) {
       expect(DECODERS[by](Buffer.from(JSON.stringify({ kind, term: -1 })))).toEqual({ kind: "unknown" });
     }
   });
 
-  it("is refused in the log, in plain words", () => {
+  it("rejects an unknown kind of log entry with a clear message", () => {
     const entries = [{ kind: "queue", index: 42, term: 12 }];
     const append = { ...sample("appendRequest, a heartbeat"), entries };
     expect(() => DECODERS.dialler(Buffer.from(JSON.stringify(append)))).toThrow(
@@ -217,10 +217,10 @@ describe("what a later version adds", () => {
   });
 });
 
-describe("versions", () => {
+describe("protocol versions", () => {
   const hello = sample("a dialler in a group");
 
-  it("tells another protocol from a frame that makes no sense", () => {
+  it("distinguishes a protocol mismatch from a malformed frame", () => {
     expect(codeOf("hello", { ...hello, protocol: 1 })).toBe("peer_protocol");
     expect(codeOf("hello", { ...hello, protocol: "3" })).toBe("peer_protocol");
     expect(codeOf("hello", { magic: "tenure", protocol: 5, something: "new" })).toBe("peer_protocol");
@@ -230,7 +230,7 @@ describe("versions", () => {
     expect(codeOf("answer", { ...sample("an acceptor in a group"), protocol: 2 })).toBe("peer_protocol");
   });
 
-  it("reads a refusal of any later version", () => {
+  it("decodes a refusal from any later version", () => {
     const later = { kind: "refusal", code: "peer_moon", message: "m".repeat(9_000), from: 7, more: true };
     expect(decodeAnswer(Buffer.from(JSON.stringify(later)))).toEqual({
       kind: "refusal",
@@ -239,13 +239,13 @@ describe("versions", () => {
     });
   });
 
-  it("writes handshakes below the limit that a stranger has, however long the names", () => {
+  it("keeps a hello with the longest names below the handshake frame limit", () => {
     const longest = { ...hello, group: "\u0001".repeat(253), version: "\u0001".repeat(64), to: "x".repeat(253) };
     expect(encode(longest as unknown as WireFrame).length).toBeLessThan(MAX_HANDSHAKE_FRAME_BYTES);
     expect(codeOf("hello", longest)).toBeNull();
   });
 
-  it("names both versions, and what to do, in words that are right at either end", () => {
+  it("names both versions and the fix, in a message that is correct at either end", () => {
     const advice = "run the same version of tenure in every pod of the group";
     const messageOf = (decode: (body: Buffer) => unknown, value: object): string => {
       try {
@@ -257,19 +257,19 @@ describe("versions", () => {
     };
     const later = { ...hello, protocol: 5, version: "0.9.0" };
     expect(messageOf(decodeHello, later)).toBe(
-      `the dialler (tenure "0.9.0") speaks protocol 5, the acceptor ${PROTOCOL}: ${advice}`,
+      `the dialler (tenure "0.9.0") uses protocol 5, but the acceptor uses ${PROTOCOL}: ${advice}`,
     );
     expect(messageOf(decodeAnswer, { ...later, kind: "welcome" })).toBe(
-      `the acceptor (tenure "0.9.0") speaks protocol 5, the dialler ${PROTOCOL}: ${advice}`,
+      `the acceptor (tenure "0.9.0") uses protocol 5, but the dialler uses ${PROTOCOL}: ${advice}`,
     );
     const strange = { magic: "tenure", protocol: "x".repeat(9_000), version: "y".repeat(9_000) };
     expect(messageOf(decodeHello, strange).length).toBeLessThan(MAX_REFUSAL_LENGTH);
-    expect(messageOf(decodeHello, { magic: "tenure" })).toContain("the dialler speaks protocol nothing");
+    expect(messageOf(decodeHello, { magic: "tenure" })).toContain("the dialler uses protocol none");
   });
 });
 
-describe("any input", () => {
-  it("decodes to a message or to a TenureError, and what decodes is written back the same", () => {
+describe("arbitrary input", () => {
+  it("either throws a TenureError or decodes to a value that round-trips", () => {
     const json = fc.json({ maxDepth: 4 }).map((text) => Buffer.from(text));
     const bytes = fc.uint8Array({ maxLength: 100 }).map((array) => Buffer.from(array));
     const almost = fc.tuple(fc.constantFrom(...golden), fc.nat(), fc.jsonValue()).map(([each, place, value]) => {

@@ -1,23 +1,23 @@
-/** The dialler: which addresses it tries, when it accepts the other end as its peer, and how it goes on if not. */
+/** Tests the dialler: the outbound handshake, the backoff, and the choice of addresses. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { PEER_BACKOFF_MIN_MS, PEER_CONNECT_TIMEOUT_MS, PEER_HANDSHAKE_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { deadPort } from "./support/dead-port.ts";
-import { APP_0, at, DiallingBench, membersAt, WELCOME } from "./support/dialling-bench.ts";
+import { APP_0, at, DiallerFixture, membersAt, WELCOME } from "./support/dialler-fixture.ts";
 import { type RawListener, RawPeer } from "../../support/raw-peer.ts";
 import { GROUP_ID, idOf, localPeer, OTHER_GROUP_ID, peerAt, Recorder } from "../../support/transport-recorder.ts";
 
-let bench: DiallingBench;
+let fixture: DiallerFixture;
 beforeEach(() => {
-  bench = new DiallingBench();
+  fixture = new DiallerFixture();
 });
 afterEach(async () => {
-  await bench.close();
+  await fixture.close();
 });
 
-describe("the handshake of a dialler", () => {
-  it("begins with who it is and whom it means", async () => {
-    const other = await bench.listener();
-    const { address } = await bench.dial([at(other.port)]);
+describe("outbound handshake", () => {
+  it("starts with a hello that names the sender and the expected peer", async () => {
+    const other = await fixture.listener();
+    const { address } = await fixture.dial([at(other.port)]);
     const connection = await other.next();
     expect(await connection.next()).toEqual({
       kind: "hello",
@@ -29,43 +29,43 @@ describe("the handshake of a dialler", () => {
       from: peerAt("app-0", 1, address),
       to: "app-1",
     });
-    expect(bench.seen.of("connected")).toEqual([]);
+    expect(fixture.seen.of("connected")).toEqual([]);
     connection.send(WELCOME);
-    await bench.seen.untilConnected("app-1");
+    await fixture.seen.untilConnected("app-1");
   });
 
   it.each([
-    ["another name: a reused address", { from: peerAt("app-7", 2) }, "peer_name"],
-    ["a welcome to somebody else", { to: "app-7" }, "peer_name"],
+    ["another name at a reused address", { from: peerAt("app-7", 2) }, "peer_name"],
+    ["a welcome for another pod", { to: "app-7" }, "peer_name"],
     ["another group", { group: "other" }, "peer_group"],
     ["another group id", { groupId: OTHER_GROUP_ID }, "peer_group"],
     ["another protocol", { protocol: 2 }, "peer_protocol"],
-    ["no tenure", { magic: "raft" }, "peer_protocol"],
-    ["a message instead", { kind: "ping" }, "frame_malformed"],
-  ])("does not take %s, and dials again", async (_what, changes, code) => {
-    const other = await bench.listener();
-    const transport = await bench.dial([at(other.port)]);
-    const peer = await bench.welcome(other, { ...WELCOME, ...changes });
+    ["a wrong magic", { magic: "raft" }, "peer_protocol"],
+    ["a frame that is not a welcome", { kind: "ping" }, "frame_malformed"],
+  ])("rejects %s and redials", async (_what, changes, code) => {
+    const other = await fixture.listener();
+    const transport = await fixture.dial([at(other.port)]);
+    const peer = await fixture.welcome(other, { ...WELCOME, ...changes });
     await peer.closed;
-    await bench.seen.untilFault(code as "peer_name");
+    await fixture.seen.untilFault(code as "peer_name");
     expect(transport.connectedId("app-1")).toBeNull();
-    await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
-    expect(bench.seen.faults()).toHaveLength(1);
-    expect(bench.seen.faults()[0]?.message).toContain(`127.0.0.1:${other.port}: `);
+    await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
+    expect(fixture.seen.faults()).toHaveLength(1);
+    expect(fixture.seen.faults()[0]?.message).toContain(`127.0.0.1:${other.port}: `);
   });
 
-  it("tells the acceptor why it does not like it", async () => {
-    const other = await bench.listener();
-    await bench.dial([at(other.port)]);
-    const peer = await bench.welcome(other, { ...WELCOME, group: "other" });
+  it("sends the acceptor the reason for a rejection", async () => {
+    const other = await fixture.listener();
+    await fixture.dial([at(other.port)]);
+    const peer = await fixture.welcome(other, { ...WELCOME, group: "other" });
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_group" });
   });
 
-  it("reports a refusal with its code and words, as often as it is refused: ten times are ten faults", async () => {
-    const other = await bench.listener();
-    bench.random = 0;
-    await bench.dial([at(other.port)]);
+  it("reports every refusal with its code and message", async () => {
+    const other = await fixture.listener();
+    fixture.random = 0;
+    await fixture.dial([at(other.port)]);
     const refuse = async (message: string): Promise<void> => {
       const peer = await other.next();
       await peer.next();
@@ -74,34 +74,34 @@ describe("the handshake of a dialler", () => {
     };
     const messages = ["no time", ...Array.from({ length: 8 }, () => "no room"), "no time"];
     for (const message of messages) await refuse(message);
-    await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
-    const texts = bench.seen.faults("peer_group").map(({ message }) => message.replace(/^.*other end: /, ""));
+    await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
+    const texts = fixture.seen.faults("peer_group").map(({ message }) => message.replace(/^.*remote end: /, ""));
     expect(texts).toEqual(messages);
   });
 
-  it("is given up when it takes too long", async () => {
-    const other = await bench.listener();
-    await bench.dial([at(other.port)]);
+  it("times out without a welcome", async () => {
+    const other = await fixture.listener();
+    await fixture.dial([at(other.port)]);
     const startMs = performance.now();
     const peer = await other.next();
     await peer.closed;
     expect(performance.now() - startMs).toBeGreaterThan(PEER_HANDSHAKE_TIMEOUT_MS - 50);
-    await bench.seen.untilFault("peer_timeout");
+    await fixture.seen.untilFault("peer_timeout");
   });
 
-  it("takes no large frame", async () => {
-    const other = await bench.listener();
-    await bench.dial([at(other.port)]);
+  it("rejects an oversized frame", async () => {
+    const other = await fixture.listener();
+    await fixture.dial([at(other.port)]);
     const peer = await other.next();
     peer.bytes(Buffer.from("HTTP/1.1 400 Bad Request\r\n"));
-    await bench.seen.untilFault("frame_too_large");
-    expect(bench.seen.faults()[0]?.message).toContain('"HTTP"');
+    await fixture.seen.untilFault("frame_too_large");
+    expect(fixture.seen.faults()[0]?.message).toContain('"HTTP"');
   });
 });
 
-describe("the wait before a new attempt", () => {
-  /** Refuses so many connections, and tells how long after the one before each came. */
+describe("dialler backoff", () => {
+  /** Closes `count` connections and returns the delays between them. */
   async function gapsOf(listener: RawListener, count: number): Promise<number[]> {
     const gapsMs: number[] = [];
     let lastMs = performance.now();
@@ -115,26 +115,26 @@ describe("the wait before a new attempt", () => {
     return gapsMs.slice(1);
   }
 
-  it("doubles while it fails, and is short again after a connection that was good", async () => {
-    const other = await bench.listener();
-    bench.random = 0.999;
-    await bench.dial([at(other.port)]);
+  it("doubles after each failure and resets after a successful connection", async () => {
+    const other = await fixture.listener();
+    fixture.random = 0.999;
+    await fixture.dial([at(other.port)]);
     const gapsMs = await gapsOf(other, 5);
     for (const [nth, gapMs] of gapsMs.entries()) expect(gapMs).toBeGreaterThan(0.9 * 40 * 2 ** nth);
-    const peer = await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
+    const peer = await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
     peer.socket.end();
     const startMs = performance.now();
     await other.next();
-    // It would be 0.6 s and more.
+    // Without the reset, the delay would be at least 0.6 s.
     expect(performance.now() - startMs).toBeLessThan(400);
   });
 
-  it("ends as soon as the peer itself has dialled in", async () => {
-    const other = await bench.listener();
-    bench.random = 0.999;
-    const transport = await bench.dial([at(other.port)]);
-    // After five failed rounds the next wait is 0.6 s and more.
+  it("ends when the peer connects", async () => {
+    const other = await fixture.listener();
+    fixture.random = 0.999;
+    const transport = await fixture.dial([at(other.port)]);
+    // After five failed rounds, the next delay is at least 0.6 s.
     await gapsOf(other, 5);
     const startMs = performance.now();
     const peer = RawPeer.dial(transport.port);
@@ -144,79 +144,79 @@ describe("the wait before a new attempt", () => {
     peer.socket.destroy();
   });
 
-  it("has a least length, whatever the dice say", async () => {
-    const other = await bench.listener();
-    bench.random = 0;
-    await bench.dial([at(other.port)]);
+  it("never falls below the minimum", async () => {
+    const other = await fixture.listener();
+    fixture.random = 0;
+    await fixture.dial([at(other.port)]);
     for (const gapMs of await gapsOf(other, 5)) expect(gapMs).toBeGreaterThan(PEER_BACKOFF_MIN_MS - 3);
   });
 });
 
-describe("addresses", () => {
-  it("are tried in order, and the one whose peer is right is kept", async () => {
-    const [wrong, right, later] = [await bench.listener(), await bench.listener(), await bench.listener()];
-    await bench.dial([at(wrong.port), at(right.port), at(later.port)]);
-    await bench.welcome(wrong, { ...WELCOME, from: peerAt("app-7", 7) });
-    await bench.welcome(right);
-    await bench.seen.untilConnected("app-1");
-    expect(bench.seen.faults().map(({ code }) => code)).toEqual(["peer_name"]);
+describe("dialler addresses", () => {
+  it("tries addresses in order until it reaches the expected peer", async () => {
+    const [wrong, right, later] = [await fixture.listener(), await fixture.listener(), await fixture.listener()];
+    await fixture.dial([at(wrong.port), at(right.port), at(later.port)]);
+    await fixture.welcome(wrong, { ...WELCOME, from: peerAt("app-7", 7) });
+    await fixture.welcome(right);
+    await fixture.seen.untilConnected("app-1");
+    expect(fixture.seen.faults().map(({ code }) => code)).toEqual(["peer_name"]);
     expect(later.accepted()).toBe(0);
   });
 
-  it("are learned when the peer calls, each time that it comes back at another port", async () => {
-    const transport = await bench.dial([]);
+  it("learns the new port each time the peer restarts and connects", async () => {
+    const transport = await fixture.dial([]);
     const fault = { kind: "fault", code: "peer_unreachable", peer: "app-1" };
-    await bench.seen.until(() => bench.seen.faults().length >= 3);
-    expect(bench.seen.events.slice(0, 3)).toMatchObject([fault, fault, fault]);
+    await fixture.seen.until(() => fixture.seen.faults().length >= 3);
+    expect(fixture.seen.events.slice(0, 3)).toMatchObject([fault, fault, fault]);
     for (const incarnation of [2, 3]) {
-      const other = await bench.world.start(localPeer("app-1", incarnation), new Recorder());
+      const other = await fixture.world.start(localPeer("app-1", incarnation), new Recorder());
       other.setPeers([peerAt("app-0", 1, transport.address)]);
-      await bench.seen.until(() => transport.connectedId("app-1") === idOf(incarnation));
+      await fixture.seen.until(() => transport.connectedId("app-1") === idOf(incarnation));
       await other.close();
     }
   });
 
-  it("of this very node are dropped without a word", async () => {
-    const other = await bench.listener();
-    const transport = await bench.world.start(APP_0, bench.seen);
+  it("skips this node's own address without an error", async () => {
+    const other = await fixture.listener();
+    const transport = await fixture.world.start(APP_0, fixture.seen);
     transport.setPeers(membersAt([at(transport.port), at(other.port)]));
-    await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
-    expect(bench.seen.faults()).toEqual([]);
+    await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
+    expect(fixture.seen.faults()).toEqual([]);
   });
 
-  it("that are another pod's now lead to nobody", async () => {
-    const transport = await bench.world.start(APP_0, bench.seen);
-    const reused = await bench.world.start(localPeer("app-7", 7), new Recorder());
+  it("rejects an address that now belongs to another pod", async () => {
+    const transport = await fixture.world.start(APP_0, fixture.seen);
+    const reused = await fixture.world.start(localPeer("app-7", 7), new Recorder());
     transport.setPeers(membersAt([at(reused.port)]));
-    await bench.seen.untilFault("peer_name");
-    expect(bench.seen.faults()[0]?.message).toContain("this is app-7, not app-1");
+    await fixture.seen.untilFault("peer_name");
+    expect(fixture.seen.faults()[0]?.message).toContain("this is app-7, not app-1");
     expect(transport.connectedId("app-1")).toBeNull();
-    const moved = await bench.world.start(localPeer("app-1", 2), new Recorder());
+    const moved = await fixture.world.start(localPeer("app-1", 2), new Recorder());
     transport.setPeers(membersAt([at(reused.port), at(moved.port)]));
-    await bench.seen.untilConnected("app-1");
+    await fixture.seen.untilConnected("app-1");
     expect(transport.connectedId("app-1")).toBe(idOf(2));
   });
 
-  it("of a dead host are left soon", async () => {
+  it("moves on from a dead host after the connect timeout", async () => {
     const dead = await deadPort();
-    const other = await bench.listener();
+    const other = await fixture.listener();
     const startMs = performance.now();
-    await bench.dial([at(dead.port), at(other.port)]);
-    await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
+    await fixture.dial([at(dead.port), at(other.port)]);
+    await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
     const tookMs = performance.now() - startMs;
     await dead.close();
     expect(tookMs).toBeGreaterThan(PEER_CONNECT_TIMEOUT_MS - 50);
     expect(tookMs).toBeLessThan(PEER_HANDSHAKE_TIMEOUT_MS);
-    await bench.seen.untilFault("peer_timeout");
+    await fixture.seen.untilFault("peer_timeout");
   });
 
-  it("at which somebody only listens do not hide the next one", async () => {
-    const [silent, other] = [await bench.listener(), await bench.listener()];
-    await bench.dial([at(silent.port), at(other.port)]);
-    await bench.welcome(other);
-    await bench.seen.untilConnected("app-1");
-    expect([silent.accepted(), bench.waits]).toEqual([1, 0]);
+  it("moves on from an address that accepts but never responds", async () => {
+    const [silent, other] = [await fixture.listener(), await fixture.listener()];
+    await fixture.dial([at(silent.port), at(other.port)]);
+    await fixture.welcome(other);
+    await fixture.seen.untilConnected("app-1");
+    expect([silent.accepted(), fixture.backoffs]).toEqual([1, 0]);
   });
 });

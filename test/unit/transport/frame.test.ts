@@ -1,4 +1,4 @@
-/** Frames: any chunking gives the same frames, and a length that is not allowed costs nothing. */
+/** Tests that framing is independent of chunk boundaries, and that an invalid length is rejected cheaply. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
@@ -26,53 +26,53 @@ function codeOf(run: () => unknown): string | null {
   }
 }
 
-/** Cuts bytes at the given places. */
-function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
-  const edges = [0, ...[...places].map((place) => place % (bytes.length + 1)).sort((a, b) => a - b), bytes.length];
+/** Splits `bytes` at the given offsets. */
+function split(bytes: Buffer, offsets: readonly number[]): Buffer[] {
+  const edges = [0, ...[...offsets].map((offset) => offset % (bytes.length + 1)).sort((a, b) => a - b), bytes.length];
   return edges.slice(1).map((end, at) => bytes.subarray(edges[at], end));
 }
 
-describe("frames", () => {
-  it("are the same however the stream is cut", () => {
+describe("framing", () => {
+  it("yields the same frames however the stream is split", () => {
     const bodies = fc.array(fc.string({ minLength: 1, maxLength: 9_000, unit: "binary-ascii" }), { maxLength: 8 });
-    const places = fc.array(fc.nat(), { maxLength: 40 });
+    const offsets = fc.array(fc.nat(), { maxLength: 40 });
     fc.assert(
-      fc.property(bodies, places, (texts, at) => {
+      fc.property(bodies, offsets, (texts, at) => {
         const stream = Buffer.concat(texts.map(rawFrame));
-        expect(readAll(new FrameReader(LIMIT), cut(stream, at))).toEqual(texts);
+        expect(readAll(new FrameReader(LIMIT), split(stream, at))).toEqual(texts);
       }),
       { numRuns: 300 },
     );
   });
 
-  it("come one byte at a time", () => {
+  it("reassembles frames that arrive one byte at a time", () => {
     const stream = Buffer.concat(["a", "bc", "d".repeat(5_000)].map(rawFrame));
     const chunks = [...stream].map((byte) => Buffer.from([byte]));
     expect(readAll(new FrameReader(LIMIT), chunks)).toEqual(["a", "bc", "d".repeat(5_000)]);
   });
 
-  it("are written with the length first, in bytes and not in characters", () => {
+  it("prefixes a frame with its length in bytes, not characters", () => {
     expect(frameOf("é")).toEqual(Buffer.from([0, 0, 0, 2, 0xc3, 0xa9]));
   });
 
-  it("of the limit pass, of one byte more do not", () => {
+  it("accepts a frame at the limit and rejects one byte more", () => {
     const reader = new FrameReader(10);
     expect(readAll(reader, [rawFrame("x".repeat(10))])).toEqual(["x".repeat(10)]);
     expect(codeOf(() => readAll(reader, [rawFrame("x".repeat(11))]))).toBe("frame_too_large");
   });
 
-  it("of length 0 are malformed", () => {
+  it("rejects a length of 0", () => {
     expect(codeOf(() => readAll(new FrameReader(LIMIT), [Buffer.alloc(4)]))).toBe("frame_malformed");
   });
 
-  it("that are too large are found by their length alone, before a byte of them", () => {
+  it("rejects an oversized frame from its header alone", () => {
     const reader = new FrameReader(LIMIT);
     const header = Buffer.from([0xff, 0xff, 0xff, 0xff]);
     expect(readAll(reader, [header.subarray(0, 3)])).toEqual([]);
     expect(codeOf(() => readAll(reader, [header.subarray(3)]))).toBe("frame_too_large");
   });
 
-  it("obey a new limit from the next frame on", () => {
+  it("applies a new limit from the next frame", () => {
     const reader = new FrameReader(4);
     reader.add(Buffer.concat([rawFrame("abcd"), rawFrame("x".repeat(100))]));
     expect(reader.next()?.toString()).toBe("abcd");
@@ -80,7 +80,7 @@ describe("frames", () => {
     expect(reader.next()?.length).toBe(100);
   });
 
-  it("take memory as bytes come, not as they are announced", () => {
+  it("allocates memory for received bytes, not for the declared length", () => {
     const reader = new FrameReader(MAX_FRAME_BYTES);
     const header = Buffer.alloc(4);
     header.writeUInt32BE(MAX_FRAME_BYTES);
@@ -91,7 +91,7 @@ describe("frames", () => {
     expect(reader.isInside).toBe(true);
   });
 
-  it("of a dripping megabyte are not copied over and over", () => {
+  it("reassembles a large frame from small chunks in linear time", () => {
     const reader = new FrameReader(MAX_FRAME_BYTES);
     const stream = rawFrame("x".repeat(MAX_FRAME_BYTES));
     const chunks = Array.from({ length: Math.ceil(stream.length / 16) }, (_, at) =>
@@ -99,11 +99,11 @@ describe("frames", () => {
     );
     const startMs = performance.now();
     expect(readAll(reader, chunks)).toHaveLength(1);
-    // 65,536 chunks: a copy of everything so far at each of them would be 34 GB, at 10 GB/s 3.4 s.
+    // Copying the whole buffer for each of 65,536 chunks would move 34 GB, which takes 3.4 s at 10 GB/s.
     expect(performance.now() - startMs).toBeLessThan(1_500);
   });
 
-  it("tell who may be speaking when the length is absurd", () => {
+  it("recognizes HTTP and TLS in an implausible length", () => {
     const messageOf = (bytes: Buffer): string => {
       try {
         readAll(new FrameReader(LIMIT), [bytes]);
@@ -118,17 +118,17 @@ describe("frames", () => {
     expect(messageOf(Buffer.from([0xfe, 0x03, 0x03, 0x00, 0x02]))).not.toContain("bytes read");
   });
 
-  it("never throw anything but a TenureError, whatever the bytes", () => {
+  it("throws only TenureError for arbitrary input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.array(fc.nat(), { maxLength: 5 }), (bytes, at) => {
-        const code = codeOf(() => readAll(new FrameReader(64), cut(Buffer.from(bytes), at)));
+        const code = codeOf(() => readAll(new FrameReader(64), split(Buffer.from(bytes), at)));
         expect([null, "frame_malformed", "frame_too_large"]).toContain(code);
       }),
       { numRuns: 500 },
     );
   });
 
-  it("above the largest are not written", () => {
+  it("refuses to encode a frame above MAX_FRAME_BYTES", () => {
     expect(frameOf("x".repeat(MAX_FRAME_BYTES)).length).toBe(MAX_FRAME_BYTES + 4);
     expect(codeOf(() => frameOf("x".repeat(MAX_FRAME_BYTES + 1)))).toBe("frame_too_large");
   });

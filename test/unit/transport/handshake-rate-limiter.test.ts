@@ -1,17 +1,16 @@
-/** Which TLS handshakes may use the event loop's time, and when. */
 import { pbkdf2Sync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { PEER_HANDSHAKE_BURST_MS, PEER_HANDSHAKE_SHARE } from "../../../src/base/limits.ts";
 import { HandshakeRateLimiter } from "../../../src/transport/handshake-rate-limiter.ts";
 
-const STRANGER = "10.0.0.66";
+const FLOODER = "10.0.0.66";
 const PEER = "10.0.0.1";
 const STEP_MS = 20;
 
 function work(): void {
   const endMs = cpuMs() + STEP_MS;
-  // Mostly without a system call.
+  // Burn CPU with few system calls.
   while (cpuMs() < endMs) pbkdf2Sync("", "", 1_000, 32, "sha256");
 }
 
@@ -20,31 +19,31 @@ function cpuMs(): number {
   return (user + system) / 1_000;
 }
 
-describe("handshakes", () => {
-  it("of strangers take no more than their share, after a burst", async () => {
-    const ration = new HandshakeRateLimiter();
+describe("HandshakeRateLimiter", () => {
+  it("limits unauthenticated handshakes to their share of time after a burst", async () => {
+    const rateLimiter = new HandshakeRateLimiter();
     let steps = 0;
     const startMs = performance.now();
     const startCpuMs = cpuMs();
-    const again = (): void => {
+    const repeat = (): void => {
       work();
       steps += 1;
-      ration.run({ address: STRANGER, work: again });
+      rateLimiter.run({ address: FLOODER, work: repeat });
     };
-    ration.run({ address: STRANGER, work: again });
+    rateLimiter.run({ address: FLOODER, work: repeat });
     await delay(1_500);
     const share = PEER_HANDSHAKE_SHARE * (performance.now() - startMs);
     expect(steps).toBeGreaterThan(1);
     expect(cpuMs() - startCpuMs).toBeLessThan(PEER_HANDSHAKE_BURST_MS + share + 3 * STEP_MS);
   });
 
-  it("leave time for everything else between two steps", async () => {
-    const ration = new HandshakeRateLimiter();
+  it("yields to the event loop between steps", async () => {
+    const rateLimiter = new HandshakeRateLimiter();
     const order: string[] = [];
     const turns = ["first", "second", "third"].map(
       (name) =>
         new Promise<void>((resolve) => {
-          ration.run({ address: STRANGER, work: () => resolve(void order.push(name)) });
+          rateLimiter.run({ address: FLOODER, work: () => resolve(void order.push(name)) });
         }),
     );
     setImmediate(() => order.push("something else"));
@@ -52,25 +51,25 @@ describe("handshakes", () => {
     expect(order.indexOf("something else")).toBe(1);
   });
 
-  it("of an address that has wasted nothing go first, as do those of one where a peer was found", async () => {
-    const ration = new HandshakeRateLimiter();
-    for (const address of [STRANGER, PEER]) ration.run({ address, work });
+  it("runs a refunded address before one that has been charged", async () => {
+    const rateLimiter = new HandshakeRateLimiter();
+    for (const address of [FLOODER, PEER]) rateLimiter.run({ address, work });
     await delay(50);
-    ration.foundPeer(PEER);
+    rateLimiter.refund(PEER);
     const order: string[] = [];
-    ration.run({ address: STRANGER, work });
-    for (const address of [STRANGER, PEER]) ration.run({ address, work: () => order.push(address) });
-    await expect.poll(() => order, { timeout: 10_000 }).toEqual([PEER, STRANGER]);
+    rateLimiter.run({ address: FLOODER, work });
+    for (const address of [FLOODER, PEER]) rateLimiter.run({ address, work: () => order.push(address) });
+    await expect.poll(() => order, { timeout: 10_000 }).toEqual([PEER, FLOODER]);
   });
 
-  it("that are cancelled take no time", async () => {
-    const ration = new HandshakeRateLimiter();
+  it("does not run a cancelled step", async () => {
+    const rateLimiter = new HandshakeRateLimiter();
     const done: string[] = [];
     const cancelled = { address: PEER, work: () => done.push("cancelled") };
-    ration.run({ address: PEER, work: () => undefined });
-    ration.run(cancelled);
-    ration.run({ address: PEER, work: () => done.push("last") });
-    ration.cancel(cancelled);
+    rateLimiter.run({ address: PEER, work: () => undefined });
+    rateLimiter.run(cancelled);
+    rateLimiter.run({ address: PEER, work: () => done.push("last") });
+    rateLimiter.cancel(cancelled);
     await expect.poll(() => done).toEqual(["last"]);
   });
 });

@@ -1,4 +1,4 @@
-/** Certificates and CAs that change under connected peers. */
+/** Tests certificate expiry and rotation while peers are connected. */
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ afterEach(async () => {
   await world.close();
 });
 
-/** Was told that the other's certificate is not accepted, on a new connection. */
+/** Waits until a new connection has been rejected because of a certificate. */
 async function untilRefused(end: Recorder): Promise<void> {
   await end.until(() => end.faults("peer_certificate").length > 0);
 }
@@ -40,8 +40,8 @@ function optionsOf(directory: string): ConnectionOptions {
   return { cert: read("tls.crt"), key: read("tls.key"), ca: read("ca.crt"), minVersion: "TLSv1.3" };
 }
 
-describe("a connection ends", () => {
-  it("with the certificate that it began with, and comes back only with a new one", async () => {
+describe("established TLS connection", () => {
+  it("closes when the certificate expires, and reconnects only after renewal", async () => {
     const notAfter = new Date(Math.ceil(Date.now() / 1_000 + 2) * 1_000);
     const dirOfTwo = await world.tlsDir(ca, { notAfter });
     const { one, two: other } = await world.two(await world.tlsDir(ca), dirOfTwo);
@@ -55,7 +55,7 @@ describe("a connection ends", () => {
     for (const end of [one, other]) await end.until(() => end.of("connected").length === 2);
   });
 
-  it("when its CA is taken out of ca.crt", async () => {
+  it("closes when its CA is removed from ca.crt", async () => {
     const dirOfOne = await world.tlsDir(ca);
     const own = await issue(otherCa, { dnsNames: [SERVICE] });
     await writeTlsDir(dirOfOne, [ca, otherCa], own);
@@ -71,8 +71,8 @@ describe("a connection ends", () => {
   });
 });
 
-describe("rotation", () => {
-  it("uses new files for new connections, and keeps the old ones while the new are unusable", async () => {
+describe("certificate reload", () => {
+  it("uses new files for new connections, and keeps the old ones while the new ones are invalid", async () => {
     const dir = await world.tlsDir(ca, { notAfter: new Date(Date.now() + HOUR_MS) });
     const seen = new Recorder();
     const transport = await world.start(localPeer("app-0", 1), seen, { tlsDir: dir });
@@ -82,12 +82,12 @@ describe("rotation", () => {
     await writeFile(join(dir, "tls.key"), stray.keyPem);
     await seen.untilFault("tls_unusable");
     expect(seen.faults()).toMatchObject([{ peer: dir }]);
-    expect(seen.faults()[0]?.message).toContain("tls.key is the key of no certificate");
+    expect(seen.faults()[0]?.message).toContain("tls.key does not match any certificate");
     expect(transport.certificateNotAfterMs()).toBe(before);
     const good = optionsOf(await world.tlsDir(ca));
     expect(await RawPeer.dialTls(transport.port, good).send(HELLO).next()).toMatchObject({ kind: "welcome" });
 
-    // The CA is replaced: the bundle trusts both, the node's own certificate is the new CA's.
+    // Rotate the CA: the bundle trusts both CAs, and the node's certificate comes from the new one.
     const renewed = await issue(otherCa, { dnsNames: [`*.${SERVICE}`], notAfter: new Date(Date.now() + 3 * HOUR_MS) });
     await writeTlsDir(dir, [ca, otherCa], renewed);
     const other = new Recorder();

@@ -1,4 +1,4 @@
-/** Starting and binding: which addresses work, which do not, and what the error says. */
+/** Tests binding the peer port, and starting and closing the transport. */
 import { connect, createServer, Server } from "node:net";
 import type { AddressInfo } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -20,9 +20,9 @@ afterEach(async () => {
   await world.close();
 });
 
-/** A server whose bind fails for these hosts, as on another machine. */
-class PickyServer extends Server {
-  readonly asked: string[] = [];
+/** A server that fails to bind to certain hosts with the given error codes. */
+class FailingServer extends Server {
+  readonly attemptedHosts: string[] = [];
   readonly #errors: Readonly<Record<string, string>>;
 
   constructor(errors: Readonly<Record<string, string>>) {
@@ -33,7 +33,7 @@ class PickyServer extends Server {
   override listen(...given: unknown[]): this {
     const [options] = given;
     const host = typeof options === "object" && options !== null && "host" in options ? String(options.host) : "";
-    this.asked.push(host);
+    this.attemptedHosts.push(host);
     const code = this.#errors[host];
     if (code === undefined) return super.listen({ host: "127.0.0.1", port: 0 });
     process.nextTick(() => this.emit("error", Object.assign(new Error(code), { code })));
@@ -52,8 +52,8 @@ async function connects(host: string, port: number): Promise<boolean> {
   });
 }
 
-describe("the peer port", () => {
-  it('on "::" takes IPv4, and IPv6 where there is some', async () => {
+describe("peer port", () => {
+  it('listens on IPv4 and, if available, IPv6 for "::"', async () => {
     const transport = world.make({ host: "::" });
     await transport.start(LOCAL, new Recorder());
     expect(transport.port).toBeGreaterThan(0);
@@ -61,45 +61,45 @@ describe("the peer port", () => {
     expect(await connects("::1", transport.port)).toBe(hasIpv6);
   });
 
-  it.each(["EAFNOSUPPORT", "EADDRNOTAVAIL"])('on "::" falls back to IPv4 where there is no IPv6 (%s)', async (code) => {
-    const server = new PickyServer({ "::": code });
+  it.each(["EAFNOSUPPORT", "EADDRNOTAVAIL"])('falls back from "::" to IPv4 on %s', async (code) => {
+    const server = new FailingServer({ "::": code });
     expect(await listen(server, { host: "::", port: 7400 })).toBeGreaterThan(0);
-    expect(server.asked).toEqual(["::", "0.0.0.0"]);
+    expect(server.attemptedHosts).toEqual(["::", "0.0.0.0"]);
     server.close();
   });
 
-  it("does not fall back for another reason, nor from another host", async () => {
-    const inUse = new PickyServer({ "::": "EADDRINUSE" });
+  it("does not fall back for other errors or other hosts", async () => {
+    const inUse = new FailingServer({ "::": "EADDRINUSE" });
     await expect(listen(inUse, { host: "::", port: 7400 })).rejects.toThrow("EADDRINUSE");
-    expect(inUse.asked).toEqual(["::"]);
-    const foreign = new PickyServer({ "10.9.9.9": "EADDRNOTAVAIL" });
+    expect(inUse.attemptedHosts).toEqual(["::"]);
+    const foreign = new FailingServer({ "10.9.9.9": "EADDRNOTAVAIL" });
     await expect(listen(foreign, { host: "10.9.9.9", port: 7400 })).rejects.toThrow("10.9.9.9:7400");
-    expect(foreign.asked).toEqual(["10.9.9.9"]);
+    expect(foreign.attemptedHosts).toEqual(["10.9.9.9"]);
   });
 
-  it("that is in use is named in the message", async () => {
+  it("names the address when it is in use", async () => {
     const holder = createServer();
     await new Promise<void>((resolve) => holder.listen({ host: "127.0.0.1", port: 0 }, resolve));
     const { port } = holder.address() as AddressInfo;
-    const fault: unknown = await world
+    const failure: unknown = await world
       .make({ port })
       .start(LOCAL, new Recorder())
       .catch((error: unknown) => error);
-    expect(fault).toBeInstanceOf(TenureError);
-    expect(fault).toMatchObject({ code: "listen_failed" });
-    expect(String(fault)).toContain(`127.0.0.1:${port}`);
+    expect(failure).toBeInstanceOf(TenureError);
+    expect(failure).toMatchObject({ code: "listen_failed" });
+    expect(String(failure)).toContain(`127.0.0.1:${port}`);
     holder.close();
   });
 });
 
-describe("a transport", () => {
-  it("does not start with certificates that cannot be used", async () => {
+describe("PeerTransport", () => {
+  it("fails to start with unusable certificates", async () => {
     const start = world.make({ tlsDir: "/nowhere" }).start(LOCAL, new Recorder());
     await expect(start).rejects.toMatchObject({ code: "tls_unusable" });
     await expect(start).rejects.toThrow("/nowhere/");
   });
 
-  it("may be told its peers before it starts", async () => {
+  it("accepts setPeers before start", async () => {
     const seen = new Recorder();
     const other = await world.start(localPeer("app-1", 2), new Recorder());
     const transport = world.make();
@@ -108,7 +108,7 @@ describe("a transport", () => {
     await seen.untilConnected("app-1");
   });
 
-  it("that is closed while it starts listens to nobody", async () => {
+  it("does not keep listening if it is closed while starting", async () => {
     const transport = world.make();
     const started = transport.start(LOCAL, new Recorder());
     await transport.close();
@@ -116,14 +116,14 @@ describe("a transport", () => {
     expect(await connects("127.0.0.1", transport.port)).toBe(false);
   });
 
-  it("is closed twice without harm, and before it was started", async () => {
+  it("can be closed twice, or before it is started", async () => {
     const transport = await world.start(LOCAL, new Recorder());
     await Promise.all([transport.close(), transport.close()]);
     await world.make().close();
     expect(await connects("127.0.0.1", transport.port)).toBe(false);
   });
 
-  it("does not take itself for a peer", async () => {
+  it("asserts that the local node is not among its peers", async () => {
     const transport = await world.start(LOCAL, new Recorder());
     expect(() => transport.setPeers([peerAt("app-0", 1)])).toThrow(AssertionError);
   });

@@ -1,4 +1,4 @@
-/** TENURE_TLS_DIR: what is usable, what is not, and what happens when it changes. */
+/** Tests validating and reloading the files in TENURE_TLS_DIR. */
 import { createPrivateKey } from "node:crypto";
 import { mkdtemp, rm, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -31,8 +31,8 @@ afterEach(async () => {
   await rm(dir, { recursive: true });
 });
 
-/** Of the files as they are now. */
-function fault(): TenureError {
+/** Loads the current files and returns the error. */
+function loadError(): TenureError {
   try {
     void new TlsFiles(dir);
   } catch (error) {
@@ -41,63 +41,63 @@ function fault(): TenureError {
   throw new Error("expected a TenureError");
 }
 
-describe("files that cannot be used are named", () => {
+describe("TlsFiles names the unusable file when", () => {
   const empty = "";
   const garbage = "no PEM at all\n";
   const broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 
   it.each([
-    ["tls.crt", "is empty", empty, "tls.crt holds no certificate"],
-    ["tls.crt", "is no PEM", garbage, "tls.crt holds no certificate"],
-    ["tls.crt", "is broken", broken, "tls.crt holds a broken certificate"],
-    ["tls.key", "is empty", empty, "tls.key holds no private key"],
-    ["tls.key", "is no PEM", garbage, "tls.key holds no private key"],
-    ["ca.crt", "is empty", empty, "ca.crt holds no certificate"],
-    ["ca.crt", "is no PEM", garbage, "ca.crt holds no certificate"],
-    ["ca.crt", "is broken", broken, "ca.crt holds a broken certificate"],
+    ["tls.crt", "is empty", empty, "tls.crt contains no certificate"],
+    ["tls.crt", "is not PEM", garbage, "tls.crt contains no certificate"],
+    ["tls.crt", "is corrupt", broken, "tls.crt contains an invalid certificate"],
+    ["tls.key", "is empty", empty, "tls.key contains no private key"],
+    ["tls.key", "is not PEM", garbage, "tls.key contains no private key"],
+    ["ca.crt", "is empty", empty, "ca.crt contains no certificate"],
+    ["ca.crt", "is not PEM", garbage, "ca.crt contains no certificate"],
+    ["ca.crt", "is corrupt", broken, "ca.crt contains an invalid certificate"],
   ])("%s %s", async (file, _what, text, expected) => {
     await writeFile(join(dir, file), text);
-    const { code, message } = fault();
+    const { code, message } = loadError();
     expect(code).toBe("tls_unusable");
     expect(message).toContain(join(dir, expected));
   });
 
   it.each(["tls.crt", "tls.key", "ca.crt"])("%s is missing", async (file) => {
     await unlink(join(dir, file));
-    const { code, message } = fault();
+    const { code, message } = loadError();
     expect(code).toBe("tls_unusable");
     expect(message).toBe(`${join(dir, file)} cannot be read (ENOENT)`);
   });
 
-  it("a key of another certificate", async () => {
+  it("the key belongs to another certificate", async () => {
     await writeFile(join(dir, "tls.key"), other.keyPem);
-    expect(fault().message).toBe(`${join(dir, "tls.key")} is the key of no certificate in tls.crt`);
+    expect(loadError().message).toBe(`${join(dir, "tls.key")} does not match any certificate in tls.crt`);
   });
 
-  it("a key with a passphrase, of either format", async () => {
+  it("the key has a passphrase, in either format", async () => {
     const cipher = { cipher: "aes-256-cbc", passphrase: "secret", format: "pem" } as const;
     const [modern, old] = [createPrivateKey(certificate.keyPem), createPrivateKey(certificate.keyPem)];
     for (const pem of [modern.export({ type: "pkcs8", ...cipher }), old.export({ type: "sec1", ...cipher })]) {
       await writeFile(join(dir, "tls.key"), pem);
-      expect(fault().message).toBe(`${join(dir, "tls.key")} has a passphrase: store the key without one`);
+      expect(loadError().message).toBe(`${join(dir, "tls.key")} has a passphrase: store the key without one`);
     }
   });
 
-  it("a chain that no peer would read", async () => {
+  it("the chain exceeds the size that peers accept", async () => {
     const { certPem, keyPem } = costlyChain(5);
     await writeTlsDir(dir, ca, { certPem, keyPem });
-    expect(fault().message).toMatch(/tls\.crt holds \d+ bytes .*: leave out the root$/);
+    expect(loadError().message).toMatch(/tls\.crt contains \d+ bytes .*: omit the root certificate$/);
   });
 
-  it("one broken certificate in a bundle of good ones", async () => {
+  it("one certificate in a bundle is corrupt", async () => {
     await writeFile(join(dir, "ca.crt"), `${ca.certPem}\n${broken}`);
-    expect(fault().message).toContain("ca.crt holds a broken certificate");
+    expect(loadError().message).toContain("ca.crt contains an invalid certificate");
   });
 });
 
-describe("files in use", () => {
-  /** One look, and what came of it. */
-  function look(files: TlsFiles): string {
+describe("TlsFiles", () => {
+  /** Reloads once and returns the outcome. */
+  function reload(files: TlsFiles): string {
     let result = "same";
     files.reload(
       () => (result = "changed"),
@@ -106,31 +106,31 @@ describe("files in use", () => {
     return result;
   }
 
-  it("tell when the certificate runs out", async () => {
+  it("exposes the certificate's expiry", async () => {
     const notAfter = new Date(Math.ceil(Date.now() / 1_000) * 1_000 + 7_200_000);
     await writeTlsDir(dir, ca, await issue(ca, { ...NAMES, notAfter }));
     expect(new TlsFiles(dir).material.notAfterMs).toBe(notAfter.getTime());
   });
 
-  it("trust all of a bundle", async () => {
+  it("trusts every CA in a bundle", async () => {
     const second = await makeCa();
     await writeTlsDir(dir, [ca, second], certificate);
     expect(new TlsFiles(dir).material.options.ca).toHaveLength(2);
   });
 
-  it("are changed as a whole or not at all, and a fault is reported if it stays", async () => {
+  it("reloads atomically, and reports an error only if it persists", async () => {
     const files = new TlsFiles(dir);
     const first: TlsMaterial = files.material;
-    expect(look(files)).toBe("same");
+    expect(reload(files)).toBe("same");
     await writeFile(join(dir, "tls.crt"), other.certPem);
-    // It may have met the files as they were replaced.
-    expect(look(files)).toBe("same");
-    expect(look(files)).toBe("tls_unusable");
+    // The first failure is not reported, because the files may be in the middle of an update.
+    expect(reload(files)).toBe("same");
+    expect(reload(files)).toBe("tls_unusable");
     expect(files.material).toBe(first);
     await writeFile(join(dir, "tls.key"), other.keyPem);
-    expect(look(files)).toBe("changed");
+    expect(reload(files)).toBe("changed");
     expect(files.material).not.toBe(first);
     expect(files.material.options.cert).toContain(other.certPem);
-    expect(look(files)).toBe("same");
+    expect(reload(files)).toBe("same");
   });
 });

@@ -1,4 +1,4 @@
-/** Mutual TLS between peers: which certificates are accepted, and what each end is told. */
+/** Tests mutual TLS between peers: which certificates are accepted, and which errors each end reports. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions, TlsOptions } from "node:tls";
@@ -31,11 +31,14 @@ afterEach(async () => {
   await world.close();
 });
 
-/** Has been told these faults on a connection that it accepted, and on one that it dialled: those name an address. */
+/** Waits for an error on an inbound and on an outbound connection. Outbound errors start with the address. */
 async function untilBoth(seen: Recorder, accepting: ErrorCode, dialling: ErrorCode): Promise<void> {
-  const isTold = (code: ErrorCode, isDialled: boolean): boolean =>
+  const isReported = (code: ErrorCode, isDialled: boolean): boolean =>
     seen.faults(code).some(({ message }) => message.startsWith("127.0.0.1:") === isDialled);
-  await seen.until(() => isTold(accepting, false) && isTold(dialling, true), "a fault as acceptor and as dialler");
+  await seen.until(
+    () => isReported(accepting, false) && isReported(dialling, true),
+    "a fault as acceptor and as dialler",
+  );
 }
 
 function optionsOf(directory: string): ConnectionOptions & TlsOptions {
@@ -43,7 +46,7 @@ function optionsOf(directory: string): ConnectionOptions & TlsOptions {
   return { cert: read("tls.crt"), key: read("tls.key"), ca: read("ca.crt"), minVersion: "TLSv1.3" };
 }
 
-/** One node with a good certificate, and how to dial it with any other. */
+/** Starts a node with a valid certificate, and returns a function that dials it with any TLS options. */
 async function port(): Promise<{
   readonly seen: Recorder;
   readonly transport: PeerTransport;
@@ -54,7 +57,7 @@ async function port(): Promise<{
   return { seen, transport, dial: (options) => RawPeer.dialTls(transport.port, options) };
 }
 
-describe("a certificate is a peer's when it names", () => {
+describe("a peer certificate is accepted if it names", () => {
   it.each([
     ["every pod of the service", [`*.${SERVICE}`]],
     ["this pod", [`app-1.${SERVICE}`]],
@@ -69,8 +72,8 @@ describe("a certificate is a peer's when it names", () => {
   });
 });
 
-describe("a company's PKI", () => {
-  it("lets in the certificates of the intermediate CA that is alone in ca.crt, and no others", async () => {
+describe("intermediate CA", () => {
+  it("accepts only its own certificates when it is the only CA in ca.crt", async () => {
     const root = await makeCa("company root");
     const [own, foreign] = [await makeCa("peers", {}, root), await makeCa("others", {}, root)];
     const good = await world.two(await world.tlsDir(own), await world.tlsDir(own));
@@ -83,27 +86,27 @@ describe("a company's PKI", () => {
     expect([...bad.one.of("connected"), ...bad.two.of("connected")]).toEqual([]);
   });
 
-  it("may have its intermediate CA anywhere in tls.crt; without it, both ends say so", async () => {
+  it("may appear anywhere in tls.crt, and is reported as missing otherwise", async () => {
     const root = await makeCa("company root");
     const issuer = await makeCa("peers", {}, root);
-    const [whole, alone] = [await world.tlsDir(issuer, {}, root), await world.tlsDir(issuer, {}, root)];
-    const own = readFileSync(join(whole, "tls.crt"), "utf8");
-    writeFileSync(join(whole, "tls.crt"), `${issuer.certPem}\n${own}`);
-    const good = await world.two(whole, whole);
+    const [withChain, leafOnly] = [await world.tlsDir(issuer, {}, root), await world.tlsDir(issuer, {}, root)];
+    const own = readFileSync(join(withChain, "tls.crt"), "utf8");
+    writeFileSync(join(withChain, "tls.crt"), `${issuer.certPem}\n${own}`);
+    const good = await world.two(withChain, withChain);
     await good.one.untilConnected("app-1");
-    const bad = await world.two(whole, alone);
+    const bad = await world.two(withChain, leafOnly);
     await untilBoth(bad.one, "peer_certificate", "peer_certificate");
-    for (const { message } of bad.one.faults()) expect(message).toContain("lacks an intermediate one");
+    for (const { message } of bad.one.faults()) expect(message).toContain("lacks an intermediate CA");
   });
 });
 
-describe("a certificate is not a peer's, and both ends say so, when it", () => {
+describe("a peer certificate is rejected and reported if it", () => {
   const bad: readonly (readonly [string, Partial<IssueOptions>, string])[] = [
     ["names another pod", { dnsNames: [`app-2.${SERVICE}`] }, `app-2.${SERVICE}`],
     ["names another service", { dnsNames: ["*.other.default.svc.cluster.local"] }, "other"],
     ["covers the service by a wildcard above it", { dnsNames: ["*.default.svc.cluster.local"] }, "*.default"],
     ["names a pod below this pod", { dnsNames: [`x.app-1.${SERVICE}`] }, "x.app-1"],
-    ["has the name in its CN only", { dnsNames: [], commonName: `app-1.${SERVICE}` }, "nobody"],
+    ["has the name in its CN only", { dnsNames: [], commonName: `app-1.${SERVICE}` }, "names are missing"],
     ["has the name in its CN, and another name", { dnsNames: ["x.test"], commonName: `app-1.${SERVICE}` }, "x.test"],
     ["has expired", { notAfter: new Date(Date.now() - HOUR_MS / 2) }, "cert has expired"],
     ["is not valid yet", { notBefore: new Date(Date.now() + HOUR_MS / 2) }, "cert not yet valid"],
@@ -130,7 +133,7 @@ describe("a certificate is not a peer's, and both ends say so, when it", () => {
     expect(sides.two.of("connected")).toEqual([]);
   });
 
-  it("is not for clients", async () => {
+  it("lacks the clientAuth usage", async () => {
     const { seen, dial } = await port();
     const peer = dial(optionsOf(await world.tlsDir(ca, { clientAuth: false }))).send(HELLO);
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_certificate" });
@@ -138,12 +141,12 @@ describe("a certificate is not a peer's, and both ends say so, when it", () => {
     expect(seen.faults()[0]?.message).toContain("clientAuth");
   });
 
-  it("is not there", async () => {
+  it("is missing", async () => {
     const { seen, dial } = await port();
     const { ca: trusted } = optionsOf(await world.tlsDir(ca));
     const peer = dial({ ca: trusted, minVersion: "TLSv1.3" }).send(HELLO, { kind: "joinRequest" });
-    // Nothing of who refuses.
-    const message = "the certificate is not a peer's: none was presented";
+    // The refusal must not identify the sender.
+    const message = "invalid peer certificate: none was presented";
     expect(await peer.next()).toStrictEqual({ kind: "refusal", code: "peer_certificate", message });
     await peer.closed;
     await seen.untilFault("peer_certificate");
@@ -152,7 +155,7 @@ describe("a certificate is not a peer's, and both ends say so, when it", () => {
     expect(seen.messages()).toEqual([]);
   });
 
-  it("is another pod's, though both are peers", async () => {
+  it("belongs to another pod of the same service", async () => {
     const { seen, dial } = await port();
     const peer = dial(optionsOf(await world.tlsDir(ca, { dnsNames: [`app-2.${SERVICE}`] }))).send(HELLO);
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_certificate" });
@@ -161,8 +164,8 @@ describe("a certificate is not a peer's, and both ends say so, when it", () => {
   });
 });
 
-describe("a connection", () => {
-  it("is never a resumed one", async () => {
+describe("TLS connection", () => {
+  it("never resumes a session", async () => {
     const { dial } = await port();
     const options = optionsOf(await world.tlsDir(ca));
     const first = dial(options);
@@ -174,36 +177,36 @@ describe("a connection", () => {
     expect(again.socket instanceof TLSSocket && again.socket.isSessionReused()).toBe(false);
   });
 
-  it("speaks TLS 1.3 and nothing older", async () => {
+  it("requires TLS 1.3", async () => {
     const { seen, dial } = await port();
     const peer = dial({ ...optionsOf(await world.tlsDir(ca)), minVersion: "TLSv1.2", maxVersion: "TLSv1.2" });
     expect(await peer.closed).toMatchObject({ code: "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION" });
     await seen.untilFault("peer_protocol");
   });
 
-  it("is refused by a dialler when the acceptor shows no peer's certificate, before it is told who dials", async () => {
-    const stranger = await rawListener(optionsOf(await world.tlsDir(otherCa)));
+  it("is aborted before the hello if the acceptor's certificate is untrusted", async () => {
+    const untrusted = await rawListener(optionsOf(await world.tlsDir(otherCa)));
     const seen = new Recorder();
     const transport = await world.start(localPeer("app-0", 1), seen, { tlsDir: await world.tlsDir(ca) });
-    transport.setPeers([peerAt("app-1", 2, `127.0.0.1:${stranger.port}`)]);
+    transport.setPeers([peerAt("app-1", 2, `127.0.0.1:${untrusted.port}`)]);
     await seen.untilFault("peer_certificate");
     expect(seen.faults()[0]?.peer).toBe("app-1");
     expect(seen.faults()[0]?.message).toContain("another CA");
-    expect(stranger.accepted()).toBe(0);
-    await stranger.close();
+    expect(untrusted.accepted()).toBe(0);
+    await untrusted.close();
   });
 
-  it("between TLS and plain TCP fails with words that help, at both ends and either way", async () => {
+  it("reports helpful errors at both ends when only one uses TLS", async () => {
     const sides = await world.two(await world.tlsDir(ca), null);
     await untilBoth(sides.one, "peer_protocol", "peer_protocol");
-    // A later attempt may be cut before TLS has seen what came.
-    for (const { message } of sides.one.faults("peer_protocol")) expect(message).toContain("does not speak TLS");
+    // A later attempt may be closed before TLS has processed any data, so only these errors are checked.
+    for (const { message } of sides.one.faults("peer_protocol")) expect(message).toContain("does not use TLS");
     await untilBoth(sides.two, "frame_too_large", "peer_unreachable");
     expect(sides.two.faults("frame_too_large")[0]?.message).toContain("look like TLS");
-    expect(sides.two.faults("peer_unreachable")[0]?.message).toContain("does it want TLS?");
+    expect(sides.two.faults("peer_unreachable")[0]?.message).toContain("it may require TLS");
   });
 
-  it("of a plain client with nonsense is closed, and the port goes on", async () => {
+  it("closes on garbage from a plaintext client, and the port keeps working", async () => {
     const { seen, transport, dial } = await port();
     const options = optionsOf(await world.tlsDir(ca));
     for (const bytes of ["GET / HTTP/1.1\r\n\r\n", "\0\0\0\x05hello", "\x16\x03\x01\0\x05hello"]) {
@@ -213,7 +216,7 @@ describe("a connection", () => {
     expect(await dial(options).send(HELLO).next()).toMatchObject({ kind: "welcome" });
   });
 
-  it("of a probe that opens and closes the port is no fault; one that breaks off TLS is", async () => {
+  it("reports an aborted TLS handshake, but not a TCP health check", async () => {
     const { seen, transport, dial } = await port();
     const probe = RawPeer.dial(transport.port);
     probe.socket.once("connect", () => probe.socket.end());
@@ -231,32 +234,32 @@ describe("a connection", () => {
     expect(seen.faults()[0]?.message).toContain("may not accept this node's certificate");
   });
 
-  it("is closed before a long chain of certificates is checked, either way", async () => {
+  it("closes before verifying an oversized certificate chain, in both directions", async () => {
     const { seen, dial } = await port();
     const { certPem: cert, keyPem: key } = costlyChain(70);
     const before = process.threadCpuUsage();
     await dial({ cert, key, rejectUnauthorized: false }).closed;
     await seen.untilFault("peer_certificate");
     expect(seen.faults()).toMatchObject([{ peer: "127.0.0.1" }]);
-    expect(seen.faults()[0]?.message).toContain("too long a chain");
+    expect(seen.faults()[0]?.message).toContain("chain too long");
 
     const listener = await rawListener({ cert, key });
     const other = new Recorder();
     const dialler = await world.start(localPeer("app-1", 2), other, { tlsDir: await world.tlsDir(ca) });
     dialler.setPeers([peerAt("app-0", 1, `127.0.0.1:${listener.port}`)]);
     await other.untilFault("peer_certificate");
-    expect(other.faults()[0]?.message).toContain("too long a chain");
+    expect(other.faults()[0]?.message).toContain("chain too long");
     await listener.close();
     const { user } = process.threadCpuUsage(before);
     expect(user).toBeLessThan(250_000);
   });
 
-  it("that never begins TLS takes no peer's place", async () => {
+  it("admits a peer while many clients never start TLS", async () => {
     const { seen, transport, dial } = await port();
     const options = optionsOf(await world.tlsDir(ca));
-    const strangers = Array.from({ length: 2 * MAX_PEER_PENDING }, () => RawPeer.dial(transport.port));
+    const clients = Array.from({ length: 2 * MAX_PEER_PENDING }, () => RawPeer.dial(transport.port));
     await seen.untilFault("peer_too_many");
     expect(await dial(options).send(HELLO).next()).toMatchObject({ kind: "welcome" });
-    for (const { socket } of strangers) socket.destroy();
+    for (const { socket } of clients) socket.destroy();
   });
 });

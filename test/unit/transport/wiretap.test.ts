@@ -1,4 +1,4 @@
-/** An attacker on the wire between two peers: a recording is useless, and a change breaks the connection. */
+/** Tests the TLS handshake through a local relay that replays or corrupts the traffic. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -17,8 +17,8 @@ afterEach(async () => {
   relay.close();
 });
 
-/** app-0 dials app-1 through a relay, which hands on what `tap` makes of each part, with its connection's number. */
-async function tapped(tap: (part: Buffer, nth: number) => Buffer): Promise<{
+/** Connects app-0 to app-1 through a relay. `tap` transforms each chunk, and also receives the connection's number. */
+async function tapped(tap: (chunk: Buffer, nth: number) => Buffer): Promise<{
   readonly dialler: Recorder;
   readonly acceptor: Recorder;
   readonly port: number;
@@ -30,7 +30,7 @@ async function tapped(tap: (part: Buffer, nth: number) => Buffer): Promise<{
     const nth = (count += 1);
     const far = connect({ host: "127.0.0.1", port });
     for (const socket of [near, far]) socket.on("error", () => undefined);
-    near.on("data", (part: Buffer) => far.write(tap(part, nth)));
+    near.on("data", (chunk: Buffer) => far.write(tap(chunk, nth)));
     near.on("close", () => far.destroy());
     far.pipe(near);
   });
@@ -41,32 +41,32 @@ async function tapped(tap: (part: Buffer, nth: number) => Buffer): Promise<{
   return { dialler, acceptor, port };
 }
 
-describe("a handshake", () => {
-  it("that was recorded opens no other connection", async () => {
+describe("TLS handshake", () => {
+  it("cannot be replayed", async () => {
     const recorded: Buffer[] = [];
-    const { dialler, acceptor, port } = await tapped((part) => {
-      recorded.push(part);
-      return part;
+    const { dialler, acceptor, port } = await tapped((chunk) => {
+      recorded.push(chunk);
+      return chunk;
     });
     await dialler.untilConnected("app-1");
     const again = RawPeer.dial(port);
-    for (const part of recorded) again.bytes(part);
+    for (const chunk of recorded) again.bytes(chunk);
     await again.closed;
     await acceptor.until(() => acceptor.faults().length > 0);
     expect(acceptor.faults()).toMatchObject([{ code: "peer_unreachable", peer: "127.0.0.1" }]);
     expect(dialler.of("disconnected")).toEqual([]);
   });
 
-  // In the client's random, its key share, and behind its first flight of some 1.6 KB.
+  // The offsets are in the client random, in the key share, and after the first flight of about 1.6 KB.
   it.each([20, 700, 1_700, 2_100])(
-    "with byte %i changed fails at both ends, and the next one works",
+    "fails at both ends if byte %i is corrupted, and succeeds on the next attempt",
     async (position) => {
       let passed = 0;
-      const { dialler, acceptor } = await tapped((part, nth) => {
-        const changed = Buffer.from(part);
+      const { dialler, acceptor } = await tapped((chunk, nth) => {
+        const changed = Buffer.from(chunk);
         const index = position - passed;
-        if (nth === 1 && index >= 0 && index < part.length) changed.writeUInt8(changed.readUInt8(index) ^ 1, index);
-        if (nth === 1) passed += part.length;
+        if (nth === 1 && index >= 0 && index < chunk.length) changed.writeUInt8(changed.readUInt8(index) ^ 1, index);
+        if (nth === 1) passed += chunk.length;
         return changed;
       });
       await dialler.untilConnected("app-1");

@@ -1,9 +1,9 @@
-/** A port on loopback that behaves like a dead host: a connection to it neither succeeds nor fails. */
+/** A loopback port that behaves like a dead host: connection attempts neither succeed nor fail. */
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 
-/** Listens with the shortest queue, then stops, so that the queue stays full. */
+/** Listens with a minimal backlog and then blocks, so that the accept queue is never drained. */
 const STUCK = `
   const { workerData, parentPort } = require("node:worker_threads");
   const server = require("node:net").createServer();

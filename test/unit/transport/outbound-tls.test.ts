@@ -1,4 +1,4 @@
-/** A TLS connection that is given up during its handshake is not reported as a bad certificate. */
+/** Tests that closing a connection during the TLS handshake is not reported as a certificate error. */
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -15,46 +15,46 @@ afterEach(async () => {
   await world.close();
 });
 
-/** Passes everything on to `port`, in both directions; `begun` is told before the first byte is. */
-async function relayTo(port: () => number, begun: () => void): Promise<number> {
+/** Relays both directions to `port`. Calls `started` before it forwards the first byte. */
+async function relayTo(port: () => number, started: () => void): Promise<number> {
   relay = createServer({ allowHalfOpen: true }, (near) => {
     const far = connect({ host: "127.0.0.1", port: port(), allowHalfOpen: true });
     for (const socket of [near, far]) socket.on("error", () => undefined);
-    near.once("data", begun);
+    near.once("data", started);
     near.pipe(far).pipe(near);
   });
   await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve));
   return (relay.address() as AddressInfo).port;
 }
 
-describe("TLS that has begun", () => {
-  it("is finished by a node that changes meanwhile, and both ends connect as if nothing had been", async () => {
+describe("TLS handshake in progress", () => {
+  it("completes before reconnecting when the local identity changes, so neither end reports an error", async () => {
     const [one, two] = [new Recorder(), new Recorder()];
     const local = localPeer("app-0", 1, { groupId: null });
     const acceptor = await world.start(localPeer("app-1", 2), two);
     const dialler = await world.start(local, one);
-    let begun = 0;
+    let started = 0;
     const port = await relayTo(
       () => acceptor.port,
       () => {
-        begun += 1;
-        if (begun === 1) dialler.setLocal(localPeer("app-0", 1));
+        started += 1;
+        if (started === 1) dialler.setLocal(localPeer("app-0", 1));
       },
     );
     dialler.setPeers([peerAt("app-1", 2, `127.0.0.1:${port}`)]);
     await one.untilConnected("app-1");
-    expect(begun).toBe(2);
+    expect(started).toBe(2);
     await dialler.close();
-    // Whatever the acceptor has to say of the first connection it has said when both are closed.
+    // Once both ends have closed, any error about the first connection would have been reported.
     await acceptor.close();
     expect(two.events).toEqual([]);
     expect(one.events.map(({ kind }) => kind)).toEqual(["connected"]);
   });
 
-  it("with a peer that hangs does not delay the end of the node", async () => {
+  it("does not delay shutdown when the peer hangs", async () => {
     const one = new Recorder();
     const dialler = await world.start(localPeer("app-0", 1), one);
-    const heard = new Promise<void>((resolve) => {
+    const received = new Promise<void>((resolve) => {
       relay = createServer((socket) => {
         socket.on("error", () => undefined);
         socket.once("data", () => resolve());
@@ -62,7 +62,7 @@ describe("TLS that has begun", () => {
     });
     await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve));
     dialler.setPeers([peerAt("app-1", 2, `127.0.0.1:${(relay.address() as AddressInfo).port}`)]);
-    await heard;
+    await received;
     await dialler.close();
     expect(one.events).toEqual([]);
   });

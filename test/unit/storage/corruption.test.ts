@@ -1,4 +1,4 @@
-/** Damaged files: the load ends with `storage_corrupt`, and never returns less than was acknowledged. */
+/** Tests that loading a corrupt WAL fails with `storage_corrupt`, and never returns less than was acknowledged. */
 import fc from "fast-check";
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
@@ -24,7 +24,7 @@ function flipped(bytes: Buffer, bit: number): Buffer {
   return copy;
 }
 
-/** What a load says of these bytes, quick enough for every bit. */
+/** Whether the scan reports corruption. This is faster than a full load, so it can run for every bit. */
 function isDamaged(wal: Buffer): boolean {
   try {
     scanWal(wal, "/data/wal");
@@ -34,8 +34,8 @@ function isDamaged(wal: Buffer): boolean {
   }
 }
 
-describe("damage", () => {
-  it.each([7, LIFE.length])("to any single bit ends the load (a life of %i calls)", async (calls) => {
+describe("WAL corruption", () => {
+  it.each([7, LIFE.length])("detects any single flipped bit after %i calls", async (calls) => {
     const contents = await contentsAfter(LIFE.slice(0, calls));
     const bytes = bytesOf(contents, "wal");
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
@@ -43,7 +43,7 @@ describe("damage", () => {
     }
   });
 
-  it("to any bits of any life ends the load, or changes nothing", async () => {
+  it("detects random bit flips, unless they cancel out", async () => {
     const damage = fc.record({
       moves: fc.array(anyMove, { maxLength: 8 }),
       bits: fc.array(fc.nat(), { minLength: 1, maxLength: 3 }),
@@ -62,13 +62,13 @@ describe("damage", () => {
     );
   });
 
-  it("is a record in another record's place, or twice", async () => {
+  it("detects a duplicated or misplaced record", async () => {
     const { contents, wal, ends } = await longLog();
     const last = wal.subarray(ends.at(-2), ends.at(-1));
     await expect(load(withFile(contents, "wal", Buffer.concat([wal, last])))).rejects.toMatchObject(corruptAt("wal"));
   });
 
-  it("is a run of zeros that does not begin where a write could have ended", async () => {
+  it("detects trailing zeros that do not start at a sector boundary", async () => {
     const { contents, wal, ends } = await longLog();
     const start = ends.at(-2) ?? 0;
     for (let from = start + RECORD_HEADER_BYTES + 1; from < wal.length; from += 1) {
@@ -78,7 +78,7 @@ describe("damage", () => {
     }
   });
 
-  it("is a record that ends with a sector and fails its checksum: there are no zeros", async () => {
+  it("detects a bad checksum in a record that ends exactly at a sector boundary", async () => {
     const contents = await contentsAfter(LIFE.slice(0, 3));
     const base = bytesOf(contents, "wal");
     const record = recordOfLength(1024 - base.length, base.length);
@@ -91,7 +91,7 @@ describe("damage", () => {
     }
   });
 
-  it("is anything missing from what was there when the file got its name", async () => {
+  it("detects truncation or zeros within the sealed part", async () => {
     const batch = { hardState: hardState(1), entries: [noop(1, 1), noop(2, 1), noop(3, 1)] };
     const cut: StorageCall = { kind: "saveSnapshot", snapshot: snapshotAt(1, 1) };
     const contents = await contentsAfter([...FOUNDED, appendOf(batch), cut]);
@@ -105,7 +105,7 @@ describe("damage", () => {
     }
   });
 
-  it("is a run of zeros with anything behind it", async () => {
+  it("detects zeros that are followed by data", async () => {
     const { contents, wal, ends } = await longLog();
     const [, , start = 0, end = 0] = ends;
     const hole = Buffer.from(wal).fill(0, start, end);
@@ -114,31 +114,31 @@ describe("damage", () => {
 
   it.each([
     ["a gap in the log", { entries: [noop(9, 2)] }, "entry 9 follows entry 7"],
-    ["a term that falls", { entries: [noop(8, 1)] }, "the term falls from 2 to 1"],
-    ["an entry of a term to come", { entries: [noop(8, 9)] }, "newer than the term 2"],
+    ["a decreasing term", { entries: [noop(8, 1)] }, "the term decreases from 2 to 1"],
+    ["an entry of a future term", { entries: [noop(8, 9)] }, "newer than the term 2"],
     ["a vote that changes", { hardState: hardState(2, 2, 2500.5), entries: [] }, "the vote of term 2 changes"],
     ["a smaller promise", { hardState: hardState(3, 2, 1), entries: [] }, "the largest promise shrinks"],
-    ["a cut below any log", { truncateAfter: -1, entries: [] }, "truncateAfter"],
-    ["a cut beyond the end", { truncateAfter: 8, entries: [] }, "cut off after 8"],
+    ["a negative truncation index", { truncateAfter: -1, entries: [] }, "truncateAfter"],
+    ["truncation beyond the end", { truncateAfter: 8, entries: [] }, "cannot be truncated after 8"],
     ["an unknown kind of entry", { entries: [{ ...noop(8, 2), kind: "lock" }] }, "a kind that this version"],
     [
-      "a member id that is none",
+      "a malformed member ID",
       { hardState: { term: 3, votedFor: "app-1", largestPromiseMs: 2500.5 }, entries: [] },
       "votedFor",
     ],
-    ["no batch at all", 7, "Object"],
-  ])("is a record with right checksums that does not make sense: %s", async (_case, payload, fact) => {
+    ["a payload that is not an object", 7, "Object"],
+  ])("detects an invalid record with valid checksums: %s", async (_case, payload, problem) => {
     const { contents, wal } = await longLog();
     const added = Buffer.concat([wal, encodeRecord(payload, wal.length)]);
     const outcome = load(withFile(contents, "wal", added));
     await expect(outcome).rejects.toMatchObject(corruptAt(`wal, byte ${wal.length}`));
-    await expect(outcome).rejects.toThrow(fact);
+    await expect(outcome).rejects.toThrow(problem);
   });
 
-  it("is a record above the limit, even if its checksum is right", async () => {
+  it("detects an oversized record with a valid header checksum", async () => {
     const { contents, wal } = await longLog();
     const giant = encodeRecord("x".repeat(MAX_WAL_RECORD_BYTES - 2), wal.length);
-    // The same header rule, on a length that no writer may use.
+    // Compute the header checksum by hand, because the encoder rejects this length.
     const covered = Buffer.alloc(16);
     covered.writeBigUInt64BE(BigInt(wal.length), 0);
     covered.writeUInt32BE(MAX_WAL_RECORD_BYTES + 1, 8);

@@ -1,4 +1,4 @@
-/** One real node, app-0, that dials app-1 at ports that a test answers by hand. */
+/** A fixture with one real transport, app-0, which dials app-1 at ports where the test scripts the responses. */
 import { hostPort } from "../../../../src/base/host-port.ts";
 import type { PeerAddress } from "../../../../src/ports/discovery.ts";
 import type { Member } from "../../../../src/raft/entry.ts";
@@ -11,37 +11,37 @@ import { SocketWorld } from "../../../support/transport-world.ts";
 export const APP_0 = localPeer("app-0", 1);
 export const APP_1 = peerAt("app-1", 2);
 
-/** What app-1 answers to the hello of app-0. */
+/** The response of app-1 to the hello of app-0. */
 export const WELCOME = { ...HELLO, kind: "welcome" } as const;
 
 export const at = (port: number): PeerAddress => ({ host: "127.0.0.1", port });
 
-/** Incarnations of app-1, one for each address; the first of them for none. */
+/** Returns one incarnation of app-1 per address, or a single one without an address if the list is empty. */
 export function membersAt(addresses: readonly PeerAddress[]): readonly Member[] {
   if (addresses.length === 0) return [{ id: APP_1.id, name: APP_1.name }];
   return addresses.map((address, index) => peerAt("app-1", 2 + index, hostPort(address)));
 }
 
-export class DiallingBench {
+export class DiallerFixture {
   readonly world = new SocketWorld(null);
   readonly seen = new Recorder();
-  /** The random numbers of app-0. */
+  /** The value that app-0 receives from its random source. */
   random = 0.5;
-  /** How many random numbers were drawn: one for each wait. */
-  waits = 0;
+  /** The number of random values drawn, which equals the number of backoffs. */
+  backoffs = 0;
   readonly #listeners: RawListener[] = [];
 
   async listener(port = 0, host = "127.0.0.1"): Promise<RawListener> {
-    const made = await rawListener(null, port, host);
-    this.#listeners.push(made);
-    return made;
+    const listener = await rawListener(null, port, host);
+    this.#listeners.push(listener);
+    return listener;
   }
 
-  /** Starts app-0, which looks for app-1 at these addresses, in this order. */
+  /** Starts app-0, which dials app-1 at these addresses in order. */
   async dial(addresses: readonly PeerAddress[]): Promise<PeerTransport> {
     const transport = await this.world.start(APP_0, this.seen, {
       random: () => {
-        this.waits += 1;
+        this.backoffs += 1;
         return this.random;
       },
     });
@@ -49,7 +49,7 @@ export class DiallingBench {
     return transport;
   }
 
-  /** Answers the next connection to this port, once it has said its hello. */
+  /** Accepts the next connection, waits for its hello and responds. */
   async welcome(listener: RawListener, welcome: object = WELCOME): Promise<RawPeer> {
     const peer = await listener.next();
     await peer.next();

@@ -1,24 +1,24 @@
-/** docs/internals/peer-protocol.md says what the code does: every kind, code and number. */
+/** Checks that docs/internals/peer-protocol.md matches the message kinds, codes and limits in the code. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import * as limits from "../../../src/base/limits.ts";
 import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { PROTOCOL, REFUSAL_CODES } from "../../../src/transport/wire.ts";
 
-/** Paragraphs as one line each. */
+/** The page, with each paragraph joined into one line. */
 const page = readFileSync(new URL("../../../docs/internals/peer-protocol.md", import.meta.url), "utf8").replaceAll(
   /\n(?![\n|])/gu,
   " ",
 );
 const number = (value: number): string => value.toLocaleString("en-US");
 
-describe("the page of the peer protocol", () => {
+describe("peer protocol documentation", () => {
   it("has a row for every message", () => {
     const rows = [...page.matchAll(/^\| `([a-zA-Z]+)` \|/gm)].map(([, kind]) => kind);
     for (const kind of Object.keys(MESSAGE_SCHEMAS)) expect(rows).toContain(kind);
   });
 
-  it("names every code of a refusal, and the version", () => {
+  it("lists every refusal code and the protocol version", () => {
     for (const code of REFUSAL_CODES) expect(page).toContain(`\`${code}\``);
     expect(page).toContain(`This is protocol ${PROTOCOL}.`);
   });
@@ -40,7 +40,7 @@ describe("the page of the peer protocol", () => {
     ["MAX_PEER_QUEUE_BYTES", `more than ${limits.MAX_PEER_QUEUE_BYTES / 2 ** 20} MiB`],
     ["TLS_RELOAD_INTERVAL_MS", `every ${limits.TLS_RELOAD_INTERVAL_MS / 1_000} s,`],
     ["MAX_APPEND_ENTRIES", `\`entries\` (up to ${limits.MAX_APPEND_ENTRIES})`],
-    ["PEER_QUESTION_TIMEOUT_MS", `within ${limits.PROBE_TIMEOUT_MS / 1_000} s`],
+    ["PROBE_TIMEOUT_MS", `within ${limits.PROBE_TIMEOUT_MS / 1_000} s`],
     ["MAX_MEMBERS", `${limits.MAX_MEMBERS} distinct members in total`],
     ["MAX_LOCK_ROWS", `up to ${limits.MAX_LOCK_ROWS} rows`],
     ["MAX_LOCK_NAME_BYTES", `1 to ${limits.MAX_LOCK_NAME_BYTES} bytes`],
@@ -50,7 +50,7 @@ describe("the page of the peer protocol", () => {
     ["MAX_APPEND_CHARACTERS", `one append are limited to ${limits.MAX_APPEND_CHARACTERS / 2 ** 10} KiB of text`],
     ["MAX_VERSION_LENGTH", `up to ${limits.MAX_VERSION_LENGTH} characters`],
     ["MAX_NAME_LENGTH", `up to ${limits.MAX_NAME_LENGTH} characters`],
-  ])("has the number of %s", (_name, text) => {
+  ])("states the value of %s", (_name, text) => {
     expect(page).toContain(text);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * The largest message of each kind passes the codec and fits a frame; a longer list is refused. So no message of the
- * protocol is ever too large to be sent.
+ * Tests that the largest valid message of each kind fits in a frame, and that the codec rejects longer lists. Together,
+ * these ensure that no valid message is too large to send.
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
@@ -29,11 +29,11 @@ import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 
-const MOST = Number.MAX_SAFE_INTEGER;
+const MAX = Number.MAX_SAFE_INTEGER;
 const GROUP = "f".repeat(32);
-const [TERM, INDEX] = [term(MOST), logIndex(MOST)];
-/** As long as a double is written: 17 digits of it, a sign and an exponent. */
-const LONGEST_SPAN_MS = MAX_LEASE_DURATION_MS - 0.123_456_789_012_3;
+const [TERM, INDEX] = [term(MAX), logIndex(MAX)];
+/** A duration whose JSON form has as many digits as possible. */
+const LONGEST_DURATION_MS = MAX_LEASE_DURATION_MS - 0.123_456_789_012_3;
 
 const memberAt = (at: number): Member => {
   const end = String(at);
@@ -61,10 +61,10 @@ function coreSnapshot(sizes: Sizes = {}): CoreSnapshot {
     configuration: configurationOf(voters, learners),
     removed: membersOf(removed, 1_000).map(({ id }) => id),
     lock: Array.from({ length: tenures }, (_, at) => ({
-      claim: logIndex(MOST - at),
+      claim: logIndex(MAX - at),
       term: TERM,
       holder: memberAt(at),
-      token: fencingToken(MOST - at),
+      token: fencingToken(MAX - at),
       released: false,
     })),
   };
@@ -77,95 +77,95 @@ const snapshot = (sizes: Sizes = {}): Snapshot => ({
 });
 
 function append(entries: readonly Entry[]): PeerMessage {
-  const prevIndex = logIndex(MOST - MAX_APPEND_ENTRIES - 1);
-  const common = { term: TERM, round: MOST, prevTerm: TERM, commitIndex: INDEX, leaseDurationMs: LONGEST_SPAN_MS };
+  const prevIndex = logIndex(MAX - MAX_APPEND_ENTRIES - 1);
+  const common = { term: TERM, round: MAX, prevTerm: TERM, commitIndex: INDEX, leaseDurationMs: LONGEST_DURATION_MS };
   return { kind: "appendRequest", ...common, prevIndex, entries, holding: INDEX };
 }
 
-const entryAt = (at: number) => ({ index: logIndex(MOST - MAX_APPEND_ENTRIES + at), term: TERM });
+const entryAt = (at: number) => ({ index: logIndex(MAX - MAX_APPEND_ENTRIES + at), term: TERM });
 const noops = (count: number): readonly Entry[] =>
   Array.from({ length: count }, (_, at) => ({ kind: "noop", ...entryAt(at) }));
 
 function install(sizes: Sizes = {}): PeerMessage {
-  const common = { term: TERM, round: MOST, leaseDurationMs: LONGEST_SPAN_MS, holding: INDEX };
+  const common = { term: TERM, round: MAX, leaseDurationMs: LONGEST_DURATION_MS, holding: INDEX };
   return { kind: "installSnapshot", ...common, snapshot: coreSnapshot(sizes) };
 }
 
-/** Each character takes two in JSON. */
+/** The names consist of quotes, which double in length when escaped in JSON. */
 const lockNames = (): string[] =>
   Array.from({ length: MAX_LOCK_ROWS }, (_, at) => String(at).padStart(MAX_LOCK_NAME_BYTES, '"'));
 
-const LONGEST_WORD = { life: MOST, at: holderMs(-Number.MAX_VALUE) };
+const LONGEST_TIMESTAMP = { life: MAX, at: holderMs(-Number.MAX_VALUE) };
 
 const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
-  preVoteRequest: { kind: "preVoteRequest", term: TERM, lastIndex: INDEX, lastTerm: TERM, priority: -MOST },
+  preVoteRequest: { kind: "preVoteRequest", term: TERM, lastIndex: INDEX, lastTerm: TERM, priority: -MAX },
   preVoteReply: { kind: "preVoteReply", term: TERM, granted: false },
   voteRequest: { kind: "voteRequest", term: TERM, lastIndex: INDEX, lastTerm: TERM },
-  voteReply: { kind: "voteReply", term: TERM, granted: false, remainingMs: LONGEST_SPAN_MS },
-  // As full as a leader makes it: it stops at MAX_APPEND_CHARACTERS, below.
+  voteReply: { kind: "voteReply", term: TERM, granted: false, remainingMs: LONGEST_DURATION_MS },
+  // A leader also stops adding entries at MAX_APPEND_CHARACTERS, which a separate test covers.
   appendRequest: append(
     Array.from({ length: MAX_APPEND_ENTRIES }, (_, at) => ({ kind: "claim", ...entryAt(at), holder: memberAt(at) })),
   ),
   appendReply: {
     kind: "appendReply",
     term: TERM,
-    round: MOST,
+    round: MAX,
     accepted: false,
     matchIndex: INDEX,
     eligible: false,
     asking: false,
-    priority: -MOST,
+    priority: -MAX,
     leaving: false,
-    groupLeaseLeftMs: LONGEST_SPAN_MS,
-    word: LONGEST_WORD,
+    groupLeaseLeftMs: LONGEST_DURATION_MS,
+    word: LONGEST_TIMESTAMP,
   },
   installSnapshot: install(),
   handover: {
     kind: "handover",
     term: TERM,
-    round: MOST,
+    round: MAX,
     lastIndex: INDEX,
-    leaseLeftMs: LONGEST_SPAN_MS,
-    word: LONGEST_WORD,
+    leaseLeftMs: LONGEST_DURATION_MS,
+    word: LONGEST_TIMESTAMP,
   },
   lockAsk: {
     kind: "lockAsk",
     term: TERM,
-    round: MOST,
-    heard: MOST,
-    word: LONGEST_WORD,
-    promisedMs: LONGEST_SPAN_MS,
+    round: MAX,
+    heard: MAX,
+    word: LONGEST_TIMESTAMP,
+    promisedMs: LONGEST_DURATION_MS,
     rows: lockNames().map((name) => {
-      const [token, waitedMs] = [fencingToken(MOST), MOST + 0.123];
-      return { name, token, held: false, renewed: false, keepMs: LONGEST_SPAN_MS, waitedMs, looks: false };
+      const [token, waitedMs] = [fencingToken(MAX), MAX + 0.123];
+      return { name, token, held: false, renewed: false, keepMs: LONGEST_DURATION_MS, waitedMs, looks: false };
     }),
   },
   lockTell: {
     kind: "lockTell",
     term: TERM,
-    firstRound: MOST,
-    number: MOST,
-    since: MOST,
-    heard: LONGEST_WORD.at,
-    word: LONGEST_WORD,
-    goodForMs: LONGEST_SPAN_MS,
-    closedMs: LONGEST_SPAN_MS,
+    firstRound: MAX,
+    number: MAX,
+    since: MAX,
+    heard: LONGEST_TIMESTAMP.at,
+    word: LONGEST_TIMESTAMP,
+    goodForMs: LONGEST_DURATION_MS,
+    closedMs: LONGEST_DURATION_MS,
     rows: lockNames().map((name, at) => {
-      return { name, holder: memberAt(at % MAX_MEMBERS).name, token: fencingToken(MOST), refused: false };
+      return { name, holder: memberAt(at % MAX_MEMBERS).name, token: fencingToken(MAX), refused: false };
     }),
   },
   lockTable: {
     kind: "lockTable",
     term: TERM,
-    round: MOST,
+    round: MAX,
     part: MAX_LOCKS - 1,
     parts: MAX_LOCKS,
-    closedMs: LONGEST_SPAN_MS,
-    peers: membersOf(MAX_LOCK_PEERS).map((member) => ({ member, life: MOST })),
+    closedMs: LONGEST_DURATION_MS,
+    peers: membersOf(MAX_LOCK_PEERS).map((member) => ({ member, life: MAX })),
     rows: lockNames().map((name) => {
       const peer = MAX_LOCK_PEERS - 1;
-      const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => ({ peer, waitedMs: LONGEST_SPAN_MS }));
-      return { name, holder: { peer, token: fencingToken(MOST) }, kept: null, waiting };
+      const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => ({ peer, waitedMs: LONGEST_DURATION_MS }));
+      return { name, holder: { peer, token: fencingToken(MAX) }, kept: null, waiting };
     }),
   },
   joinRequest: { kind: "joinRequest" },
@@ -180,12 +180,15 @@ function bytesOf(message: PeerMessage): number {
   return frame.length;
 }
 
-describe("the largest message", () => {
-  it.each(Object.entries(LARGEST))("of kind %s is taken, and fits a frame many times over", (_kind, message) => {
-    expect(bytesOf(message)).toBeLessThan(MAX_FRAME_BYTES / 4);
-  });
+describe("largest valid message", () => {
+  it.each(Object.entries(LARGEST))(
+    "of kind %s round-trips and uses less than a quarter of a frame",
+    (_kind, message) => {
+      expect(bytesOf(message)).toBeLessThan(MAX_FRAME_BYTES / 4);
+    },
+  );
 
-  it("of configurations that add up to MAX_APPEND_CHARACTERS of JSON fits", () => {
+  it("with MAX_APPEND_CHARACTERS of configuration entries fits in a frame", () => {
     const configuration = configurationOf(MAX_VOTERS, MAX_MEMBERS - MAX_VOTERS);
     const entries: Entry[] = [];
     for (let characters = 0; characters < MAX_APPEND_CHARACTERS;) {
@@ -198,7 +201,7 @@ describe("the largest message", () => {
   });
 });
 
-describe("a message with one more than there may be", () => {
+describe("list limits", () => {
   it.each<[string, PeerMessage]>([
     ["entries of an append", append(noops(MAX_APPEND_ENTRIES + 1))],
     ["voters of a snapshot", install({ voters: MAX_MEMBERS + 1, learners: 0 })],
@@ -208,16 +211,16 @@ describe("a message with one more than there may be", () => {
     ["tenures of a snapshot", install({ tenures: MAX_HISTORY + 1 })],
     ["removed ids of a group's state", { kind: "joinAccepted", snapshot: snapshot({ removed: MAX_REMOVED + 1 }) }],
     ["tenures of a group's state", { kind: "joinAccepted", snapshot: snapshot({ tenures: MAX_HISTORY + 1 }) }],
-  ])("%s is refused", (_what, message) => {
+  ])("rejects too many %s", (_what, message) => {
     const body = encode(message).subarray(4);
     expect(() => decodeDiallerFrame(body)).toThrow(TenureError);
     expect(() => decodeDiallerFrame(body)).toThrow(/must (be a list of|not have more members)/);
   });
 });
 
-describe("a snapshot", () => {
+describe("snapshot validation", () => {
   const whole = coreSnapshot();
-  const tenureAt = (at: number): LockState[number] => present(whole.lock[at], "the longest history has it");
+  const tenureAt = (at: number): LockState[number] => present(whole.lock[at], "the history must have this tenure");
   const [newest, older] = [tenureAt(0), tenureAt(1)];
   const lock = (...tenures: readonly object[]) => ({ ...whole, lock: tenures });
 
@@ -226,13 +229,13 @@ describe("a snapshot", () => {
     ["with tenures in the wrong order", lock(older, newest)],
     ["with one tenure twice", lock(newest, newest)],
     ["with an older tenure of a later term", lock({ ...newest, term: 6 }, older)],
-    ["with a token that does not fall", lock(newest, { ...older, token: newest.token })],
-    ["with a claim that does not fall", lock(newest, { ...older, claim: newest.claim })],
-    ["that ends before its newest tenure", { ...whole, index: MOST - 1 }],
-    ["of an earlier term than its newest tenure", { ...whole, term: MOST - 1 }],
+    ["with a token that does not decrease", lock(newest, { ...older, token: newest.token })],
+    ["with a claim that does not decrease", lock(newest, { ...older, claim: newest.claim })],
+    ["that ends before its newest tenure", { ...whole, index: MAX - 1 }],
+    ["of an earlier term than its newest tenure", { ...whole, term: MAX - 1 }],
     ["with a token of 0", lock({ ...newest, token: 0 })],
-    ["with an id that is none", { ...whole, removed: ["app-1"] }],
-  ])("%s is refused, in either message", (_what, wrong) => {
+    ["with a malformed ID", { ...whole, removed: ["app-1"] }],
+  ])("rejects a snapshot %s, in both messages that carry one", (_what, wrong) => {
     const frames = [
       { ...install(), snapshot: wrong },
       { kind: "joinAccepted", snapshot: { ...wrong, groupId: GROUP, tokenBase: 0 } },
@@ -242,7 +245,7 @@ describe("a snapshot", () => {
     }
   });
 
-  it("with a token above those of its group, or a base without room for tokens, is refused to a joiner", () => {
+  it("rejects a joinAccepted with a token outside the group's range or an exhausted token base", () => {
     const joinAccepted = (tokenBase: number, index: number): Buffer =>
       Buffer.from(JSON.stringify({ kind: "joinAccepted", snapshot: { ...whole, index, groupId: GROUP, tokenBase } }));
     const [token, last] = [newest.token, whole.index];
@@ -254,8 +257,8 @@ describe("a snapshot", () => {
     expect(() => decodeDiallerFrame(Buffer.from(JSON.stringify(poisoned)))).toThrow("a token above");
   });
 
-  it("of a later term than its sender's is refused", () => {
-    const early = { ...install(), term: MOST - 1 };
+  it("rejects a snapshot with a later term than its sender", () => {
+    const early = { ...install(), term: MAX - 1 };
     expect(() => decodeDiallerFrame(Buffer.from(JSON.stringify(early)))).toThrow("later term");
   });
 });

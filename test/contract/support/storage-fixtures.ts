@@ -1,4 +1,4 @@
-/** The disks that the storage contract runs on: a real directory, and the fake in memory. */
+/** Fixtures for the storage contract: a real directory and the in-memory fake. */
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import type { Storage, StorageObserver } from "../../../src/ports/storage.ts";
@@ -6,18 +6,18 @@ import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
 import { createMemoryDisk } from "../../support/memory-storage.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
-/** One disk, on which storages are opened one after the other. */
-export interface StorageBench {
+/** A disk on which storages are opened one at a time. */
+export interface StorageFixture {
   open(observer: StorageObserver): Promise<Storage>;
-  /** The process dies without close; what was acknowledged must still be there. */
+  /** Simulates a process crash without `close`. Acknowledged data must survive. */
   crash(): Promise<void>;
   dispose(): Promise<void>;
 }
 
-export async function createDiskBench(): Promise<StorageBench> {
+export async function createDiskFixture(): Promise<StorageFixture> {
   const temporary = await createTemporaryDirectory();
-  let life = 0;
-  const directory = (): string => join(temporary.path, String(life));
+  let generation = 0;
+  const directory = (): string => join(temporary.path, String(generation));
   const opened: Storage[] = [];
   return {
     async open(observer) {
@@ -25,10 +25,10 @@ export async function createDiskBench(): Promise<StorageBench> {
       opened.push(storage);
       return storage;
     },
-    /** What a dead process leaves is what its directory holds at that moment. */
+    /** A crashed process leaves the directory as it is, so a copy of the directory simulates a crash. */
     async crash() {
       const before = directory();
-      life += 1;
+      generation += 1;
       await cp(before, directory(), { recursive: true });
     },
     async dispose() {
@@ -38,7 +38,7 @@ export async function createDiskBench(): Promise<StorageBench> {
   };
 }
 
-export async function createMemoryBench(): Promise<StorageBench> {
+export async function createMemoryFixture(): Promise<StorageFixture> {
   const disk = createMemoryDisk();
   return {
     open: async (observer) => disk.open(observer),

@@ -1,4 +1,4 @@
-/** One incoming connection on a fake socket. */
+/** Tests an inbound connection on a fake socket. */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { describe, expect, it } from "vitest";
@@ -7,14 +7,14 @@ import { InboundConnection } from "../../../src/transport/incoming.ts";
 import { rawFrame } from "../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt } from "../../support/transport-recorder.ts";
 
-/** A socket whose other end never reads. */
+/** A socket whose remote end never reads. */
 class StuckSocket extends Duplex {
   override _read(): void {
-    // What comes is pushed by the test.
+    // The test pushes the input.
   }
 
   override _write(): void {
-    // Never done, so everything written stays queued.
+    // Never completes, so all writes stay buffered.
   }
 
   setNoDelay(): this {
@@ -22,62 +22,66 @@ class StuckSocket extends Duplex {
   }
 }
 
-function incomingOn(socket: StuckSocket, deliver: (kind: string) => void): InboundConnection {
+function connectionOn(socket: StuckSocket, deliver: (kind: string) => void): InboundConnection {
   return new InboundConnection({
     socket: socket as unknown as Socket,
     tls: null,
     local: () => ({ ...localPeer("app-0", 1), self: peerAt("app-0", 1) }),
     events: {
       admit: () => null,
-      asked: () => undefined,
+      probed: () => undefined,
       message: (_from, message) => deliver(message.kind),
       closed: () => undefined,
     },
   });
 }
 
-describe("an incoming connection", () => {
-  it("stops answering the pings of a peer that does not read, and still reads its messages", async () => {
+describe("InboundConnection", () => {
+  it("stops sending pongs to a peer that does not read, but still delivers its messages", async () => {
     const socket = new StuckSocket();
     const pings = Buffer.concat(Array.from({ length: 5_000 }, () => rawFrame({ kind: "ping" })));
-    const heard = new Promise<string>((resolve) => {
-      incomingOn(socket, resolve);
+    const received = new Promise<string>((resolve) => {
+      connectionOn(socket, resolve);
     });
     socket.push(Buffer.concat([rawFrame(HELLO), pings, rawFrame({ kind: "joinRequest" })]));
-    expect(await heard).toBe("joinRequest");
+    expect(await received).toBe("joinRequest");
     expect(socket.writableLength).toBeGreaterThan(MAX_HANDSHAKE_FRAME_BYTES);
     expect(socket.writableLength).toBeLessThan(2 * MAX_HANDSHAKE_FRAME_BYTES);
   });
 
-  it("hears nothing after a violation, in this chunk or a later one", async () => {
+  it("delivers nothing after a protocol violation, from the same chunk or a later one", async () => {
     const socket = new StuckSocket();
-    const heard: string[] = [];
-    incomingOn(socket, (kind) => heard.push(kind));
-    const query = rawFrame({ kind: "joinRequest" });
-    for (const chunk of [Buffer.concat([rawFrame(HELLO), query, rawFrame("{"), query]), query, query]) {
+    const received: string[] = [];
+    connectionOn(socket, (kind) => received.push(kind));
+    const joinRequest = rawFrame({ kind: "joinRequest" });
+    for (const chunk of [
+      Buffer.concat([rawFrame(HELLO), joinRequest, rawFrame("{"), joinRequest]),
+      joinRequest,
+      joinRequest,
+    ]) {
       socket.push(chunk);
       await new Promise(setImmediate);
     }
-    expect(heard).toEqual(["joinRequest"]);
+    expect(received).toEqual(["joinRequest"]);
   });
 
-  it("counts ticks and not time, so that its own pause does not look like a silent peer", async () => {
+  it("counts ticks rather than time, so that a local pause does not time out the peer", async () => {
     const socket = new StuckSocket();
-    const heard: string[] = [];
-    const incoming = incomingOn(socket, (kind) => heard.push(kind));
-    // A process that wakes from a pause runs its timer once, and reads after that.
+    const received: string[] = [];
+    const connection = connectionOn(socket, (kind) => received.push(kind));
+    // A process that resumes from a pause runs its timer once before it reads.
     for (const frame of [HELLO, { kind: "joinRequest" }, { kind: "joinRequest" }]) {
-      for (let tick = 0; tick < 4; tick += 1) incoming.tick();
+      for (let tick = 0; tick < 4; tick += 1) connection.tick();
       socket.push(rawFrame(frame));
       await new Promise(setImmediate);
     }
-    expect(heard).toHaveLength(2);
+    expect(received).toHaveLength(2);
     expect(socket.destroyed).toBe(false);
   });
 
-  it("lets other connections go first when it floods", async () => {
+  it("yields to other connections during a flood", async () => {
     const socket = new StuckSocket();
-    incomingOn(socket, () => undefined);
+    connectionOn(socket, () => undefined);
     socket.push(rawFrame(HELLO));
     await new Promise(setImmediate);
     let pauses = 0;
@@ -88,12 +92,12 @@ describe("an incoming connection", () => {
     expect(socket.isPaused()).toBe(false);
   });
 
-  it("is closed after its ticks of silence", () => {
+  it("closes after the maximum number of idle ticks", () => {
     const socket = new StuckSocket();
-    const incoming = incomingOn(socket, () => undefined);
-    for (let tick = 0; tick < 4; tick += 1) incoming.tick();
+    const connection = connectionOn(socket, () => undefined);
+    for (let tick = 0; tick < 4; tick += 1) connection.tick();
     expect(socket.destroyed).toBe(false);
-    incoming.tick();
+    connection.tick();
     expect(socket.destroyed).toBe(true);
   });
 });
