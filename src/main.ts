@@ -7,7 +7,6 @@
 import { openSync, readSync } from "node:fs";
 import { hostname } from "node:os";
 import { type LockApi, startLockApi } from "./api/server.ts";
-import { warmUpResign, warmUpLongPoll } from "./api/warm-up.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
 import { SystemClock } from "./clock/system-clock.ts";
@@ -18,14 +17,12 @@ import { legacyMetrics } from "./compat/metrics.ts";
 import type { LegacyOptions } from "./compat/invocation.ts";
 import { openGroupLease } from "./group-lease-store/open.ts";
 import type { Announcer } from "./kubernetes/announcer.ts";
-import { isLockMessage } from "./lock-protocol/message.ts";
 import type { OnFault } from "./net/http-port.ts";
 import { NodeApplication } from "./node/services/application.ts";
 import { NodeLocks } from "./node/services/named-locks.ts";
 import { TenureNode } from "./node/node.ts";
 import type { Entropy } from "./node/options.ts";
 import { NodeOverview } from "./node/services/overview.ts";
-import { warmUp } from "./node/warm-up.ts";
 import { combineObservers } from "./ops/combine.ts";
 import { createLogObserver } from "./ops/log-observer.ts";
 import { createMetrics, type Metrics } from "./ops/metrics.ts";
@@ -33,10 +30,7 @@ import { type OpsServer, startOpsServer } from "./ops/server.ts";
 import { createPeerFaults } from "./ops/peer-faults.ts";
 import type { Observer } from "./ports/observer.ts";
 import type { Storage } from "./ports/storage.ts";
-import type { Message } from "./raft/message.ts";
 import { openDiskStorage } from "./storage/disk-storage.ts";
-import { decodeDiallerFrame, encode } from "./transport/codec.ts";
-import { HEADER_BYTES } from "./transport/frame.ts";
 import { PeerTransport } from "./transport/peer-transport.ts";
 
 /** Put in by the bundler. */
@@ -45,8 +39,6 @@ const VERSION = typeof TENURE_VERSION === "string" ? TENURE_VERSION : "0.0.0-dev
 
 const EXIT_FAULT = 1;
 const EXIT_CONFIGURATION = 2;
-/** By then, all that a sidecar does all the time has been done. */
-const SETTLED_MS = 60_000;
 
 async function main(): Promise<void> {
   const argv = process.argv.slice(2);
@@ -159,7 +151,6 @@ async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions):
   const { api, ops } = await startServers(settings, parts, metrics, observer);
   await node.start();
   observer.observe({ kind: "listening", api: api.port, ops: ops.port, peers: transport.port });
-  settle(settings, clock, api);
 
   observer.observe({ kind: "stopping", signal: await toStop });
   await node.leave(settings.sigterm === "handover" ? 0 : settings.drainTimeoutMs);
@@ -193,31 +184,6 @@ function openEntropy(): Entropy {
     return bytes;
   };
   return { id: () => memberId(draw(16).toString("hex")), seed: () => draw(4).readUInt32LE() };
-}
-
-/**
- * Makes the first handover as quick as later ones, and later frees what only the start and the first requests needed.
- * V8 would keep it: an idle sidecar never fills its heap again. The image has Node's flag for it.
- */
-function settle(settings: Settings, clock: SystemClock, api: LockApi): void {
-  const carry = (message: Message): Message => {
-    const frame = decodeDiallerFrame(encode(message).subarray(HEADER_BYTES));
-    // Only the messages of members have a term.
-    return "term" in frame && !isLockMessage(frame) ? frame : message;
-  };
-  const play = (): void => {
-    warmUpLongPoll(clock);
-    warmUpResign(settings.httpHost, api.port)
-      .then(() => warmUp(settings, carry))
-      // Then it only takes longer.
-      .catch(() => undefined);
-  };
-  play();
-  setTimeout(() => {
-    globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
-    // Some of the code has gone as well.
-    play();
-  }, SETTLED_MS).unref();
 }
 
 /** Null where there is nobody to tell. */
