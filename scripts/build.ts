@@ -11,11 +11,10 @@
  */
 import { spawnSync } from "node:child_process";
 import { build } from "esbuild";
-import type { BuildOptions } from "esbuild";
+import type { BuildOptions, Plugin } from "esbuild";
 import { readdirSync, statSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { leaveOut } from "./leave-out.ts";
 import { licensesOf, materialsOf, packagesIn } from "./licenses.ts";
 import { buildStatusPage } from "./page.ts";
 
@@ -30,6 +29,38 @@ export interface BundleOptions {
   readonly version: string;
 }
 
+/** Imports of the Kubernetes client that in-cluster use never calls: API classes, proxies, cloud logins, kubeconfig. */
+const UNUSED_KUBERNETES_IMPORTS: ReadonlySet<string> = new Set([
+  "./gen/index.js",
+  "./middleware.js",
+  "hpagent",
+  "js-yaml",
+  "jsonpath-plus",
+  "openid-client",
+  "rfc4648",
+  "socks",
+  "socks-proxy-agent",
+  "undici",
+]);
+
+/**
+ * Bundles only the part of the Kubernetes client that a pod needs; the rest would use 24 MiB in every pod. An omitted
+ * module throws if it is called. All other packages are bundled unmodified.
+ */
+const KUBE_CONFIG_ONLY: Plugin = {
+  name: "kube-config-only",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^/ }, ({ path, importer }) =>
+      importer.includes("/node_modules/@kubernetes/client-node/") && UNUSED_KUBERNETES_IMPORTS.has(path)
+        ? { path, namespace: "omitted" }
+        : null,
+    );
+    onLoad({ filter: /^/, namespace: "omitted" }, ({ path }) => ({
+      contents: `module.exports = () => { throw new Error(${JSON.stringify(`${path} is not bundled`)}); };`,
+    }));
+  },
+};
+
 function optionsFor(entryPoints: readonly string[], outdir: string, version: string) {
   return {
     entryPoints: [...entryPoints],
@@ -41,7 +72,7 @@ function optionsFor(entryPoints: readonly string[], outdir: string, version: str
     target: "node24",
     format: "cjs",
     banner: { js: "#!/usr/bin/env node" },
-    plugins: [leaveOut()],
+    plugins: [KUBE_CONFIG_ONLY],
     minifySyntax: true,
     sourcemap: "linked",
     sourcesContent: false,
@@ -90,7 +121,6 @@ const INGREDIENTS = [
   "package-lock.json",
   "tsconfig.json",
   "scripts/build.ts",
-  "scripts/leave-out.ts",
   "scripts/licenses.ts",
   "scripts/page.ts",
 ];

@@ -1,6 +1,6 @@
 /** The bundle runs with no package beside it. */
 import { spawnSync } from "node:child_process";
-import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { LocalGroup } from "../support/local-group.ts";
@@ -9,19 +9,6 @@ import { MAIN } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
 const ALONE = { size: 1, env: { TENURE_DRAIN_TIMEOUT: "0s" } };
-/** Without TLS; assert, fs/promises, perf_hooks and zlib are not loaded with it either. */
-const NEEDLESS = new Set([
-  "assert",
-  "crypto",
-  "fs/promises",
-  "https",
-  "perf_hooks",
-  "readline",
-  "sqlite",
-  "tls",
-  "worker_threads",
-  "zlib",
-]);
 
 describe("dist/main.js", () => {
   it("runs the code of no command when it is a sidecar", async () => {
@@ -39,21 +26,8 @@ describe("dist/main.js", () => {
     expect([...called].filter(({ groups }) => names.has(groups?.["name"]))).toStrictEqual([]);
   });
 
-  it("is small, because every pod has its text in memory: what packages load for others is left out", async () => {
-    expect((await readFile(MAIN)).length).toBeLessThan(900_000);
-  });
-
-  it("loads none of Node's modules that it can do without: each takes up to 4 MiB in every pod", async () => {
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
-    const [hook, list] = [join(directory.path, "hook.cjs"), join(directory.path, "modules")];
-    const write = `require("node:fs").writeFileSync(${JSON.stringify(list)}, process.moduleLoadList.join("\\n"))`;
-    await writeFile(hook, `process.on("exit", () => ${write});`);
-    const group = await startGroup({ ...ALONE, env: { ...ALONE.env, NODE_OPTIONS: `--require ${hook}` } });
-    await useAllOf(group);
-    const loaded = (await readFile(list, "utf8")).split("\n").map((name) => name.replace("NativeModule ", ""));
-    expect(loaded).toContain("http");
-    expect(loaded.filter((name) => NEEDLESS.has(name))).toEqual([]);
+  it("stays below its size limit, because every pod keeps the source text in memory", async () => {
+    expect((await readFile(MAIN)).length).toBeLessThan(2_200_000);
   });
 
   it("runs alone in a directory, with no package to be found", async () => {

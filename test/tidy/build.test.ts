@@ -83,6 +83,19 @@ describe("the bundle", () => {
     expect(components.map(({ purl }) => purl)).toContainEqual(expect.stringMatching(/^pkg:npm\/express@5\.\d+\.\d+$/u));
   });
 
+  it("bundles express, pino and prom-client unmodified", async () => {
+    await build(`
+      import express from "express";
+      import pino from "pino";
+      import { Summary } from "prom-client";
+      const fields = { secret: 1, parser: express.json().name, summary: typeof Summary.prototype.observe };
+      pino({ base: null, timestamp: false, redact: ["secret"] }).info(fields);
+    `);
+    const { stdout, stderr } = start();
+    expect(stderr).toBe("");
+    expect(JSON.parse(stdout)).toEqual({ level: 30, secret: "[Redacted]", parser: "jsonParser", summary: "function" });
+  });
+
   it("holds of the Kubernetes client what a pod needs, and runs none of it before it is asked for", async () => {
     await build(`
       const load = () => import("@kubernetes/client-node/dist/config.js");
