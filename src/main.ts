@@ -4,7 +4,7 @@
  * 0 after an orderly stop, 1 after a fault, 2 for a bad configuration. Whatever goes wrong beyond that ends the process
  * at once: the lease then lapses by itself, which is the safe outcome.
  */
-import { openSync, readSync } from "node:fs";
+import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type LockApi, startLockApi } from "./api/server.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
@@ -138,7 +138,7 @@ async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions):
     transport,
     groupLease: await openGroupLease(settings.groupLease, settings.group).then(inheritance?.guard),
     addresses: () => discovery.addresses().catch((error: unknown) => withoutDns(settings, error)),
-    entropy: openEntropy(),
+    entropy: SYSTEM_ENTROPY,
     observer,
     // The node is silent by now.
     fatal: (error) => void end(log, error),
@@ -172,19 +172,10 @@ function withoutDns({ groupLease }: Settings, error: unknown): [] {
   throw error;
 }
 
-/**
- * From the kernel, as node:crypto has it, which would take 1.4 MiB in a pod without TLS. The file stays open, so that a
- * lack of descriptors cannot end the process.
- */
-function openEntropy(): Entropy {
-  const file = openSync("/dev/urandom", "r");
-  const draw = (length: number): Buffer => {
-    const bytes = Buffer.alloc(length);
-    readSync(file, bytes);
-    return bytes;
-  };
-  return { id: () => memberId(draw(16).toString("hex")), seed: () => draw(4).readUInt32LE() };
-}
+const SYSTEM_ENTROPY: Entropy = {
+  id: () => memberId(randomBytes(16).toString("hex")),
+  seed: () => randomBytes(4).readUInt32LE(),
+};
 
 /** Null where there is nobody to tell. */
 async function announceHolder(

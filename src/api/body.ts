@@ -1,16 +1,15 @@
 /**
- * Reads the JSON body of a request, of at most MAX_BODY_BYTES. What a client sends beyond them is thrown away as it
- * comes, so that it can read the refusal. express.json() would answer only after the last byte.
+ * Reads and validates the JSON bodies of POST and PUT requests.
  *
- * An empty body is taken with any content type: that is what `curl -d ''` sends.
- *
- * What the bodies of POST and PUT may be. A key that is not known is refused: a misspelt `to` that is ignored would
- * hand the lock to a pod that nobody chose.
+ * A body has at most MAX_BODY_BYTES; the excess is discarded as it arrives. An empty body is accepted with any content
+ * type, because `curl -d ''` sends one as a form. Unknown fields are rejected: ignoring a misspelled `to` would hand
+ * the lock to a pod that the caller did not choose.
  */
 import { isUtf8 } from "node:buffer";
-import type { IncomingMessage } from "node:http";
+import { type IncomingMessage, ServerResponse } from "node:http";
+import express from "express";
 import * as v from "valibot";
-import { TenureError } from "../base/errors.ts";
+import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
 
@@ -66,46 +65,45 @@ function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, al
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
 
 /**
- * The parsed body; undefined when there is none. Throws `body_too_large` or `body_not_json`. Never settles when the
- * client goes away: there is nobody left to answer.
+ * Express's raw body parser, which also works on the routes that bypass express. `express.json()` does not fit the
+ * released API: it accepts invalid UTF-8, and rejects a charset parameter such as ISO-8859-1 even on an empty body.
  */
+const parseRawBody = express.raw({
+  type: ({ headers }) => headers["content-length"] !== "0",
+  limit: MAX_BODY_BYTES,
+  inflate: false,
+});
+
+/** Returns the parsed body, or undefined if it is empty. Throws `body_too_large` or `body_not_json`. */
 export async function readJson(req: IncomingMessage): Promise<unknown> {
-  const bytes = await readBounded(req);
+  const bytes = await readBytes(req);
   if (bytes.length === 0) return undefined;
-  const { "content-type": type = "application/json", "content-encoding": encoding = "identity" } = req.headers;
+  const { "content-type": type = "application/json" } = req.headers;
   if (!JSON_TYPE.test(type)) {
-    throw new TenureError("body_not_json", `Content-Type is ${JSON.stringify(type)}; allowed: application/json`);
-  }
-  if (encoding.toLowerCase() !== "identity") {
-    throw new TenureError("body_not_json", `Content-Encoding is ${JSON.stringify(encoding)}; allowed: none`);
+    throw new TenureError(
+      "body_not_json",
+      `unsupported Content-Type ${JSON.stringify(type)}: expected application/json`,
+    );
   }
   try {
     if (isUtf8(bytes)) return JSON.parse(bytes.toString("utf8")) as unknown;
   } catch {
-    // Refused as well.
+    // A syntax error gets the same response as invalid UTF-8.
   }
-  throw new TenureError("body_not_json", "the body is not JSON in UTF-8");
+  throw new TenureError("body_not_json", "the request body is not valid JSON in UTF-8");
 }
 
-function readBounded(req: IncomingMessage): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const refuse = (): void => {
-      req.off("data", keep);
-      req.resume();
-      reject(new TenureError("body_too_large", `the body is larger than ${MAX_BODY_BYTES} bytes`));
-    };
-    const chunks: Buffer[] = [];
-    let length = 0;
-    const keep = (chunk: Buffer): void => {
-      length += chunk.length;
-      if (length > MAX_BODY_BYTES) refuse();
-      else chunks.push(chunk);
-    };
-    if (Number(req.headers["content-length"] ?? 0) > MAX_BODY_BYTES) {
-      refuse();
-      return;
-    }
-    req.on("data", keep);
-    req.once("end", () => resolve(Buffer.concat(chunks)));
+async function readBytes(req: IncomingMessage): Promise<Buffer> {
+  // The middleware signature requires a response, but the parser never uses it.
+  const error = await new Promise<unknown>((resolve) => {
+    parseRawBody(req, new ServerResponse(req), resolve);
   });
+  if (error instanceof Error && "type" in error && error.type === "entity.too.large") {
+    throw new TenureError("body_too_large", `the body is larger than ${MAX_BODY_BYTES} bytes`);
+  }
+  if (error !== undefined) throw new TenureError("body_not_json", `cannot read the request body: ${messageOf(error)}`);
+  // The parser skips a request whose connection has closed. That must not pass for an empty body, which would drop
+  // the request's token and target.
+  if (!("body" in req)) throw new TenureError("body_not_json", "the connection closed before the body was read");
+  return Buffer.isBuffer(req.body) ? req.body : Buffer.alloc(0);
 }

@@ -5,10 +5,9 @@
  * makes the whole process untrustworthy is then thrown again where nothing catches it: the process ends and the lease
  * lapses.
  */
-import { readFile } from "node:fs";
+import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { AssertionError } from "../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
 import type { OnFault } from "../net/http-port.ts";
@@ -71,7 +70,7 @@ export function sendJson(res: ServerResponse, status: number, value: unknown, he
  * may load stands in the page itself.
  */
 export async function sendStatusPage(res: ServerResponse): Promise<void> {
-  const page = await promisify(readFile)(join(dirname(process.argv[1] ?? ""), "status.html"));
+  const page = await readFile(join(dirname(process.argv[1] ?? ""), "status.html"));
   res.writeHead(200, {
     "Content-Type": "text/html; charset=utf-8",
     "Cache-Control": "no-store",

@@ -14,7 +14,6 @@ import {
   MAX_REPEATED_FAULTS,
   REPEATED_FAULT_QUIET_MS,
 } from "../base/limits.ts";
-import { clockMs } from "../net/clock-ms.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
 import { type Level, lineOf } from "./log-lines.ts";
 
@@ -72,7 +71,7 @@ const MAX_END_MS = 1_000;
 const IN_FLIGHT_MS = 20;
 
 export function createLogObserver(options: LogObserverOptions): LogObserver {
-  const { level, nowMs = clockMs, alsoAs = {} } = options;
+  const { level, nowMs = () => performance.now(), alsoAs = {} } = options;
   const output = options.destination === undefined ? standardOutput() : null;
   const destination = options.destination ?? output;
   const logger = pino(

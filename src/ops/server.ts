@@ -10,7 +10,6 @@ import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "../base/errors.ts";
 import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS, READY_WAIT_MS, SCRAPE_INTERVAL_MS } from "../base/limits.ts";
-import { clockMs } from "../net/clock-ms.ts";
 import { createHttpPort, type OnFault } from "../net/http-port.ts";
 import type { Metrics } from "./metrics.ts";
 import { inFormatFor } from "./open-metrics.ts";
@@ -99,9 +98,9 @@ function shareText(metrics: Pick<Metrics, "render">): () => Promise<string> {
   let coming: Promise<string> | null = null;
   let nextMs = 0;
   const make = async (): Promise<string> => {
-    await delay(Math.max(0, nextMs - clockMs()));
+    await delay(Math.max(0, nextMs - performance.now()));
     coming = null;
-    nextMs = clockMs() + SCRAPE_INTERVAL_MS;
+    nextMs = performance.now() + SCRAPE_INTERVAL_MS;
     return metrics.render();
   };
   return () => (coming ??= make());

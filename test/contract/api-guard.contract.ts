@@ -4,9 +4,11 @@
  */
 import { once } from "node:events";
 import { link, lstat, rename, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
+import { IncomingMessage } from "node:http";
+import { createServer, Socket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { readJson } from "../../src/api/body.ts";
 import { startLockApi } from "../../src/api/server.ts";
 import { HTTP_CLOSE_GRACE_MS, MAX_BODY_BYTES } from "../../src/base/limits.ts";
 import { createFakeApplication } from "../support/fake-application.ts";
@@ -163,11 +165,18 @@ describe("bodies", () => {
       "POST /resign HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
     );
     client.socket.write(`${large.length.toString(16)}\r\n${large}\r\n`);
-    await client.until(/^HTTP\/1\.1 413 /);
     // The rest of the body is thrown away, and the connection goes on with the next request.
     client.socket.write(`2000\r\n${"b".repeat(0x2000)}\r\n0\r\n\r\n${GET}`);
-    await client.until(/503 Service Unavailable/);
+    await client.until(/^HTTP\/1\.1 413 .*body_too_large.*503 Service Unavailable/s);
     client.socket.destroy();
+  });
+});
+
+describe("readJson", () => {
+  it("does not mistake the unread body of a closed connection for an empty body", async () => {
+    const req = new IncomingMessage(new Socket().destroy());
+    req.headers = { "content-length": "14" };
+    await expect(readJson(req)).rejects.toMatchObject({ code: "body_not_json" });
   });
 });
 

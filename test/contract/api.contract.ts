@@ -167,12 +167,15 @@ describe("POST /resign", () => {
     for (const body of ['{"to":"app-2"}', "{}", '{"to":null}', ""]) {
       expect((await ask({ path: "/resign", method: "POST", headers, body })).status, body).toBe(200);
     }
+    // Some Java HTTP clients label every string body as ISO-8859-1.
+    const latin1 = { "content-type": "application/json; charset=ISO-8859-1" };
+    expect((await ask({ path: "/resign", method: "POST", headers: latin1, body: "{}" })).status).toBe(200);
     // What `curl -d ''` and Python's urlopen(url, data=b"") send.
     const form = { "content-type": "application/x-www-form-urlencoded" };
     expect((await ask({ path: "/resign", method: "POST", headers: form, body: "" })).status).toBe(200);
     // Without a content type, as of a client that sends the bytes and nothing else.
     expect((await ask({ path: "/resign", method: "POST", body: '{"to":"app-0"}' })).status).toBe(200);
-    expect(targets).toEqual(["app-2", null, null, null, null, "app-0"]);
+    expect(targets).toEqual(["app-2", null, null, null, null, null, "app-0"]);
   });
 
   it("hands on the token that is given up, with or without a target, and refuses what is none", async () => {
