@@ -1,13 +1,13 @@
 /**
- * Bundles src/main.ts into dist/main.js, and src/make-certificates.ts likewise: `npm run build`, or `--if-stale` to
- * build only what is older than its sources, silently. Where Go is installed, builds tenure-run and tenure, too.
+ * Bundles src/main.ts and src/make-certificates.ts into dist/ (`npm run build`). With `--if-stale`, silently rebuilds
+ * only outputs that are older than their sources. If Go is installed, also builds tenure-run and tenure.
  *
- * Why a bundle: it starts sooner than the same files in node_modules, and an image needs nothing else. Why CommonJS: on
- * Node 24, the sidecar gives its first answer 40 ms sooner and takes 5 MiB less than as an ES module, since a package's
- * code runs only when it is asked for. Why names and lines stay: they cost 0.4 MiB and make a stack trace from a user
+ * A bundle starts faster than the same files in node_modules, and the image needs nothing else. The format is CommonJS
+ * because a package's code then runs only when it is required: on Node 24, the sidecar responds 40 ms sooner and uses 5
+ * MiB less than as an ES module. Identifiers and line breaks are kept; they cost 0.4 MiB and make a user's stack trace
  * readable without the source map.
  *
- * Dist/ is complete. Each file is replaced by a rename, so a process that starts meanwhile never reads half a file.
+ * Each file is replaced by an atomic rename, so a process that starts during a build never reads a partial file.
  */
 import { spawnSync } from "node:child_process";
 import { build } from "esbuild";
@@ -21,11 +21,11 @@ import { buildStatusPage } from "./page.ts";
 const ROOT = dirname(import.meta.dirname);
 
 export interface BundleOptions {
-  /** Absolute paths. Each becomes a program of its own, with the name of the file; one of them is main.ts. */
+  /** Absolute paths, one of which is main.ts. Each becomes a separate program with the same base name. */
   readonly entries: readonly string[];
-  /** The directory of main.js and what belongs to it; made when missing. */
+  /** The output directory. It is created if it does not exist. */
   readonly outDirectory: string;
-  /** What `--version` says. */
+  /** The version that `--version` prints. */
   readonly version: string;
 }
 
@@ -90,33 +90,33 @@ async function replace(path: string, contents: string | Uint8Array): Promise<voi
   await rename(temporary, path);
 }
 
-/** Writes the bundle. Rejects with what esbuild has to say. */
+/** Writes the bundle. Rejects with esbuild's errors or warnings. */
 export async function bundle({ entries, outDirectory, version }: BundleOptions): Promise<void> {
   const started = new Date();
   const { warnings, outputFiles, metafile } = await build(optionsFor(entries, outDirectory, version));
-  // A warning of the bundler (an `import.meta` in CommonJS, a duplicate key) is a fault that shows at run time only.
+  // A bundler warning, such as `import.meta` in CommonJS or a duplicate key, would otherwise fail only at run time.
   if (warnings.length > 0) throw new Error(warnings.map((warning) => warning.text).join("\n"));
   const packages = await packagesIn(metafile, ROOT);
   await mkdir(outDirectory, { recursive: true });
   const write = (name: string, contents: string | Uint8Array): Promise<void> =>
     replace(join(outDirectory, name), contents);
-  // The package.json first: without it, the CommonJS below would be taken for ES modules.
+  // Write package.json first. Without it, Node would load the CommonJS files as ES modules.
   await write("package.json", `${JSON.stringify({ name: "tenure", version, type: "commonjs" })}\n`);
   await write("LICENSES.txt", await licensesOf(packages, ROOT));
   await write("sbom.cdx.json", materialsOf(packages, version));
   await write("status.html", await buildStatusPage());
-  // main.js last: it is what others look at to see whether the bundle is fresh.
+  // Write main.js last, because its modification time marks the whole bundle as fresh.
   const main = join(outDirectory, "main.js");
   for (const { path, contents } of outputFiles.toSorted((a, b) => Number(a.path === main) - Number(b.path === main))) {
     await replace(path, contents);
   }
   await chmod(main, 0o755);
-  // As old as what it was made from: a source that changed during the build is newer.
+  // Backdate to the start of the build, so that a source that changed during the build makes the bundle stale.
   await utimes(main, started, started);
 }
 
-/** What a bundle is made from, apart from src/. */
-const INGREDIENTS = [
+/** The inputs of the bundle outside src/. */
+const EXTRA_INPUTS = [
   "package.json",
   "package-lock.json",
   "tsconfig.json",
@@ -125,21 +125,21 @@ const INGREDIENTS = [
   "scripts/page.ts",
 ];
 
-/** Whether dist/main.js of the project at `root` is missing, or older than anything that it is made from. */
+/** Whether dist/main.js of the project at `root` is missing or older than any of its inputs. */
 export function isStale(root: string = ROOT): boolean {
-  return isOlder(root, "dist/main.js", "src", INGREDIENTS);
+  return isOlder(root, "dist/main.js", "src", EXTRA_INPUTS);
 }
 
-function isOlder(root: string, built: string, directory: string, ingredients: readonly string[] = []): boolean {
+function isOlder(root: string, built: string, directory: string, extraInputs: readonly string[] = []): boolean {
   const modifiedMs = (path: string): number => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const builtMs = modifiedMs(built);
   const sources = readdirSync(join(root, directory), { recursive: true, encoding: "utf8" });
-  // A directory changes when a file is added to it or taken away.
-  const paths = [directory, ...sources.map((name) => join(directory, name)), ...ingredients];
+  // Directories are included because adding or removing a file changes their modification time.
+  const paths = [directory, ...sources.map((name) => join(directory, name)), ...extraInputs];
   return builtMs === 0 || paths.some((path) => modifiedMs(path) > builtMs);
 }
 
-/** Builds dist/tenure-run and dist/tenure as the Dockerfile does. Returns why it could not, or null. */
+/** Builds dist/tenure-run and dist/tenure as the Dockerfile does. Returns an error message, or null on success. */
 function buildTenureRun(): string | null {
   const { status, stderr, error } = spawnSync(
     "go",
@@ -156,10 +156,10 @@ function buildTenureRun(): string | null {
 /** Builds dist/ from src/main.ts, with the version of package.json. */
 export async function buildDist(): Promise<void> {
   const manifest: unknown = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  const named = typeof manifest === "object" && manifest !== null && "version" in manifest ? manifest.version : null;
-  if (typeof named !== "string") throw new Error("package.json has no version");
+  const version = typeof manifest === "object" && manifest !== null && "version" in manifest ? manifest.version : null;
+  if (typeof version !== "string") throw new Error("package.json has no version");
   const entries = ["main.ts", "make-certificates.ts"].map((name) => join(ROOT, "src", name));
-  await bundle({ entries, outDirectory: join(ROOT, "dist"), version: named });
+  await bundle({ entries, outDirectory: join(ROOT, "dist"), version });
 }
 
 async function run(args: readonly string[]): Promise<void> {
@@ -170,8 +170,8 @@ async function run(args: readonly string[]): Promise<void> {
   }
   const startedMs = performance.now();
   await buildDist();
-  const trouble = buildTenureRun();
-  if (trouble !== null) console.log(`dist/tenure-run could not be built, and the rest needs none: ${trouble}`);
+  const failure = buildTenureRun();
+  if (failure !== null) console.log(`skipped dist/tenure-run, which the sidecar does not need: ${failure}`);
   for (const name of readdirSync(join(ROOT, "dist"))) {
     console.log(`dist/${name}  ${Math.ceil(statSync(join(ROOT, "dist", name)).size / 1024)} KiB`);
   }

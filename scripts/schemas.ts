@@ -1,9 +1,9 @@
 /**
- * JSON schemas of the objects that the chart and the manifests render, for kubeconform: of Kubernetes itself at several
- * versions, and of other people's kinds. Made from the descriptions in their own Go modules.
+ * Generates the JSON schemas that kubeconform uses to validate the chart and the manifests: for several Kubernetes
+ * versions, and for third-party CRDs. The definitions come from those projects' Go modules.
  *
- * Schemas are strict. A field that the API server would drop in silence is a fault here. A kind that nobody has asked
- * for has no schema, and kubeconform then fails.
+ * The schemas are strict, so a field that the API server would silently drop is an error. A kind that is not listed
+ * here has no schema, which makes kubeconform fail.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -11,18 +11,18 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 
-/** Three minor versions are what the Kubernetes project maintains. */
+/** The Kubernetes project maintains the three newest minor versions. */
 export const NEWEST_KUBERNETES = "1.37.3";
-/** Those, and the oldest one that runs the chart with its default values. */
+/** The maintained versions, and the oldest version that supports the chart's default values. */
 export const KUBERNETES_VERSIONS = ["1.29.6", "1.35.12", "1.36.8", NEWEST_KUBERNETES] as const;
 
-/** Modules whose custom resource definitions lie in a folder. */
+/** Go modules that contain custom resource definitions, with the folder that holds them. */
 export const CRD_MODULES = [
   { module: "github.com/prometheus-operator/prometheus-operator@v0.85.0", folder: "example/prometheus-operator-crd" },
   { module: "github.com/cert-manager/cert-manager@v1.21.2", folder: "deploy/crds" },
 ] as const;
 
-/** What may be rendered; `Kind` or `group/Kind`. */
+/** The built-in kinds that may be rendered, as `Kind` or `group/Kind`. */
 const KINDS: ReadonlySet<string> = new Set([
   "ConfigMap",
   "Namespace",
@@ -46,10 +46,10 @@ const KINDS: ReadonlySet<string> = new Set([
 ]);
 
 const CACHE = join(import.meta.dirname, "..", ".cache");
-/** The folder of the schemas. Its name changes with this file, so that schemas are never older than their script. */
+/** The schema directory. Its name includes a hash of this file, so editing the script invalidates the cache. */
 export const SCHEMAS = join(CACHE, `schemas-${hashOf(import.meta.filename)}`);
 
-/** For kubeconform's -schema-location, one each. */
+/** The values for kubeconform's -schema-location flag. */
 export const SCHEMA_LOCATIONS = [
   join(SCHEMAS, "{{.NormalizedKubernetesVersion}}", "{{.ResourceKind}}{{.KindSuffix}}.json"),
   join(SCHEMAS, "crds", "{{.Group}}", "{{.ResourceKind}}_{{.ResourceAPIVersion}}.json"),
@@ -70,36 +70,39 @@ const childOf = (value: unknown, ...path: readonly string[]): unknown => {
   return inner;
 };
 
-/** What a quantity or a port may be, although the description says "string". */
-const LOOSE: Readonly<Record<string, Json>> = {
+/** Quantities and ports also accept numbers, although the OpenAPI definition declares them as strings. */
+const NUMERIC_OR_STRING: Readonly<Record<string, Json>> = {
   "io.k8s.apimachinery.pkg.util.intstr.IntOrString": { type: ["string", "integer"] },
   "io.k8s.apimachinery.pkg.api.resource.Quantity": { type: ["string", "number"] },
 };
 
-/** A copy without references, with every described object closed. `within` stops at descriptions of themselves. */
-export function strict(schema: unknown, definitions: Json, within: readonly string[] = []): unknown {
-  if (Array.isArray(schema)) return schema.map((item) => strict(item, definitions, within));
+/**
+ * Returns a copy of `schema` with references inlined and unknown properties forbidden. `ancestors` holds the
+ * definitions being expanded, to stop at recursive ones.
+ */
+export function strict(schema: unknown, definitions: Json, ancestors: readonly string[] = []): unknown {
+  if (Array.isArray(schema)) return schema.map((item) => strict(item, definitions, ancestors));
   if (!isObject(schema)) return schema;
   const reference = schema["$ref"];
   if (typeof reference === "string") {
     const name = reference.replace("#/definitions/", "");
-    if (name in LOOSE) return LOOSE[name];
-    return within.includes(name) ? {} : strict(definitions[name], definitions, [...within, name]);
+    if (name in NUMERIC_OR_STRING) return NUMERIC_OR_STRING[name];
+    return ancestors.includes(name) ? {} : strict(definitions[name], definitions, [...ancestors, name]);
   }
   if (schema["x-kubernetes-int-or-string"] === true) return { type: ["string", "integer"] };
   const { description: _, properties, ...rest } = schema;
   const copy = Object.fromEntries(
-    Object.entries(rest).map(([key, value]) => [key, strict(value, definitions, within)]),
+    Object.entries(rest).map(([key, value]) => [key, strict(value, definitions, ancestors)]),
   );
   if (!isObject(properties)) return copy;
   const inner = Object.fromEntries(
-    Object.entries(properties).map(([key, value]) => [key, strict(value, definitions, within)]),
+    Object.entries(properties).map(([key, value]) => [key, strict(value, definitions, ancestors)]),
   );
   const open = "additionalProperties" in schema || schema["x-kubernetes-preserve-unknown-fields"] === true;
   return { ...copy, properties: inner, ...(open ? {} : { additionalProperties: false }) };
 }
 
-/** The folder of a module in the module cache, fetched when it is not there. */
+/** Returns a Go module's directory in the module cache, and downloads the module if necessary. */
 export function folderOf(module: string, cwd: string): string {
   const { status, stdout, stderr, error } = spawnSync("go", ["mod", "download", "-json", module], {
     cwd,
@@ -112,24 +115,24 @@ export function folderOf(module: string, cwd: string): string {
   return folder;
 }
 
-function writeKubernetes(version: string, into: string): void {
-  const file = join(folderOf(`k8s.io/kubernetes@v${version}`, into), "api", "openapi-spec", "swagger.json");
+function writeKubernetes(version: string, outDirectory: string): void {
+  const file = join(folderOf(`k8s.io/kubernetes@v${version}`, outDirectory), "api", "openapi-spec", "swagger.json");
   const definitions = childOf(JSON.parse(readFileSync(file, "utf8")), "definitions");
   if (!isObject(definitions)) throw new Error(`${file}: no definitions`);
-  mkdirSync(join(into, `v${version}`));
+  mkdirSync(join(outDirectory, `v${version}`));
   for (const [name, definition] of Object.entries(definitions)) {
     const kinds = childOf(definition, "x-kubernetes-group-version-kind");
     if (!Array.isArray(kinds) || kinds.length !== 1) continue;
     const [group, apiVersion, kind] = ["group", "version", "kind"].map((key) => String(childOf(kinds[0], key)));
     if (!KINDS.has(group === "" ? `${kind}` : `${group}/${kind}`)) continue;
     const suffix = [group?.split(".")[0], apiVersion].filter((part) => part !== "").join("-");
-    const path = join(into, `v${version}`, `${kind?.toLowerCase()}-${suffix}.json`);
+    const path = join(outDirectory, `v${version}`, `${kind?.toLowerCase()}-${suffix}.json`);
     writeFileSync(path, JSON.stringify(strict(definition, definitions, [name])));
   }
 }
 
-function writeCrds(module: string, folder: string, into: string): void {
-  const directory = join(folderOf(module, into), folder);
+function writeCrds(module: string, folder: string, outDirectory: string): void {
+  const directory = join(folderOf(module, outDirectory), folder);
   for (const name of readdirSync(directory).filter((entry) => entry.endsWith(".yaml"))) {
     for (const document of parseAllDocuments(readFileSync(join(directory, name), "utf8"))) {
       const crd: unknown = document.toJSON();
@@ -137,31 +140,31 @@ function writeCrds(module: string, folder: string, into: string): void {
       const group = String(childOf(crd, "spec", "group"));
       const kind = String(childOf(crd, "spec", "names", "kind")).toLowerCase();
       if (!Array.isArray(versions)) continue;
-      mkdirSync(join(into, "crds", group), { recursive: true });
+      mkdirSync(join(outDirectory, "crds", group), { recursive: true });
       for (const version of versions) {
         const schema = strict(childOf(version, "schema", "openAPIV3Schema"), {});
-        // The description of an object's metadata is Kubernetes' own, and is left out of these files.
+        // CRDs omit the schema of `metadata`, which Kubernetes defines, so accept any object there.
         const open =
           isObject(schema) && isObject(schema["properties"])
             ? { ...schema, properties: { ...schema["properties"], metadata: { type: "object" } } }
             : schema;
-        const path = join(into, "crds", group, `${kind}_${String(childOf(version, "name"))}.json`);
+        const path = join(outDirectory, "crds", group, `${kind}_${String(childOf(version, "name"))}.json`);
         writeFileSync(path, JSON.stringify(open));
       }
     }
   }
 }
 
-/** Makes the folder of schemas, unless it is there. Throws with what `go` has to say. */
+/** Creates the schema directory unless it exists. Throws with the output of `go` if a download fails. */
 export function prepareSchemas(): void {
   if (existsSync(SCHEMAS)) return;
-  const making = `${SCHEMAS}.${process.pid}`;
-  mkdirSync(making, { recursive: true });
+  const staging = `${SCHEMAS}.${process.pid}`;
+  mkdirSync(staging, { recursive: true });
   try {
-    for (const version of KUBERNETES_VERSIONS) writeKubernetes(version, making);
-    for (const { module, folder } of CRD_MODULES) writeCrds(module, folder, making);
-    renameSync(making, SCHEMAS);
+    for (const version of KUBERNETES_VERSIONS) writeKubernetes(version, staging);
+    for (const { module, folder } of CRD_MODULES) writeCrds(module, folder, staging);
+    renameSync(staging, SCHEMAS);
   } finally {
-    rmSync(making, { recursive: true, force: true });
+    rmSync(staging, { recursive: true, force: true });
   }
 }

@@ -1,8 +1,8 @@
 /**
- * The only place that wires: settings in, ports joined, signals handled, one exit status out.
+ * The entry point and composition root: reads the settings, wires the modules together and handles signals.
  *
- * 0 after an orderly stop, 1 after a fault, 2 for a bad configuration. Whatever goes wrong beyond that ends the process
- * at once: the lease then lapses by itself, which is the safe outcome.
+ * The exit status is 0 after a graceful shutdown, 1 after a fatal error and 2 for an invalid configuration. Any
+ * unexpected error ends the process immediately. Its lease then expires, which is the safe outcome.
  */
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
@@ -33,75 +33,74 @@ import type { Storage } from "./ports/storage.ts";
 import { openDiskStorage } from "./storage/disk-storage.ts";
 import { PeerTransport } from "./transport/peer-transport.ts";
 
-/** Put in by the bundler. */
+/** Defined by the bundler. */
 declare const TENURE_VERSION: string | undefined;
 const VERSION = typeof TENURE_VERSION === "string" ? TENURE_VERSION : "0.0.0-dev";
 
-const EXIT_FAULT = 1;
+const EXIT_FAILURE = 1;
 const EXIT_CONFIGURATION = 2;
 
 async function main(): Promise<void> {
   const argv = process.argv.slice(2);
-  const reading = argv.length === 0 ? readSettings(process.env, hostname()) : null;
-  if (reading?.kind === "settings") return run(reading.settings);
-  // A command, a fault, or how an earlier version was run. Loaded here, so that a sidecar has no memory for what it
-  // never does.
-  const { parseInvocation: understand } = await import("./compat/invocation.ts");
-  const meaning = understand(argv, process.env, hostname());
-  if (meaning.kind === "sidecar") return run(meaning.settings, meaning.inheritance);
-  if (meaning.kind === "command") return runCli(argv);
+  const result = argv.length === 0 ? readSettings(process.env, hostname()) : null;
+  if (result?.kind === "settings") return run(result.settings);
+  // This is a command, an invalid configuration or a legacy invocation. The modules for those are loaded lazily, so
+  // that an ordinary sidecar spends no memory on them.
+  const { parseInvocation } = await import("./compat/invocation.ts");
+  const invocation = parseInvocation(argv, process.env, hostname());
+  if (invocation.kind === "sidecar") return run(invocation.settings, invocation.legacy);
+  if (invocation.kind === "command") return runCli(argv);
   const { renderFaults } = await import("./cli/faults.ts");
-  process.stderr.write(`${renderFaults(meaning.faults)}\n`);
+  process.stderr.write(`${renderFaults(invocation.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
 }
 
 async function runCli(argv: readonly string[]): Promise<void> {
-  // A reader that has seen enough, such as `head`, is no fault.
-  process.stdout.on("error", (error) => process.exit(systemCodeOf(error) === "EPIPE" ? 0 : EXIT_FAULT));
-  const { runLegacyCommand: runEarlierCommand } = await import("./compat/commands.ts");
-  process.exitCode = await runEarlierCommand(argv, process.env, VERSION);
+  // A reader that closes the pipe early, such as `head`, is not an error.
+  process.stdout.on("error", (error) => process.exit(systemCodeOf(error) === "EPIPE" ? 0 : EXIT_FAILURE));
+  const { runLegacyCommand } = await import("./compat/commands.ts");
+  process.exitCode = await runLegacyCommand(argv, process.env, VERSION);
 }
 
 type Log = ReturnType<typeof createLogObserver>;
 
-function report(log: Log, error: unknown): void {
+function logFatal(log: Log, error: unknown): void {
   const code = error instanceof TenureError ? error.code : "internal";
   const stack = error instanceof TenureError ? null : error instanceof Error ? (error.stack ?? null) : null;
   log.observe({ kind: "fatal", code, message: messageOf(error), stack });
-  process.exitCode = EXIT_FAULT;
+  process.exitCode = EXIT_FAILURE;
 }
 
-/** Says why on the log, as its last line, and ends the process. */
-async function end(log: Log, error: unknown): Promise<never> {
-  report(log, error);
+/** Logs the error as the last line, waits for the log to be written, and exits. */
+async function exitAfterLogging(log: Log, error: unknown): Promise<never> {
+  logFatal(log, error);
   await log.end();
-  process.exit(EXIT_FAULT);
+  process.exit(EXIT_FAILURE);
 }
 
-/** The same in this very turn: nobody knows what is broken. */
-function die(log: Log, error: unknown): never {
-  report(log, error);
+/** Logs the error and exits synchronously, because no state can be trusted after an uncaught exception. */
+function exitImmediately(log: Log, error: unknown): never {
+  logFatal(log, error);
   log.flush();
-  process.exit(EXIT_FAULT);
+  process.exit(EXIT_FAILURE);
 }
 
-async function run(settings: Settings, inheritance?: LegacyOptions): Promise<void> {
-  const log = createLogObserver({ level: settings.logLevel, alsoAs: inheritance?.events });
-  for (const { setting, instead } of inheritance?.ignored ?? [])
-    log.observe({ kind: "settingIgnored", setting, instead });
-  process.on("uncaughtException", (error) => die(log, error));
-  process.on("unhandledRejection", (error) => die(log, error));
+async function run(settings: Settings, legacy?: LegacyOptions): Promise<void> {
+  const log = createLogObserver({ level: settings.logLevel, aliases: legacy?.events });
+  for (const { setting, instead } of legacy?.ignored ?? []) log.observe({ kind: "settingIgnored", setting, instead });
+  process.on("uncaughtException", (error) => exitImmediately(log, error));
+  process.on("unhandledRejection", (error) => exitImmediately(log, error));
   try {
-    await serve(settings, log, inheritance);
+    await serve(settings, log, legacy);
   } catch (error) {
-    await end(log, error);
+    await exitAfterLogging(log, error);
   }
 }
 
-async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions): Promise<void> {
-  const toStop = stopSignal();
+async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Promise<void> {
+  const signalReceived = stopSignal();
   const clock = new SystemClock();
-  // The metrics sample the node, and the node reports to the metrics: one of them has to come second.
+  // The metrics sample the node and the node reports to the metrics, so these callbacks refer to later declarations.
   const metrics = createMetrics({
     version: VERSION,
     sample: () => overview.sample(),
@@ -109,14 +108,14 @@ async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions):
     watch: {
       ...settings,
       now: () => clock.now(),
-      lateMs: (part) => clock.lateMs(part),
+      lateMs: (quantile) => clock.lateMs(quantile),
       members: () => overview.cluster().members,
       certificateNotAfterMs: () => transport.certificateNotAfterMs(),
     },
-    more: legacyMetrics(inheritance?.replicas ?? null),
+    more: legacyMetrics(legacy?.replicas ?? null),
   });
-  const faults = createPeerFaults(() => clock.monotonic());
-  const observer = combineObservers([log, metrics, faults]);
+  const peerFaults = createPeerFaults(() => clock.monotonic());
+  const observer = combineObservers([log, metrics, peerFaults]);
   const discovery = createDnsDiscovery({
     service: settings.service,
     defaultPort: settings.peerPort,
@@ -136,38 +135,38 @@ async function serve(settings: Settings, log: Log, inheritance?: LegacyOptions):
     clock,
     storage: await openStorage(settings.dataDir, observer),
     transport,
-    groupLease: await openGroupLease(settings.groupLease, settings.group).then(inheritance?.guard),
-    addresses: () => discovery.addresses().catch((error: unknown) => withoutDns(settings, error)),
+    groupLease: await openGroupLease(settings.groupLease, settings.group).then(legacy?.guard),
+    addresses: () => discovery.addresses().catch((error: unknown) => tolerateDnsFailure(settings, error)),
     entropy: SYSTEM_ENTROPY,
     observer,
-    // The node is silent by now.
-    fatal: (error) => void end(log, error),
+    // The node has already stopped sending messages.
+    fatal: (error) => void exitAfterLogging(log, error),
   });
   let announcer: Announcer | null = null;
   const application = new NodeApplication(node);
-  const overview = new NodeOverview(node, application, () => announcer?.trouble() ?? null, faults.recent);
-  const parts = { application, overview, locks: new NodeLocks(node, application) };
+  const overview = new NodeOverview(node, application, () => announcer?.trouble() ?? null, peerFaults.recent);
+  const services = { application, overview, locks: new NodeLocks(node, application) };
   announcer = await announceHolder(settings, application, observer);
-  const { api, ops } = await startServers(settings, parts, metrics, observer);
+  const { api, ops } = await startServers(settings, services, metrics, observer);
   await node.start();
   observer.observe({ kind: "listening", api: api.port, ops: ops.port, peers: transport.port });
 
-  observer.observe({ kind: "stopping", signal: await toStop });
+  observer.observe({ kind: "stopping", signal: await signalReceived });
   await node.leave(settings.sigterm === "handover" ? 0 : settings.drainTimeoutMs);
-  const followed = announcer?.stop();
+  const announcerStopped = announcer?.stop();
   await api.close();
   await node.close();
   await ops.close();
   discovery.close();
-  await followed;
+  await announcerStopped;
   observer.observe({ kind: "stopped" });
   await log.end();
-  // A fault may have come while it stopped.
+  // No explicit status: an error during the shutdown may have set `process.exitCode`.
   process.exit();
 }
 
-/** A group on one machine needs no DNS: its members find the leader in the file. */
-function withoutDns({ groupLease }: Settings, error: unknown): [] {
+/** Ignores a DNS failure for a group on one machine, whose members find the leader through the group lease file. */
+function tolerateDnsFailure({ groupLease }: Settings, error: unknown): [] {
   if (groupLease.kind === "file") return [];
   throw error;
 }
@@ -177,7 +176,7 @@ const SYSTEM_ENTROPY: Entropy = {
   seed: () => randomBytes(4).readUInt32LE(),
 };
 
-/** Null where there is nobody to tell. */
+/** Starts publishing the leader to Kubernetes. Returns null if there is neither a Lease nor a leader Service. */
 async function announceHolder(
   { groupLease, leaderService, name }: Settings,
   application: NodeApplication,
@@ -235,12 +234,12 @@ async function startServers(
   return { api, ops };
 }
 
-/** The first signal stops in order; the second one at once, because somebody is waiting. */
+/** Resolves on the first signal, which starts a graceful shutdown. A second signal exits immediately. */
 function stopSignal(): Promise<string> {
   return new Promise((resolve) => {
     const onSignal = (signal: string): void => {
-      process.once("SIGTERM", () => process.exit(EXIT_FAULT));
-      process.once("SIGINT", () => process.exit(EXIT_FAULT));
+      process.once("SIGTERM", () => process.exit(EXIT_FAILURE));
+      process.once("SIGINT", () => process.exit(EXIT_FAILURE));
       resolve(signal);
     };
     process.once("SIGTERM", onSignal);
@@ -248,8 +247,8 @@ function stopSignal(): Promise<string> {
   });
 }
 
-// There is no log yet.
+// An error that reaches this handler occurred before the logger was created.
 main().catch((error: unknown) => {
   process.stderr.write(`tenure: ${error instanceof TenureError ? error.code : "internal"}: ${messageOf(error)}\n`);
-  process.exit(EXIT_FAULT);
+  process.exit(EXIT_FAILURE);
 });

@@ -13,41 +13,44 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
 
-const To = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
+const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
-const Resignation = v.strictObject({ to: To, token: v.optional(v.nullable(Token), null) });
-const Keep = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_LOCK_KEEP_MS)), 0);
-const LockResignation = v.strictObject({ token: v.optional(v.nullable(Token), null), keepMs: Keep });
+const Resignation = v.strictObject({ to: Target, token: v.optional(v.nullable(Token), null) });
+const KeepMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_LOCK_KEEP_MS)), 0);
+const LockResignation = v.strictObject({ token: v.optional(v.nullable(Token), null), keepMs: KeepMs });
 const ShareRequest = v.strictObject({
   of: v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
   more: v.optional(v.boolean(), true),
 });
-const Transfer = v.strictObject({ to: To });
+const Transfer = v.strictObject({ to: Target });
 const Eligibility = v.strictObject({ eligible: v.boolean() });
 
-/** `to` null: anybody. `token` is that of the tenure that is given up; null: the present one. Throws `body_invalid`. */
+/** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
 export function parseResignation(body: unknown): { readonly to: string | null; readonly token: FencingToken | null } {
-  return parse(Resignation, body, '{"token":<the one you give up>,"to":"<name of a pod>"}, or less');
+  return parse(Resignation, body, 'an object with the optional fields "token" (positive integer) and "to" (pod name)');
 }
 
-/** `keepMs`: for how long nobody is to have the lock. Throws `body_invalid`. */
+/** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. Throws `body_invalid`. */
 export function parseLockResignation(body: unknown): { readonly token: FencingToken | null; readonly keepMs: number } {
-  const allowed = `{"token":<the one you give up>,"keepMs":<0 to ${MAX_LOCK_KEEP_MS}>}, or less`;
-  return parse(LockResignation, body, allowed);
+  const expected = `an object with the optional fields "token" (positive integer) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
+  return parse(LockResignation, body, expected);
 }
 
-/** `of`: into how many locks the set is shared out. `more`: the process takes more of them. Throws `body_invalid`. */
+/**
+ * `of` is the number of partitions in the set, and `more` is whether the client accepts additional partitions. Throws
+ * `body_invalid`.
+ */
 export function parseShare(body: unknown): { readonly of: number; readonly more: boolean } {
   return parse(
     ShareRequest,
     body,
-    `{"of":<1 to ${MAX_SHARED_LOCKS}, the same in all pods>}, and "more":false to get no more`,
+    `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
   );
 }
 
-/** The target named by the body of a transfer; null for "any". Throws `body_invalid`. */
+/** Returns the target of a transfer, or null for any pod. Throws `body_invalid`. */
 export function parseTarget(body: unknown): string | null {
-  return parse(Transfer, body, '{"to":"<name of a pod>"}, {} or nothing').to;
+  return parse(Transfer, body, 'an object with the optional field "to" (pod name)').to;
 }
 
 /** Throws `body_invalid`. */
@@ -55,11 +58,11 @@ export function parseEligibility(body: unknown): boolean {
   return parse(Eligibility, body, '{"eligible":true} or {"eligible":false}').eligible;
 }
 
-function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, allowed: string): v.InferOutput<Schema> {
+function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, expected: string): v.InferOutput<Schema> {
   const parsed = v.safeParse(schema, body === undefined ? {} : body);
-  // To valibot, a list is an object.
+  // valibot accepts an array as an object.
   if (parsed.success && !Array.isArray(body)) return parsed.output;
-  throw new TenureError("body_invalid", `the body is ${allowed}`);
+  throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
 }
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;

@@ -1,19 +1,19 @@
 /**
- * Which Host and Origin headers the lock API answers.
+ * Validates the Host and Origin headers, to protect the lock API from cross-site requests and DNS rebinding.
  *
- * A web page can make a browser on this machine send requests here: directly, or through a DNS name of its own that
- * it points to 127.0.0.1 (DNS rebinding). The browser always says in `Host` which name was asked, and in `Origin`
- * which page asks. A request is answered only when its Host cannot be anyone else's, and its Origin, if it has one, is
- * that Host: a page of another port of this machine is a stranger, too.
+ * A web page can make a browser on this machine send requests here, either directly or through its own DNS name that
+ * resolves to 127.0.0.1. The browser always reports the requested name in `Host` and the requesting page in `Origin`. A
+ * request is therefore served only if its Host is a loopback name and its Origin, if present, matches that Host. A page
+ * on another port of this machine counts as cross-origin.
  *
- * Only `localhost`, addresses of 127.0.0.0/8 and `[::1]` pass as Host, with any port.
+ * The loopback names are `localhost`, the addresses in 127.0.0.0/8, and `[::1]`, each with any port.
  */
 import type { IncomingMessage } from "node:http";
 import { TenureError } from "../base/errors.ts";
 
 const AUTHORITY = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/;
 const LOOPBACK_V4 = /^127(?:\.(?:0|[1-9]\d{0,2})){3}$/;
-/** A request target may be a whole URL (RFC 9112, 3.2.2). */
+/** A request target may be an absolute URL (RFC 9112, section 3.2.2). */
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)/i;
 
 /** Whether `authority` (host and optional port, as in a Host header) is a loopback name. */
@@ -26,13 +26,13 @@ export function isLoopbackAuthority(authority: string): boolean {
   return LOOPBACK_V4.test(name) && name.split(".").every((part) => Number(part) <= 255);
 }
 
-/** Whether every host that a request names is a loopback name. */
+/** Whether the Host header, and the request target if it is an absolute URL, are both loopback names. */
 export function isLoopbackRequest({ url = "", headers: { host = "" } }: IncomingMessage): boolean {
   const [, authority = host] = url.startsWith("/") ? [] : (ABSOLUTE_FORM.exec(url) ?? []);
   return isLoopbackAuthority(host) && (authority === host || isLoopbackAuthority(authority));
 }
 
-/** Whether the page of `origin` (an Origin header) came from `host` (the Host header of the same request). */
+/** Whether the Origin header `origin` matches the Host header `host` of the same request. */
 export function isSameOrigin(origin: string, host: string | undefined): boolean {
   return host !== undefined && origin.toLowerCase() === `http://${host.toLowerCase()}`;
 }
@@ -40,5 +40,5 @@ export function isSameOrigin(origin: string, host: string | undefined): boolean 
 /** Throws `host_forbidden`. */
 export function refuseOtherOrigins({ headers: { origin, host } }: IncomingMessage): void {
   if (origin === undefined || isSameOrigin(origin, host)) return;
-  throw new TenureError("host_forbidden", "a page of another origin may not use this API");
+  throw new TenureError("host_forbidden", "cross-origin requests are not allowed");
 }

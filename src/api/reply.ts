@@ -1,10 +1,4 @@
-/**
- * Answers of the lock API. Each carries `Cache-Control: no-store`, and none a CORS header.
- *
- * Answers an error of a handler: refusals with their own code and status, anything else as `internal`. An error that
- * makes the whole process untrustworthy is then thrown again where nothing catches it: the process ends and the lease
- * lapses.
- */
+/** Writes the responses of the lock API. Every response has `Cache-Control: no-store`, and none has a CORS header. */
 import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
@@ -14,12 +8,19 @@ import type { OnFault } from "../net/http-port.ts";
 import type { LeaderResponse } from "../ports/application.ts";
 import type { LockResponse, ShareResponse } from "../ports/named-locks.ts";
 
-/** Answers `error` on `res`, or cuts the connection when an answer has begun. `path` is for the fault's report. */
+/**
+ * Responds to an error thrown by a handler. An error whose code has an HTTP status is sent as it is; any other error is
+ * reported to `onFault` under `path` and sent as `internal`. If the response has already begun, the connection is
+ * destroyed instead.
+ *
+ * An error that makes the whole process untrustworthy is also rethrown as an uncaught exception, so that the process
+ * exits and its lease expires.
+ */
 export function fail(error: unknown, path: string, res: ServerResponse, onFault: OnFault): void {
-  const refusal = error instanceof TenureError && ERRORS[error.code].status !== 0 ? error : null;
-  if (refusal === null) {
+  const httpError = error instanceof TenureError && ERRORS[error.code].status !== 0 ? error : null;
+  if (httpError === null) {
     onFault(error instanceof TenureError ? error.code : "internal", path, messageOf(error));
-    // A TenureError without a status, such as clock_backwards, is never a request's: it is the node's end.
+    // A TenureError without a status, such as clock_backwards, is not specific to a request. It is fatal.
     if (error instanceof AssertionError || error instanceof TenureError) {
       setImmediate(() => {
         throw error;
@@ -27,28 +28,28 @@ export function fail(error: unknown, path: string, res: ServerResponse, onFault:
     }
   }
   if (res.headersSent) res.destroy();
-  else if (refusal !== null) sendError(res, refusal.code, refusal.message);
-  else sendError(res, "internal", "a fault of tenure; see its log");
+  else if (httpError !== null) sendError(res, httpError.code, httpError.message);
+  else sendError(res, "internal", "internal error; see the sidecar's log");
 }
 
-/** The answer of `/leader`, computed at this moment. */
-export function sendLeader(res: ServerResponse, answer: LeaderResponse): void {
-  const token = answer.isLeader && answer.token !== null ? ["Fencing-Token", String(answer.token)] : [];
-  sendJson(res, answer.isLeader ? 200 : 503, answer, token);
+/** Sends the response of `/leader`, which the caller must have just computed. */
+export function sendLeader(res: ServerResponse, response: LeaderResponse): void {
+  const token = response.isLeader && response.token !== null ? ["Fencing-Token", String(response.token)] : [];
+  sendJson(res, response.isLeader ? 200 : 503, response, token);
 }
 
-/** The answer of `/locks/NAME/leader`. The header with the time is for programs that read no JSON. */
-export function sendLock(res: ServerResponse, answer: LockResponse): void {
-  const { isLeader, token, remainingMs } = answer;
+/** Sends the response of `/locks/NAME/leader`. `Remaining-Ms` serves clients that do not parse JSON. */
+export function sendLock(res: ServerResponse, response: LockResponse): void {
+  const { isLeader, token, remainingMs } = response;
   const headers = isLeader && token !== null ? ["Fencing-Token", `${token}`, "Remaining-Ms", `${remainingMs}`] : [];
-  sendJson(res, isLeader ? 200 : 503, answer, headers);
+  sendJson(res, isLeader ? 200 : 503, response, headers);
 }
 
-/** The answer of `/shares/SET`. */
-export function sendShare(res: ServerResponse, answer: ShareResponse): void {
-  const { locks, remainingMs } = answer;
+/** Sends the response of `/shares/SET`. */
+export function sendShare(res: ServerResponse, response: ShareResponse): void {
+  const { locks, remainingMs } = response;
   const headers = locks.length > 0 ? ["Remaining-Ms", `${remainingMs}`] : [];
-  sendJson(res, locks.length > 0 ? 200 : 503, answer, headers);
+  sendJson(res, locks.length > 0 ? 200 : 503, response, headers);
 }
 
 export function sendJson(res: ServerResponse, status: number, value: unknown, headers: readonly string[] = []): void {
@@ -66,8 +67,8 @@ export function sendJson(res: ServerResponse, status: number, value: unknown, he
 }
 
 /**
- * The status page, which lies beside the program. It is read each time, because nobody looks most of the time. What it
- * may load stands in the page itself.
+ * Sends the status page, a file next to the bundle. The page is rarely requested, so it is read each time instead of
+ * cached. The rest of its content security policy is in the page itself.
  */
 export async function sendStatusPage(res: ServerResponse): Promise<void> {
   const page = await readFile(join(dirname(process.argv[1] ?? ""), "status.html"));
@@ -83,7 +84,7 @@ export async function sendStatusPage(res: ServerResponse): Promise<void> {
   res.end(page);
 }
 
-/** An error as JSON with the status of its code; a code that is no answer of its own is a fault of ours: 500. */
+/** Sends an error as JSON with the HTTP status of its code, or with 500 if the code has no status. */
 export function sendError(
   res: ServerResponse,
   code: ErrorCode,

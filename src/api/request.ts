@@ -1,12 +1,11 @@
 /**
- * What a request says besides its body.
+ * Parses the path and query of a request, and maps connections to client sessions.
  *
- * The query of a question: who asks, `?client=ID`, and how long it waits, `?index=N&wait=30s`. What is not exactly that
- * is refused, because a client whose wait is silently taken for another polls in a busy loop. Other parameters are
- * ignored, so that a later version may add some.
+ * The query identifies the client (`?client=ID`) and requests a long poll (`?index=N&wait=30s`). Malformed values are
+ * rejected, because a client whose wait is silently misread would poll in a busy loop. Unknown parameters are ignored,
+ * so that later versions can add some.
  *
- * Which connections belong to which process of this pod. A process that names itself, `?client=ID`, is there while one
- * of the connections on which it has asked is open.
+ * A client with an ID counts as connected while any connection on which it sent a request is open.
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -15,32 +14,32 @@ import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_CLIENTS_PER_CONNECTION, MAX_WAI
 import type { Application } from "../ports/application.ts";
 
 export interface Callers {
-  /** The name of the process that asks; null: it has none. Throws `query_invalid`. */
+  /** Returns the request's client ID or null, and ties the connection to that client. Throws `query_invalid`. */
   nameOf(req: IncomingMessage, query: URLSearchParams): string | null;
 }
 
-export function createCallers(processes: Pick<Application, "connects">): Callers {
+export function createCallers(sessions: Pick<Application, "connects">): Callers {
   /** A proxy may put several clients on one connection. Maps each name to its disconnect, least recently used first. */
-  const known = new WeakMap<Socket, Map<string, () => void>>();
+  const clientsBySocket = new WeakMap<Socket, Map<string, () => void>>();
   const track = (socket: Socket): Map<string, () => void> => {
-    const names = new Map<string, () => void>();
-    known.set(socket, names);
+    const clients = new Map<string, () => void>();
+    clientsBySocket.set(socket, clients);
     socket.once("close", () => {
-      for (const disconnect of names.values()) disconnect();
+      for (const disconnect of clients.values()) disconnect();
     });
-    return names;
+    return clients;
   };
   return {
     nameOf({ socket }, query) {
       const name = parseClient(query);
       if (name === null || socket.destroyed) return name;
-      const names = known.get(socket) ?? track(socket);
-      const disconnect = names.get(name) ?? processes.connects(name);
-      names.delete(name);
-      names.set(name, disconnect);
-      for (const [oldest, disconnectOldest] of names) {
-        if (names.size <= MAX_CLIENTS_PER_CONNECTION) break;
-        names.delete(oldest);
+      const clients = clientsBySocket.get(socket) ?? track(socket);
+      const disconnect = clients.get(name) ?? sessions.connects(name);
+      clients.delete(name);
+      clients.set(name, disconnect);
+      for (const [oldest, disconnectOldest] of clients) {
+        if (clients.size <= MAX_CLIENTS_PER_CONNECTION) break;
+        clients.delete(oldest);
         disconnectOldest();
       }
       return name;
@@ -49,7 +48,7 @@ export function createCallers(processes: Pick<Application, "connects">): Callers
 }
 
 export interface LongPollQuery {
-  /** The change counter that the client has seen. */
+  /** The change index that the client last saw. */
   readonly index: number;
   readonly waitMs: number;
 }
@@ -58,86 +57,87 @@ const CLIENT = new RegExp(`^[\\w.-]{1,${MAX_CLIENT_LENGTH}}$`);
 const DIGITS = /^\d{1,16}$/;
 const DURATION = /^(\d{1,9})(ms|s|m)$/;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
-const WAIT_ALLOWED = `a duration such as 30s or 500ms, from 0s to ${MAX_WAIT_MS / 1_000}s`;
+const EXPECTED_DURATION = `a duration such as 30s or 500ms, from 0s to ${MAX_WAIT_MS / 1_000}s`;
 
-/** The name that a process has given itself; null: none. Throws `query_invalid`. */
+/** Returns the client ID, or null if there is none. Throws `query_invalid`. */
 export function parseClient(query: URLSearchParams): string | null {
-  const client = only(query, "client");
+  const client = singleValue(query, "client");
   if (client === null || CLIENT.test(client)) return client;
-  throw refused("client", client, `1 to ${MAX_CLIENT_LENGTH} of the letters A-Z and a-z, digits, and . _ -`);
+  throw invalidParameter("client", client, `1 to ${MAX_CLIENT_LENGTH} characters from A-Z, a-z, 0-9, ".", "_" and "-"`);
 }
 
-/** Null when it asks for no long poll. Throws `query_invalid`. */
+/** Returns null if the request is not a long poll. Throws `query_invalid`. */
 export function parseLongPoll(query: URLSearchParams): LongPollQuery | null {
-  const index = only(query, "index");
-  const wait = only(query, "wait");
+  const index = singleValue(query, "index");
+  const wait = singleValue(query, "wait");
   if (index === null) {
-    if (wait !== null) throw refused("wait", wait, "to be given together with index, the change counter last seen");
+    if (wait !== null) throw new TenureError("query_invalid", "wait requires index, the last change index received");
     return null;
   }
-  return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseSpan("wait", wait) };
+  return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseDuration("wait", wait) };
 }
 
-/** How an answer about a named lock is waited for. Without either, for a moment only. */
+/** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */
 export interface LockQuery {
-  /** How long to wait for somebody who can say who has the lock, without standing in line. */
+  /** For a try-lock: how long to wait for the Raft leader's decision. A try-lock does not stay in the wait queue. */
   readonly tryMs: number | null;
   readonly poll: LongPollQuery | null;
 }
 
 /** Throws `query_invalid`. */
 export function parseLockQuery(query: URLSearchParams): LockQuery {
-  const given = only(query, "try");
+  const text = singleValue(query, "try");
   const poll = parseLongPoll(query);
-  if (given !== null && poll !== null) throw refused("try", given, "to be given without index");
-  return { tryMs: given === null ? null : parseSpan("try", given), poll };
+  if (text !== null && poll !== null) throw new TenureError("query_invalid", "try cannot be combined with index");
+  return { tryMs: text === null ? null : parseDuration("try", text), poll };
 }
 
-function parseIndex(given: string): number {
-  const index = DIGITS.test(given) ? Number(given) : Number.NaN;
-  if (!Number.isSafeInteger(index)) throw refused("index", given, "an integer from 0 to 2^53 - 1");
+function parseIndex(text: string): number {
+  const index = DIGITS.test(text) ? Number(text) : Number.NaN;
+  if (!Number.isSafeInteger(index)) throw invalidParameter("index", text, "an integer from 0 to 2^53 - 1");
   return index;
 }
 
-function parseSpan(name: "wait" | "try", given: string): number {
-  const [, digits, unit] = DURATION.exec(given) ?? [];
+function parseDuration(name: "wait" | "try", text: string): number {
+  const [, digits, unit] = DURATION.exec(text) ?? [];
   const unitMs = unit === undefined ? undefined : UNIT_MS[unit];
   if (digits === undefined || unitMs === undefined) {
-    const hint = DIGITS.test(given) ? " (the unit is missing)" : "";
-    throw refused(name, given, WAIT_ALLOWED + hint);
+    const hint = DIGITS.test(text) ? " (the unit is missing)" : "";
+    throw invalidParameter(name, text, EXPECTED_DURATION + hint);
   }
   const waitMs = Number(digits) * unitMs;
-  if (waitMs > MAX_WAIT_MS) throw refused(name, given, WAIT_ALLOWED);
+  if (waitMs > MAX_WAIT_MS) throw invalidParameter(name, text, EXPECTED_DURATION);
   return waitMs;
 }
 
-function only(parameters: URLSearchParams, name: string): string | null {
+function singleValue(parameters: URLSearchParams, name: string): string | null {
   const value = parameters.get(name);
   if (value === null) return null;
   const all = parameters.getAll(name);
-  if (all.length > 1) throw refused(name, all.join(", "), "one value");
+  if (all.length > 1) throw invalidParameter(name, all.join(", "), "one value");
   return value;
 }
 
-function refused(name: string, given: string, allowed: string): TenureError {
-  return new TenureError("query_invalid", `${name} is ${JSON.stringify(given.slice(0, 64))}; allowed: ${allowed}`);
+function invalidParameter(name: string, text: string, expected: string): TenureError {
+  return new TenureError("query_invalid", `invalid ${name} ${JSON.stringify(text.slice(0, 64))}: expected ${expected}`);
 }
 
-/** Behind the `?`. */
+/** Returns the query parameters of the request target. */
 export function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
-  const mark = url.indexOf("?");
-  return new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1));
+  const queryStart = url.indexOf("?");
+  return new URLSearchParams(queryStart < 0 ? "" : url.slice(queryStart + 1));
 }
 
-/** Before the `?`. A request target may be a whole URL. */
+/** Returns the path of the request target, which may be an absolute URL. */
 export function pathOf({ url = "" }: IncomingMessage): string {
   const [path = ""] = url.replace(/^https?:\/\/[^/?#]*/iu, "").split("?", 1);
   return path;
 }
 
 /**
- * Whether the client has closed its connection since it asked. One that did may have been told "leader" again, so that
- * its word is out of date. What came together with the request is seen one turn of the event loop later.
+ * Whether the client has closed its connection since sending the request. Such a client may have polled again and
+ * received a new deadline, so its resignation is stale. A close that arrived together with the request becomes visible
+ * only one event loop iteration later.
  */
 export function hasDisconnected({ socket }: IncomingMessage): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,7 +1,6 @@
 /**
- * The paths of the lock API, all but the plain `GET /leader`. Requests have passed the check of Host.
- *
- * Bodies have their own bound (body.ts). Answers have no ETag, because none may come from a cache.
+ * The express routes of the lock API: everything except the plain `GET /leader` and the named-lock routes. Requests
+ * have already passed the Host check. Responses have no ETag, because they must never be served from a cache.
  */
 import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../base/errors.ts";
@@ -26,7 +25,7 @@ export interface RouteContext {
 export function createRoutes({ application, overview, waiters, limits, onFault }: RouteContext): Express {
   const app = express();
   const callers = createCallers(application);
-  // If the error handler below fails, express's own answers: in production it shows no stack.
+  // If the error handler below fails, express's default handler responds. In production mode it hides the stack.
   app.set("env", "production");
   for (const setting of ["x-powered-by", "etag", "query parser"]) app.disable(setting);
   for (const setting of ["case sensitive routing", "strict routing"]) app.enable(setting);
@@ -35,35 +34,35 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
     next();
   });
 
-  // First, because a successor waits for it.
-  at(app, "/resign", "POST").post(async (req, res) => {
+  // Matched first, because the next leader is waiting for this request.
+  route(app, "/resign", "POST").post(async (req, res) => {
     const { to, token } = parseResignation(await readJson(req));
     if (await hasDisconnected(req)) return;
     await application.resign(to, token);
     sendJson(res, 200, { released: true });
   });
-  at(app, "/", "GET, HEAD").get((req, res) =>
-    // The status page for a browser; for all others, what the old leader-elector answered.
+  route(app, "/", "GET, HEAD").get((req, res) =>
+    // Browsers get the status page. Other clients get the response format of the Kubernetes leader-elector sidecar.
     req.headers.accept?.includes("text/html") === true
       ? sendStatusPage(res)
       : sendJson(res, 200, { name: application.leader().name ?? "" }),
   );
-  at(app, "/leader", "GET, HEAD").get((req, res) => {
+  route(app, "/leader", "GET, HEAD").get((req, res) => {
     const query = queryOf(req);
     const [poll, client] = [parseLongPoll(query), callers.nameOf(req, query)];
     if (poll === null) sendLeader(res, application.leader(client));
     else longPoll(res, poll, client, application, waiters);
   });
-  at(app, "/watch", "GET").get((req, res) =>
+  route(app, "/watch", "GET").get((req, res) =>
     watch(res, callers.nameOf(req, queryOf(req)), application, waiters, limits),
   );
-  at(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
-  at(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
-  at(app, "/transfer", "POST").post(async (req, res) => {
+  route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
+  route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
+  route(app, "/transfer", "POST").post(async (req, res) => {
     await application.transfer(parseTarget(await readJson(req)));
     sendJson(res, 200, { released: true });
   });
-  at(app, "/eligibility", "GET, HEAD, PUT")
+  route(app, "/eligibility", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
     .put(async (req, res) => {
       const eligible = parseEligibility(await readJson(req));
@@ -71,12 +70,15 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
       sendJson(res, 200, { eligible });
     });
 
-  // Of earlier versions.
-  at(app, "/init", "POST").post(() => {
-    throw new TenureError("init_refused", "pods form a group by themselves; `status` says what this one waits for");
+  // Legacy routes, kept to explain why they are no longer needed.
+  route(app, "/init", "POST").post(() => {
+    throw new TenureError(
+      "init_refused",
+      "groups bootstrap automatically; run `status` to see what this pod is waiting for",
+    );
   });
-  at(app, "/rescue", "POST").post(() => {
-    throw new TenureError("rescue_refused", "a new group takes the place of one that has lost its majority, by itself");
+  route(app, "/rescue", "POST").post(() => {
+    throw new TenureError("rescue_refused", "a group that has lost its quorum is replaced automatically");
   });
 
   app.use((req, _res, next) => next(new TenureError("not_found", `no such path: ${req.path.slice(0, 128)}`)));
@@ -86,10 +88,10 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
   return app;
 }
 
-/** A path that answers the `allowed` methods, and no others. */
-function at(app: Express, path: string, allowed: string): IRoute {
+/** Declares a route that responds with 405 to any method not in `allowed`. */
+function route(app: Express, path: string, allowed: string): IRoute {
   return app.route(path).all((req, res, next) => {
     if (allowed.split(", ").includes(req.method)) next();
-    else sendError(res, "method_not_allowed", `allowed here: ${allowed}`, ["Allow", allowed]);
+    else sendError(res, "method_not_allowed", `method not allowed; use ${allowed}`, ["Allow", allowed]);
   });
 }

@@ -1,11 +1,9 @@
 /**
- * The lock API: what the application asks on localhost. An answer is computed from the clocks when it is written; no
- * answer is ever kept.
+ * The lock API server, which the application calls on loopback or on a Unix socket. Every response is computed from the
+ * clocks at the moment it is written; none is cached.
  *
- * A plain `GET /leader` is answered right here: applications send it all the time, and express has a fifth of the
- * throughput of node:http. Everything else is in routes.ts.
- *
- * Makes room for a Unix socket at a path, if what is there is the leftover of a process that was killed.
+ * A plain `GET /leader` is handled here, because applications send it constantly and express has a fifth of the
+ * throughput of node:http. The other routes are in routes.ts and named-lock-routes.ts.
  */
 import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
@@ -29,29 +27,7 @@ import { fail, sendError, sendLeader } from "./reply.ts";
 import { createRoutes } from "./routes.ts";
 import { createWaiters } from "./waiters.ts";
 
-/** Removes nothing but a socket that nobody listens on. */
-export async function removeLeftover(path: string): Promise<void> {
-  if (!isSocket(path)) return;
-  const probe = createConnection(path);
-  try {
-    await once(probe, "connect");
-  } catch (error) {
-    if (systemCodeOf(error) === "ECONNREFUSED") unlinkSync(path);
-  } finally {
-    probe.destroy();
-  }
-}
-
-/** Also false where it cannot be seen: then it cannot be listened on either, which says why. */
-function isSocket(path: string): boolean {
-  try {
-    return lstatSync(path).isSocket();
-  } catch {
-    return false;
-  }
-}
-
-/** The bounds of the API. Tests make them small; everything else takes those of src/base/limits.ts. */
+/** The limits of the API. Only tests override the defaults from src/base/limits.ts. */
 export interface LockApiLimits {
   readonly maxConnections: number;
   readonly maxWaiters: number;
@@ -61,7 +37,7 @@ export interface LockApiLimits {
   readonly settings: ServerOptions;
 }
 
-const LIMITS: LockApiLimits = {
+const DEFAULT_LIMITS: LockApiLimits = {
   maxConnections: MAX_HTTP_CONNECTIONS,
   maxWaiters: MAX_WAITERS,
   maxLockWaiters: MAX_LOCK_WAITERS,
@@ -74,34 +50,37 @@ export interface LockApiOptions {
   readonly application: Application;
   readonly overview: Overview;
   readonly locks: NamedLocks;
-  /** An address of this machine; 127.0.0.1 unless there is a reason. */
+  /** A local address, normally 127.0.0.1. */
   readonly host: string;
-  /** 0 takes a free one. */
+  /** 0 selects a free port. */
   readonly port: number;
   /** The path of a Unix socket to listen on as well, or null. */
   readonly socketPath: string | null;
-  /** Told of everything that is not the client's doing. A code without a status comes before the process's end. */
+  /** Receives every error that the client did not cause. After a code without an HTTP status, the process exits. */
   readonly onFault: OnFault;
   readonly limits?: Partial<LockApiLimits>;
 }
 
 export interface LockApi {
   readonly port: number;
-  /** Ends every wait with the present state, lets answers go out, cuts what is left after HTTP_CLOSE_GRACE_MS. */
+  /**
+   * Completes long polls and streams with the current state, and lets pending responses finish. Connections that are
+   * still open after HTTP_CLOSE_GRACE_MS are destroyed.
+   */
   close(): Promise<void>;
 }
 
-/** Throws `listen_failed` when an address, port or path cannot be had; nothing stays open then. */
+/** Throws `listen_failed` if the address, port or socket path is unavailable, in which case nothing stays open. */
 export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
   const { application, overview, locks, host, port, socketPath, onFault } = options;
-  const limits = { ...LIMITS, ...options.limits };
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
   const waiters = createWaiters(application, limits.maxWaiters);
   const routes = createRoutes({ application, overview, waiters, limits, onFault });
   const lockWaiters = createWaiters(application, limits.maxLockWaiters);
   const lockRoutes = createLockRoutes(locks, lockWaiters, onFault);
-  const answer: RequestListener = (req, res) => {
-    const isPlainLook = req.url === "/leader" && (req.method === "GET" || req.method === "HEAD");
-    if (!isPlainLook || req.headers.origin !== undefined) {
+  const handle: RequestListener = (req, res) => {
+    const isPlainLeaderRequest = req.url === "/leader" && (req.method === "GET" || req.method === "HEAD");
+    if (!isPlainLeaderRequest || req.headers.origin !== undefined) {
       if (!lockRoutes(req, res)) routes(req, res);
       return;
     }
@@ -111,28 +90,50 @@ export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
       fail(error, "/leader", res, onFault);
     }
   };
-  const requests = { maxRequests: MAX_PIPELINED_REQUESTS, hasOneAnswer: false, lifetimeMs: null };
-  const bounds = { ...limits, ...requests, name: "lock API", onFault };
-  const tcp = createHttpPort(bounds, (req, res) => {
-    if (isLoopbackRequest(req)) answer(req, res);
-    else sendError(res, "host_forbidden", "the request names a host that is not a loopback name, such as localhost");
+  const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, hasOneAnswer: false, lifetimeMs: null };
+  const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };
+  const tcp = createHttpPort(portOptions, (req, res) => {
+    if (isLoopbackRequest(req)) handle(req, res);
+    else sendError(res, "host_forbidden", "the Host header must be a loopback name, such as localhost");
   });
-  const local = createHttpPort(bounds, answer);
+  const unix = createHttpPort(portOptions, handle);
   const close = async (): Promise<void> => {
     waiters.close();
     lockWaiters.close();
-    await Promise.all([tcp.close(), local.close()]);
+    await Promise.all([tcp.close(), unix.close()]);
   };
   try {
-    const had = await tcp.listen({ host, port });
+    const boundPort = await tcp.listen({ host, port });
     if (socketPath !== null) {
-      await removeLeftover(socketPath);
-      // For every user of the pod, as the TCP port.
-      await local.listen({ path: socketPath, readableAll: true, writableAll: true });
+      await removeStaleSocket(socketPath);
+      // Accessible to every user in the pod, like the TCP port.
+      await unix.listen({ path: socketPath, readableAll: true, writableAll: true });
     }
-    return { port: had, close };
+    return { port: boundPort, close };
   } catch (error) {
     await close();
     throw error;
+  }
+}
+
+/** Removes a socket file left by a killed process. Other files, and sockets that have a listener, are left alone. */
+async function removeStaleSocket(path: string): Promise<void> {
+  if (!isSocket(path)) return;
+  const probe = createConnection(path);
+  try {
+    await once(probe, "connect");
+  } catch (error) {
+    if (systemCodeOf(error) === "ECONNREFUSED") unlinkSync(path);
+  } finally {
+    probe.destroy();
+  }
+}
+
+/** Also false if the path is inaccessible. Listening on it then fails and reports the cause. */
+function isSocket(path: string): boolean {
+  try {
+    return lstatSync(path).isSocket();
+  } catch {
+    return false;
   }
 }

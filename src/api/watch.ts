@@ -1,8 +1,9 @@
 /**
- * `GET /watch`: server-sent events, the present state at once and then each change. Renewals are no changes.
+ * `GET /watch`: a stream of server-sent events with the current state, followed by each change. A lease renewal is not
+ * a change.
  *
- * A watcher that does not read is cut off. It comes back by itself (EventSource reconnects) to the present state, so
- * nothing has to be replayed.
+ * A client that stops reading is disconnected. EventSource reconnects automatically and receives the current state, so
+ * no events need to be replayed.
  */
 import type { ServerResponse } from "node:http";
 import type { Application } from "../ports/application.ts";
@@ -14,9 +15,10 @@ export interface WatchLimits {
 }
 
 /**
- * Streams to `res` until the client leaves, is cut off, or the API closes. Throws as `Waiters.add` does.
+ * Streams to `res` until the connection or the API closes. Throws the errors of `Waiters.add`.
  *
- * @param client a process with a name has to ask besides: a stream goes on when a process hangs
+ * An open stream counts as activity only for an anonymous client. A client with an ID must also poll, because the
+ * stream stays open even if its process hangs.
  */
 export function watch(
   res: ServerResponse,
@@ -26,16 +28,16 @@ export function watch(
   limits: WatchLimits,
 ): void {
   let sentIndex: number | null = null;
-  let isOver = false;
+  let isFinished = false;
   const finish = (): void => {
-    if (isOver) return;
-    isOver = true;
-    leave();
-    waitsNoMore?.();
-    clearInterval(comments);
+    if (isFinished) return;
+    isFinished = true;
+    removeWaiter();
+    endWait?.();
+    clearInterval(keepAliveTimer);
   };
   const write = (text: string): void => {
-    // Looked at before the write: Node hands a write on at the end of the turn, so right after it all seems unread.
+    // Check before writing: Node flushes at the end of the tick, so right after a write all data appears unread.
     if (res.writableLength <= limits.maxWatchQueueBytes) {
       res.write(text);
     } else {
@@ -44,32 +46,32 @@ export function watch(
     }
   };
   const writeState = (): void => {
-    const answer = application.leader(client);
-    if (answer.index === sentIndex) return;
-    if (sentIndex === null) openEvents(res);
-    sentIndex = answer.index;
-    write(`event: leadership\nid: ${answer.index}\ndata: ${JSON.stringify(answer)}\n\n`);
+    const status = application.leader(client);
+    if (status.index === sentIndex) return;
+    if (sentIndex === null) writeStreamHeaders(res);
+    sentIndex = status.index;
+    write(`event: leadership\nid: ${status.index}\ndata: ${JSON.stringify(status)}\n\n`);
   };
-  const leave = waiters.add({
+  const removeWaiter = waiters.add({
     changed: writeState,
     closing() {
       writeState();
       res.end();
     },
   });
-  const waitsNoMore = client === null ? application.waits(null) : null;
-  const comments = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
+  const endWait = client === null ? application.waits(null) : null;
+  const keepAliveTimer = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
   res.once("close", finish);
   writeState();
 }
 
-function openEvents(res: ServerResponse): void {
+function writeStreamHeaders(res: ServerResponse): void {
   res.writeHead(200, [
     "Content-Type",
     "text/event-stream",
     "Cache-Control",
     "no-store",
-    // The stream has no end to reuse the connection after.
+    // The stream does not end normally, so the connection cannot be reused.
     "Connection",
     "close",
   ]);

@@ -1,6 +1,6 @@
 /**
- * Asks the sidecar of this pod, which is the same program. Answers are bounded in size, and in time unless the question
- * is one that waits.
+ * The CLI's HTTP client for the sidecar in the same pod. Responses are limited in size. GET requests have a timeout;
+ * POST requests do not, because they may wait for a drain.
  */
 import { request } from "node:http";
 import * as v from "valibot";
@@ -12,7 +12,7 @@ import { exchange } from "../net/exchange.ts";
 import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 
-interface Answers {
+interface Responses {
   readonly "/cluster": ClusterResponse;
   readonly "/history": HistoryResponse;
   readonly "/locks": LockListResponse;
@@ -22,8 +22,8 @@ interface Answers {
   readonly "/rescue": { readonly rescued: true };
 }
 
-/** A field of each answer, by which it is told from that of another server. */
-const FIELDS = {
+/** A required field of each response, which distinguishes the sidecar from another server on the same port. */
+const MARKER_FIELDS = {
   "/cluster": "members",
   "/history": "tenures",
   "/locks": "held",
@@ -33,30 +33,33 @@ const FIELDS = {
   "/rescue": "rescued",
 } as const;
 
-const Refusal = v.object({
+const ErrorResponse = v.object({
   error: v.object({
     code: v.custom<ErrorCode>((code) => typeof code === "string" && Object.hasOwn(ERRORS, code)),
     message: v.string(),
   }),
 });
 
-/** With a body it is a POST, which has no limit of time. Throws `sidecar_unreachable`, or the sidecar's refusal. */
-export async function ask<Path extends keyof Answers>(
+/** Sends a GET, or a POST if `body` is given. Throws `sidecar_unreachable` or the error that the sidecar returned. */
+export async function callSidecar<Path extends keyof Responses>(
   env: Environment,
   path: Path,
   body?: object,
-): Promise<Answers[Path]> {
+): Promise<Responses[Path]> {
   if (!("withResolvers" in Promise)) {
-    throw new TenureError("sidecar_unreachable", `commands need Node 22 or later; this is ${process.versions.node}`);
+    throw new TenureError(
+      "sidecar_unreachable",
+      `commands require Node.js 22 or later; found ${process.versions.node}`,
+    );
   }
-  // As the sidecar reads them, though its other settings may be faulty.
+  // Read only the address settings, so that commands work even if other settings are invalid.
   const { given } = readEnvironment(env);
   const { httpHost, httpPort } = VARIABLES;
   const host = given.get("httpHost") ?? httpHost.default.says;
   const port = given.get("httpPort") ?? httpPort.default.says;
-  // Nobody knows which port the sidecar found free.
+  // With port 0 the sidecar chose a free port, which the CLI cannot discover.
   const socketPath = port === "0" ? given.get("httpSocket") : undefined;
-  const where = socketPath === undefined ? `${host}, port ${port}` : `the socket ${socketPath}`;
+  const location = socketPath === undefined ? `${host}, port ${port}` : `the socket ${socketPath}`;
   let value: unknown;
   try {
     const signal = body === undefined ? { signal: AbortSignal.timeout(COMMAND_TIMEOUT_MS) } : {};
@@ -66,16 +69,16 @@ export async function ask<Path extends keyof Answers>(
     const options = { ...address, path, method, headers, agent: false, ...signal };
     value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_ANSWER_BYTES)).text);
   } catch (error) {
-    const why = error instanceof Error && error.name === "AbortError" ? "it takes too long" : messageOf(error);
-    const hint = `is it running, and is ${httpPort.name} its port?`;
-    const message = `no answer of a sidecar from ${where}: ${why}; ${hint}`;
+    const reason = error instanceof Error && error.name === "AbortError" ? "the request timed out" : messageOf(error);
+    const hint = `check that it is running and that ${httpPort.name} is correct`;
+    const message = `cannot reach the sidecar at ${location}: ${reason}; ${hint}`;
     throw new TenureError("sidecar_unreachable", message, { cause: error });
   }
-  if (v.is(Refusal, value)) throw new TenureError(value.error.code, value.error.message);
-  if (isAnswer(path, value)) return value;
-  throw new TenureError("sidecar_unreachable", `what listens at ${where}, is no sidecar of this version`);
+  if (v.is(ErrorResponse, value)) throw new TenureError(value.error.code, value.error.message);
+  if (isResponse(path, value)) return value;
+  throw new TenureError("sidecar_unreachable", `the server at ${location} is not a compatible tenure sidecar`);
 }
 
-function isAnswer<Path extends keyof Answers>(path: Path, value: unknown): value is Answers[Path] {
-  return typeof value === "object" && value !== null && FIELDS[path] in value;
+function isResponse<Path extends keyof Responses>(path: Path, value: unknown): value is Responses[Path] {
+  return typeof value === "object" && value !== null && MARKER_FIELDS[path] in value;
 }

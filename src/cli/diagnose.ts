@@ -1,95 +1,104 @@
 /**
- * What is wrong, in plain words, and what to type next.
+ * Diagnoses problems from a `/cluster` response and suggests commands to run next. Used by `status` and the status
+ * page.
  *
- * Nothing is said of a healthy group. Every hint can be typed as it stands, with the right namespace.
+ * A healthy group produces no diagnosis. Every hint can be run as it is, given the right namespace.
  */
 import type { ClusterResponse } from "../ports/application.ts";
 
-/** How the program is started, in the image (whose working directory holds `dist`) as in a clone. */
+/** The command that starts this program, both in the image (whose working directory contains `dist`) and in a clone. */
 export const PROGRAM = "node dist/main.js";
 
 export interface Diagnosis {
-  /** A note: somebody wished it so, or it passes. */
+  /** A note describes a state that is intentional or temporary. */
   readonly kind: "trouble" | "note";
   readonly text: string;
   readonly hints: readonly string[];
 }
 
-/** Hints for so many pods; more would hide the rest. */
+/** More hints than this would bury the rest of the output. */
 const MAX_HINTED_PODS = 3;
 
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
-  return [ofPeers, ofGroup, ofNobody, ofGroupLease, ofThisPod, ofVersions].flatMap((look) => look(cluster) ?? []);
+  return [checkPeers, checkConnectivity, checkVacancy, checkGroupLease, checkThisPod, checkVersions].flatMap(
+    (check) => check(cluster) ?? [],
+  );
 }
 
-/** Its last log lines. */
-function logsOf(pod: string): string {
+/** The command that shows the pod's latest log lines. */
+function logsCommand(pod: string): string {
   return `kubectl logs ${pod} -c tenure --tail=20`;
 }
 
-/** First, because the others may follow from it. */
-function ofPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
-  // Both ends of a pair dial, so one address may be known by its pod's name, too.
-  const isNamed = (peer: string): boolean => faults.some(({ message }) => message.startsWith(`${peer}:`));
-  const [first, ...more] = faults.filter(({ peer }) => !isNamed(peer));
+/** Persistent peer errors. They are listed first, because they may cause the other problems. */
+function checkPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
+  // Both sides dial each other, so one peer may appear under its address and under its pod name.
+  const isListedByName = (peer: string): boolean => faults.some(({ message }) => message.startsWith(`${peer}:`));
+  const [first, ...more] = faults.filter(({ peer }) => !isListedByName(peer));
   if (first === undefined) return null;
-  const others = more.length === 0 ? "" : `; the same or the like: ${more.map(({ peer }) => peer).join(", ")}`;
+  const others = more.length === 0 ? "" : `; similar errors: ${more.map(({ peer }) => peer).join(", ")}`;
   const hints = [first.code === "tls_unusable" ? "kubectl get secrets" : "kubectl get pods -o wide"];
   return { kind: "trouble", text: `${first.peer}: ${first.message}${others}`, hints };
 }
 
-/** Everybody is there, and nobody holds. */
-function ofNobody({ holder, leader, trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
+/** The group has a Raft leader and reports no problem, but no pod holds the default lock. */
+function checkVacancy({ holder, leader, trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
   if (holder !== null || leader === null || trouble !== null || standing.reason === "waiting") return null;
-  const unwilling = members.filter(({ eligible }) => eligible === false).map(({ name }) => name);
-  // A leader of 0.3.0 or earlier tells nobody.
+  const ineligible = members.filter(({ eligible }) => eligible === false).map(({ name }) => name);
+  // A Raft leader of version 0.3.0 or older does not share the members' eligibility.
   if (leader !== self && members.some(({ eligible }) => eligible === null)) {
-    const text = `nobody holds the lock. ${leader} knows of every pod whether its application wants it:`;
+    const text = `no pod holds the lock. Only ${leader} knows which pods are eligible:`;
     return { kind: "trouble", text, hints: [`kubectl exec ${leader} -c tenure -- ${PROGRAM} status`] };
   }
-  if (unwilling.length < members.length) return null;
+  if (ineligible.length < members.length) return null;
   return {
     kind: "trouble",
-    text: `nobody holds the lock: no application wants it (${unwilling.join(", ")})`,
+    text: `no pod holds the lock: all pods are ineligible (${ineligible.join(", ")})`,
     hints: [],
   };
 }
 
-function ofGroup({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
-  const silent = members.filter(({ connected }) => !connected).map(({ name }) => name);
+function checkConnectivity({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
+  const disconnected = members.filter(({ connected }) => !connected).map(({ name }) => name);
   if (trouble !== null) {
-    const pods = silent.slice(0, MAX_HINTED_PODS).flatMap((name) => [`kubectl get pod ${name} -o wide`, logsOf(name)]);
-    const hints = pods.length > 0 ? pods : ["kubectl get pods -o wide", logsOf(self)];
+    const pods = disconnected
+      .slice(0, MAX_HINTED_PODS)
+      .flatMap((name) => [`kubectl get pod ${name} -o wide`, logsCommand(name)]);
+    const hints = pods.length > 0 ? pods : ["kubectl get pods -o wide", logsCommand(self)];
     return { kind: "trouble", text: trouble, hints };
   }
-  if (silent.length === 0 || standing.reason === "starting") return null;
-  const hints = silent.slice(0, MAX_HINTED_PODS).map((name) => `kubectl get pod ${name} -o wide`);
-  return { kind: "trouble", text: `not connected from here: ${silent.join(", ")}`, hints };
+  if (disconnected.length === 0 || standing.reason === "starting") return null;
+  const hints = disconnected.slice(0, MAX_HINTED_PODS).map((name) => `kubectl get pod ${name} -o wide`);
+  return { kind: "trouble", text: `not connected to this pod: ${disconnected.join(", ")}`, hints };
 }
 
-function ofGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagnosis | null {
-  // It stands in the cluster's own trouble, too, where nothing else does.
+function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagnosis | null {
+  // The group lease problem is also the cluster's `trouble` when there is no other; do not report it twice.
   if (groupLease.trouble === null || trouble?.includes(groupLease.trouble) === true) return null;
-  return { kind: "trouble", text: `the group lease is not renewed: ${groupLease.trouble}`, hints: [logsOf(self)] };
+  return {
+    kind: "trouble",
+    text: `the group lease is not being renewed: ${groupLease.trouble}`,
+    hints: [logsCommand(self)],
+  };
 }
 
-function ofThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
+function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
   if (reason === "draining") {
     const text =
-      "this pod's application has been told to stop, and has not confirmed it. The lease is kept for it until it " +
-      "does, or the drain time is over. Once it has stopped:";
+      "this pod is draining, and its application has not confirmed that it has stopped. The pod keeps the lease until " +
+      "the confirmation or the drain timeout. If the application has stopped, run:";
     return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- ${PROGRAM} resign`] };
   }
   if (reason !== "ineligible") return null;
-  const text = 'this pod cannot become the holder until its application sends {"eligible":true} with PUT /eligibility';
+  const text = 'this pod cannot become the leader until its application sends {"eligible":true} with PUT /eligibility';
   return { kind: "note", text, hints: [] };
 }
 
-function ofVersions({ members }: ClusterResponse): Diagnosis | null {
+function checkVersions({ members }: ClusterResponse): Diagnosis | null {
   const known = members.filter(({ version }) => version !== null);
   const byVersion = [...Map.groupBy(known, ({ version }) => version)];
   if (byVersion.length < 2) return null;
-  const listed = byVersion.map(([version, having]) => `${version} on ${having.map(({ name }) => name).join(", ")}`);
-  const text = `more than one version, which is right only during a rollout: ${listed.join("; ")}`;
+  const listed = byVersion.map(([version, pods]) => `${version} on ${pods.map(({ name }) => name).join(", ")}`);
+  const text = `the pods run different versions, which is expected only during a rollout: ${listed.join("; ")}`;
   return { kind: "note", text, hints: [] };
 }

@@ -1,14 +1,4 @@
-/**
- * Breaks text into lines for a terminal, and makes text from elsewhere safe to print there.
- *
- * No word is cut, so what is to be copied stays whole; nothing that passes `printable` moves the cursor.
- *
- * Lines without line breaks, and without blanks at their ends. Numbers are flush right.
- *
- * Spans of time for people.
- *
- * Two units at most, rounded down: "for 59 min 59 s", never an hour too early.
- */
+/** Text formatting for the CLI and the status page: durations, tables, word wrapping and sanitizing. */
 
 const SECOND_MS = 1_000;
 const UNITS = [
@@ -18,30 +8,31 @@ const UNITS = [
   { name: "s", ms: SECOND_MS },
 ] as const;
 
-/** `durationMs` from 0 up: "17 ms", "12 s", "3 min 5 s", "3 h", "5 d 2 h". */
+/** Formats a non-negative duration with at most two units, rounded down: "17 ms", "3 min 5 s", "3 h", "5 d 2 h". */
 export function formatElapsed(durationMs: number): string {
-  const at = UNITS.findIndex(({ ms }) => durationMs >= ms);
-  const unit = UNITS[at];
+  const index = UNITS.findIndex(({ ms }) => durationMs >= ms);
+  const unit = UNITS[index];
   if (unit === undefined) return `${Math.floor(durationMs)} ms`;
   const first = `${Math.floor(durationMs / unit.ms)} ${unit.name}`;
-  const finer = UNITS[at + 1];
+  const finer = UNITS[index + 1];
   const rest = finer === undefined ? 0 : Math.floor((durationMs % unit.ms) / finer.ms);
   return finer === undefined || rest === 0 ? first : `${first} ${rest} ${finer.name}`;
 }
 
+/** Returns one line per row, without trailing spaces. Numbers are right-aligned. */
 export function renderTable(rows: readonly (readonly string[])[]): readonly string[] {
-  const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  const pad = (cell: string, at: number): string => {
-    const width = widths?.[at] ?? 0;
+  const widths = rows[0]?.map((_, index) => Math.max(...rows.map((row) => row[index]?.length ?? 0)));
+  const pad = (cell: string, index: number): string => {
+    const width = widths?.[index] ?? 0;
     return Number.isNaN(Number(cell)) ? cell.padEnd(width) : cell.padStart(width);
   };
   return rows.map((row) => row.map(pad).join("  ").trimEnd());
 }
 
-/** What a terminal has at least. */
+/** The minimum width that a terminal is assumed to have. */
 export const TERMINAL_WIDTH = 80;
 
-/** The words of `text` in lines of up to `width` columns, each after `indent`. */
+/** Wraps `text` at `width` columns and indents each line. Words are never split, so they can be copied. */
 export function wrapped(text: string, indent: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = indent;
@@ -55,7 +46,7 @@ export function wrapped(text: string, indent: string, width: number): readonly s
   return [...lines, line];
 }
 
-/** Names, versions and messages come from other processes: control and format characters are shown, never obeyed. */
+/** Replaces control and format characters, so that text from other processes cannot control the terminal. */
 export function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\uFFFD");
 }

@@ -1,35 +1,35 @@
-/** The help: commands, and all settings of the table. */
+/** The help text: the commands, followed by every setting. */
 import { KEYS, VARIABLES } from "../config/variables.ts";
 import { PROGRAM } from "./diagnose.ts";
 import { wrapped } from "./format.ts";
 
 const WIDTH = 100;
 
-const COMMANDS = `tenure makes one pod of an application the leader, and tells the application on localhost
-whether it may act.
+const USAGE = `tenure is a sidecar for leader election and distributed locks. The application
+uses it through an HTTP API on localhost.
 
-usage: ${PROGRAM}            runs the sidecar, with the settings below
-       ${PROGRAM} <command>  asks the sidecar of this pod: kubectl exec <pod> -c tenure -- …
+usage: ${PROGRAM}            run the sidecar with the settings below
+       ${PROGRAM} <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- …
 
-  status [--json]      who holds the lock, who is a member, and what is wrong
-  transfer [--to POD]  moves the lock to another pod, once the application has stopped
-  resign [--to POD]    releases the lock at once. WARNING: this says that the application has
-                       stopped. If it still acts, two pods do.
-  copy-run DIRECTORY   copies tenure-run there, for the application's container
+  status [--json]      show the leader, the members and any problems
+  transfer [--to POD]  drain the application, then hand leadership over to another pod
+  resign [--to POD]    release leadership immediately. WARNING: this declares that the application
+                       has stopped. If it is still working, two pods are active at the same time.
+  copy-run DIRECTORY   copy tenure-run into DIRECTORY for the application's container
   help, --version
 
-Exit status: 0 done, or stopped in order; 1 a fault; 2 a command or a configuration that cannot be
-used; 3 nobody is known to hold the lock.
+Exit status: 0 success or graceful shutdown; 1 error; 2 invalid command or configuration;
+3 no leader is known.
 
-The sidecar's settings are variables of its environment; an empty one counts as not set:
+The sidecar is configured with environment variables. An empty variable is treated as unset.
 `;
 
-/** Without a line break at its end. */
+/** The result has no trailing newline. */
 export function renderHelp(): string {
   const settings = KEYS.flatMap((key) => {
     const { name, kind, description, default: fallback } = VARIABLES[key];
-    const words = [description, `allowed: ${kind.allowed}`, `default: ${fallback.says}`];
-    return [`  ${name}`, ...words.flatMap((text) => wrapped(text, "      ", WIDTH))];
+    const paragraphs = [description, `allowed: ${kind.allowed}`, `default: ${fallback.says}`];
+    return [`  ${name}`, ...paragraphs.flatMap((text) => wrapped(text, "      ", WIDTH))];
   });
-  return [COMMANDS, ...settings].join("\n");
+  return [USAGE, ...settings].join("\n");
 }

@@ -1,10 +1,10 @@
-/** The holder of the lock as one sidecar knows it, put together from its answers to `/cluster` and `/history`. */
+/** The holder of the default lock as one sidecar sees it, derived from its `/cluster` and `/history` responses. */
 import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
 
 export interface Holder {
   readonly name: string;
   readonly token: number | null;
-  /** For how long this pod has known of it, in ms. */
+  /** How long this pod has known this holder, in ms. */
   readonly forMs: number | null;
 }
 

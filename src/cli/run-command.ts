@@ -1,13 +1,11 @@
-/**
- * Runs a command for people. What was asked for goes to standard output, everything else to standard error.
- */
+/** Parses and runs a CLI command. Results go to standard output; progress and errors go to standard error. */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { SUCCESSOR_WATCH_MS } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
-import { ask } from "./client.ts";
+import { callSidecar } from "./client.ts";
 import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
@@ -15,7 +13,7 @@ import { renderStatus } from "./status.ts";
 import { PROGRAM } from "./diagnose.ts";
 import { printable } from "./format.ts";
 
-export const EXIT = { fine: 0, fault: 1, usage: 2, noHolder: 3 } as const;
+export const EXIT = { ok: 0, failure: 1, usage: 2, noHolder: 3 } as const;
 
 const OPTIONS = {
   to: { type: "string" },
@@ -24,35 +22,35 @@ const OPTIONS = {
   version: { type: "boolean", short: "v" },
 } as const;
 
-/** Refusals come sooner. */
-const LONG_MS = 500;
-const LOOK_EVERY_MS = 50;
+/** The delay before a progress message. A rejected request returns sooner than this. */
+const PROGRESS_DELAY_MS = 500;
+const POLL_INTERVAL_MS = 50;
 
 /** Resolves to the exit status. */
 export function runCommand(args: readonly string[], env: Environment, version: string): Promise<number> {
-  return attempt(() => {
+  return reportErrors(() => {
     const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
     const [command = "help", ...operands] = positionals;
-    const stray = command === "copy-run" ? operands[1] : operands[0];
-    if (stray !== undefined) return misused(`${command} does not take "${stray}"`);
-    if (values.version === true) return say(`tenure ${version}`);
-    return perform(values.help === true ? "help" : command, operands[0], values, env);
+    const extra = command === "copy-run" ? operands[1] : operands[0];
+    if (extra !== undefined) return usageError(`unexpected argument "${extra}" for ${command}`);
+    if (values.version === true) return print(`tenure ${version}`);
+    return dispatch(values.help === true ? "help" : command, operands[0], values, env);
   });
 }
 
-/** Says what went wrong on standard error. Resolves to the exit status. */
-export async function attempt(work: () => number | Promise<number>): Promise<number> {
+/** Runs `work` and prints any error to standard error. Resolves to the exit status. */
+export async function reportErrors(work: () => number | Promise<number>): Promise<number> {
   try {
     return await work();
   } catch (error) {
-    if (systemCodeOf(error)?.startsWith("ERR_PARSE_ARGS") === true) return misused(messageOf(error));
+    if (systemCodeOf(error)?.startsWith("ERR_PARSE_ARGS") === true) return usageError(messageOf(error));
     const code = error instanceof TenureError ? `${error.code}: ` : "";
     console.error(printable(`tenure: ${code}${messageOf(error)}`));
-    return EXIT.fault;
+    return EXIT.failure;
   }
 }
 
-async function perform(
+async function dispatch(
   command: string,
   directory: string | undefined,
   { to, json = false }: { readonly to?: string; readonly json?: boolean },
@@ -60,80 +58,80 @@ async function perform(
 ): Promise<number> {
   switch (command) {
     case "help":
-      return say(renderHelp());
+      return print(renderHelp());
     case "status":
       return showStatus(env, json);
     case "transfer":
     case "resign":
       return handOver(env, command, to, json);
     case "copy-run":
-      if (directory === undefined) return misused("copy-run needs a directory");
+      if (directory === undefined) return usageError("copy-run requires a directory");
       await copyRun(directory);
-      return EXIT.fine;
+      return EXIT.ok;
     default:
-      return misused(`no such command: ${command}`);
+      return usageError(`unknown command: ${command}`);
   }
 }
 
-export function say(text: string): number {
+export function print(text: string): number {
   console.log(text);
-  return EXIT.fine;
+  return EXIT.ok;
 }
 
-export function misused(problem: string): number {
+export function usageError(problem: string): number {
   console.error(`tenure: ${printable(problem)}\nsee ${PROGRAM} help`);
   return EXIT.usage;
 }
 
 async function showStatus(env: Environment, asJson: boolean): Promise<number> {
-  const cluster = await ask(env, "/cluster");
-  const history = await ask(env, "/history");
+  const cluster = await callSidecar(env, "/cluster");
+  const history = await callSidecar(env, "/history");
   const holder = holderOf(cluster, history);
-  const locks = await askForLocks(env);
+  const locks = await fetchLocks(env);
   const document = { holder, leader: cluster.standing, cluster, history, locks };
-  say(asJson ? JSON.stringify(document, null, 2) : renderStatus(cluster, history, locks));
-  return holder === null ? EXIT.noHolder : EXIT.fine;
+  print(asJson ? JSON.stringify(document, null, 2) : renderStatus(cluster, history, locks));
+  return holder === null ? EXIT.noHolder : EXIT.ok;
 }
 
-/** Undefined: the sidecar is of an earlier version, which has no named locks. */
-async function askForLocks(env: Environment): Promise<LockListResponse | undefined> {
+/** Returns undefined if the sidecar's version predates named locks. */
+async function fetchLocks(env: Environment): Promise<LockListResponse | undefined> {
   try {
-    return await ask(env, "/locks");
+    return await callSidecar(env, "/locks");
   } catch (error) {
     if (error instanceof TenureError && error.code === "not_found") return undefined;
     throw error;
   }
 }
 
-/** This works only in the holder's own pod, whose lock API is on loopback: you need the right to exec into that pod. */
+/** Works only in the leader's own pod. The lock API is on loopback, so this requires permission to exec into it. */
 async function handOver(
   env: Environment,
-  order: "transfer" | "resign",
+  command: "transfer" | "resign",
   to: string | undefined,
   asJson: boolean,
 ): Promise<number> {
-  const { leaseDurationMs, self } = await ask(env, "/cluster");
-  const waiting = setTimeout(() => console.error("waits until the application has stopped"), LONG_MS);
-  await ask(env, `/${order}`, { to }).finally(() => clearTimeout(waiting));
-  const holder = await successor(env, 3 * leaseDurationMs + SUCCESSOR_WATCH_MS);
+  const { leaseDurationMs, self } = await callSidecar(env, "/cluster");
+  const progressTimer = setTimeout(() => console.error("waiting for the application to stop"), PROGRESS_DELAY_MS);
+  await callSidecar(env, `/${command}`, { to }).finally(() => clearTimeout(progressTimer));
+  const holder = await waitForSuccessor(env, 3 * leaseDurationMs + SUCCESSOR_WATCH_MS);
   const next =
     holder === undefined
-      ? "its sidecar stops, so ask another pod who is next"
-      : `${holder?.name ?? "nobody"} holds it now`;
+      ? "its sidecar is shutting down, so run status in another pod to see the next leader"
+      : `${holder?.name ?? "no pod"} holds it now`;
   const text = printable(`${self} released the lock; ${next}`);
-  say(asJson ? JSON.stringify({ released: true, from: self, holder: holder ?? null }, null, 2) : text);
-  return holder === null ? EXIT.noHolder : EXIT.fine;
+  print(asJson ? JSON.stringify({ released: true, from: self, holder: holder ?? null }, null, 2) : text);
+  return holder === null ? EXIT.noHolder : EXIT.ok;
 }
 
-/** Who holds the lock next; null: nobody in that time; undefined: the sidecar was gone before it knew. */
-async function successor(env: Environment, limitMs: number): Promise<Holder | null | undefined> {
-  const until = performance.now() + limitMs;
+/** Polls for the next holder. Returns null on timeout, and undefined if the sidecar became unreachable first. */
+async function waitForSuccessor(env: Environment, timeoutMs: number): Promise<Holder | null | undefined> {
+  const deadline = performance.now() + timeoutMs;
   try {
     for (;;) {
-      const cluster = await ask(env, "/cluster");
-      if (cluster.standing.name !== null) return holderOf(cluster, await ask(env, "/history"));
-      if (performance.now() >= until) return null;
-      await delay(LOOK_EVERY_MS);
+      const cluster = await callSidecar(env, "/cluster");
+      if (cluster.standing.name !== null) return holderOf(cluster, await callSidecar(env, "/history"));
+      if (performance.now() >= deadline) return null;
+      await delay(POLL_INTERVAL_MS);
     }
   } catch (error) {
     if (error instanceof TenureError) return undefined;

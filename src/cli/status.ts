@@ -1,22 +1,23 @@
 /**
- * `status`: the group at a glance.
+ * Renders the output of `status`.
  *
- * Says what this pod sees, and nothing as certain that it only heard of; fits 80 columns as long as names are short.
+ * The output is this pod's view of the group, and does not present second-hand information as certain. It fits in 80
+ * columns as long as names are short.
  */
 import { styleText } from "node:util";
 import type { ClusterMember, ClusterResponse, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
-import { LOCK_TITLES, lockRows } from "./locks.ts";
+import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapped } from "./format.ts";
 import { diagnose } from "./diagnose.ts";
 
 const LABEL_WIDTH = 10;
 const INDENT = " ".repeat(LABEL_WIDTH);
-/** All of them are in --json. */
+/** `--json` shows all tenures. */
 const SHOWN_TENURES = 5;
 
-/** @param locks undefined: the sidecar knows none */
+/** @param locks undefined if the sidecar's version predates named locks */
 export function renderStatus(
   cluster: ClusterResponse,
   history: HistoryResponse,
@@ -27,89 +28,89 @@ export function renderStatus(
     `group     ${cluster.group}, term ${cluster.term}`,
     `${INDENT}${groupLeaseLine(cluster)}`,
     `holder    ${holderLine(holder, cluster.self)}`,
-    `this pod  ${cluster.self}: ${standingLine(cluster)}`,
+    `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,
     ...tableBelow(
-      MEMBER_TITLES,
+      MEMBER_HEADERS,
       cluster.members.map((member) => memberRow(member, cluster.holder)),
     ),
     ...(locks === undefined ? [] : lockLines(locks)),
     ...tableBelow(
-      TENURE_TITLES,
+      TENURE_HEADERS,
       history.tenures.slice(0, SHOWN_TENURES).map((tenure) => tenureRow(tenure, holder !== null)),
     ),
   ].map(printable);
   for (const { kind, text, hints } of diagnose(cluster)) {
-    const words = wrapped(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
-    lines.push("", styleText(kind === "trouble" ? "red" : "yellow", kind.padEnd(LABEL_WIDTH) + words));
-    lines.push(...hints.map((hint, at) => `${at === 0 ? "try       " : INDENT}${printable(hint)}`));
+    const body = wrapped(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
+    lines.push("", styleText(kind === "trouble" ? "red" : "yellow", kind.padEnd(LABEL_WIDTH) + body));
+    lines.push(...hints.map((hint, index) => `${index === 0 ? "try       " : INDENT}${printable(hint)}`));
   }
   return lines.join("\n");
 }
 
-function lockLines(answer: LockListResponse): readonly string[] {
-  const { locks, held, waiting, leader } = answer;
-  // Another pod knows more than what this one has.
+function lockLines(response: LockListResponse): readonly string[] {
+  const { locks, held, waiting, leader } = response;
+  // Only the Raft leader has the complete list.
   const hasMore = locks === null && leader !== null && held.length + waiting.length > 0;
-  const more = hasMore ? [`all named locks: ask the sidecar of ${leader}, which leads`] : [];
-  return [...tableBelow(LOCK_TITLES, lockRows(answer)), ...more];
+  const more = hasMore ? [`for all named locks, run status on the Raft leader, ${leader}`] : [];
+  return [...tableBelow(LOCK_HEADERS, lockRows(response)), ...more];
 }
 
-function tableBelow(titles: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
-  return rows.length === 0 ? [] : ["", ...renderTable([titles, ...rows])];
+function tableBelow(headers: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
+  return rows.length === 0 ? [] : ["", ...renderTable([headers, ...rows])];
 }
 
 function groupLeaseLine({ groupLease: { leftMs, trouble } }: ClusterResponse): string {
-  if (leftMs === null) return "has no group lease yet, so it can have no holder";
-  if (leftMs <= 0) return "its group lease has ended, so it can have no holder";
-  return `its group lease runs for ${formatElapsed(leftMs)}${trouble === null ? "" : ", and is not renewed"}`;
+  if (leftMs === null) return "no group lease yet, so no pod can hold the lock";
+  if (leftMs <= 0) return "group lease expired, so no pod can hold the lock";
+  return `group lease valid for ${formatElapsed(leftMs)}${trouble === null ? "" : ", but not being renewed"}`;
 }
 
 function holderLine(holder: Holder | null, self: string): string {
-  if (holder === null) return "nobody is known to hold the lock";
+  if (holder === null) return "none known";
   const isSelf = holder.name === self;
   const token = holder.token === null ? "" : `, token ${holder.token}`;
-  // A pod that has joined since does not know when the other one began.
+  // A pod that joined later does not know when another pod's tenure began.
   const time = holder.forMs === null ? "" : `, ${isSelf ? "held" : "known"} for ${formatElapsed(holder.forMs)}`;
   return `${holder.name}${isSelf ? " (this pod)" : ""}${token}${time}`;
 }
 
-function standingLine({ standing: { reason, remainingMs, client }, leaseDurationMs }: ClusterResponse): string {
-  const user = client === null ? "" : ` for its process ${client}`;
+function podStatusLine({ standing: { reason, remainingMs, client }, leaseDurationMs }: ClusterResponse): string {
+  const forClient = client === null ? "" : ` for client ${client}`;
   const texts: Readonly<Record<Reason, string>> = {
-    holder: `holds the lock${user}; ${remainingMs} ms of its lease of ${leaseDurationMs} ms are left`,
-    "other-process": "holds the lock for another process",
-    follower: "follows; another pod leads",
-    waiting: "won; waits for older promises to run out, or for its claim",
-    "no-quorum": "hears no leader with a majority",
-    "no-group-lease": "could lead, but has no group lease that runs",
-    draining: "drains; holds the lock until its application has stopped",
-    ineligible: "ineligible: its application does not want the lock",
-    joining: "waits to become a member of the group",
-    starting: "starting; has not heard of a leader yet",
+    holder: `holds the lock${forClient}; ${remainingMs} ms of the ${leaseDurationMs} ms lease remaining`,
+    "other-process": "holds the lock for another client",
+    follower: "following another pod",
+    waiting: "elected; waiting for the previous lease or for its claim",
+    "no-quorum": "no contact with a Raft leader that has a quorum",
+    "no-group-lease": "cannot hold the lock without a valid group lease",
+    draining: "draining; holds the lock until its application has stopped",
+    ineligible: "ineligible; its application has opted out of leadership",
+    joining: "waiting to join the group",
+    starting: "starting; no contact with a Raft leader yet",
   };
   return texts[reason];
 }
 
-export const MEMBER_TITLES = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "MATCH"];
+export const MEMBER_HEADERS = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "MATCH"];
 
 export function memberRow(member: ClusterMember, holder: string | null): readonly string[] {
   const { name, role, voter, self, connected, lastContactMs, version, matchIndex, eligible } = member;
-  const words = [role, ...(name === holder ? ["holder"] : []), ...(eligible === false ? ["ineligible"] : [])];
+  const labels = [role, ...(name === holder ? ["holder"] : []), ...(eligible === false ? ["ineligible"] : [])];
   const lost = lastContactMs === null ? "never" : `lost, ${formatElapsed(lastContactMs)} ago`;
   const contact = self ? "this pod" : connected ? "connected" : lost;
-  return [name, words.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
+  return [name, labels.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
 }
 
-const TENURE_TITLES = ["TOKEN", "HOLDER", "END", "SEEN FROM HERE"];
+const TENURE_HEADERS = ["TOKEN", "HOLDER", "END", "OBSERVED"];
 
 function tenureRow({ token, name, end, firstSeenMs, lastSeenMs }: PastTenure, isHeld: boolean): readonly string[] {
   const isSeen = firstSeenMs !== null && lastSeenMs !== null;
-  // The log does not know that a lease has run out.
-  const how = end === "current" && !isHeld ? "lapsed" : end;
+  // The Raft log does not record the expiry of a lease.
+  const outcome = end === "current" && !isHeld ? "lapsed" : end;
   return [
     String(token),
     name,
-    how,
+    outcome,
     isSeen ? `${formatElapsed(firstSeenMs)} ago, for ${formatElapsed(firstSeenMs - lastSeenMs)}` : "-",
   ];
 }

@@ -1,18 +1,21 @@
 /**
- * What earlier versions had, and what took its place. `docs/operations/upgrading.md` has these tables, and
- * `test/compat/released` holds them against what was released.
+ * Deprecated settings, flags, commands, metrics and log events, with their replacements. The table in
+ * docs/operations/upgrading.md is generated from this file, and test/compat/released checks it against the releases.
  */
 import type { NodeEvent } from "../ports/observer.ts";
 
 export type Variable = `TENURE_${string}`;
 
-/** Settings without an effect. Each is told in one line of the log. */
+/** Settings that no longer have an effect. Each one that is set produces a warning in the log. */
 export const REMOVED_SETTINGS = [
-  { setting: "TENURE_REPLICAS", instead: "pods join by themselves, one after the other" },
-  { setting: "TENURE_STORAGE", instead: "a member lasts as long as its pod: the data directory is an emptyDir" },
+  { setting: "TENURE_REPLICAS", instead: "pods join the group automatically" },
+  {
+    setting: "TENURE_STORAGE",
+    instead: "a member lives only as long as its pod, so the data directory is an emptyDir",
+  },
 ] as const satisfies readonly { readonly setting: Variable; readonly instead: string }[];
 
-/** Settings that could be flags of the sidecar, too: `--lease-duration 2s`. Others have a variable only. */
+/** Legacy sidecar flags, such as `--lease-duration 2s`, with their variables. Newer settings have no flag. */
 export const FLAGS: ReadonlyMap<string, Variable> = new Map(
   (
     "SERVICE REPLICAS NAME GROUP DATA_DIR STORAGE LEASE_DURATION HEARTBEAT_INTERVAL CLOCK_DRIFT PRIORITY SIGTERM " +
@@ -22,32 +25,36 @@ export const FLAGS: ReadonlyMap<string, Variable> = new Map(
     .split(" ")
     .map((name) => [`--${name.toLowerCase().replaceAll("_", "-")}`, `TENURE_${name}`]),
 );
-/** Alone, it means `true`. */
+/** The only flag that needs no value; on its own it means `true`. */
 export const BARE_FLAG = "--insecure-peers";
 
-/** Values that were allowed, and how they are written today. */
-export const VALUES: readonly { readonly of: RegExp; readonly was: RegExp; readonly is: string }[] = [
-  { of: /_HOST$/u, was: /^\[(.+)\]$/u, is: "$1" },
-  { of: /_TIMEOUT$/u, was: /^0+(?:\.0+)?$/u, is: "0" },
+/** Legacy value formats: in a setting whose name matches `setting`, `pattern` is rewritten to `replacement`. */
+export const LEGACY_VALUES: readonly {
+  readonly setting: RegExp;
+  readonly pattern: RegExp;
+  readonly replacement: string;
+}[] = [
+  { setting: /_HOST$/u, pattern: /^\[(.+)\]$/u, replacement: "$1" },
+  { setting: /_TIMEOUT$/u, pattern: /^0+(?:\.0+)?$/u, replacement: "0" },
 ];
 
-/** Commands that `help` does not list, and what there is today. */
+/** Legacy commands, which `help` does not list, with their current behavior. */
 export const COMMANDS = {
-  run: "The sidecar runs without a command, too.",
-  members: "`status` shows the members, too.",
-  history: "`status` shows the last holders, too.",
-  init: "Is refused: pods form a group by themselves.",
-  rescue: "Is refused: a new group takes the place of one that has lost its majority, by itself.",
+  run: "Not needed: the sidecar runs when no command is given.",
+  members: "Still works. `status` also shows the members.",
+  history: "Still works. `status` also shows the recent leaders.",
+  init: "Rejected: groups bootstrap automatically.",
+  rescue: "Rejected: a group that has lost its quorum is replaced automatically.",
 } as const;
 export type LegacyCommand = keyof typeof COMMANDS;
 
-/** Metrics that say nothing about a group of today. */
+/** Legacy metrics, with their help texts. */
 export const METRICS = {
-  tenure_replicas: "What `TENURE_REPLICAS` says; without it, how many members the group has.",
+  tenure_replicas: "The value of `TENURE_REPLICAS` if it is set, otherwise the number of group members.",
   tenure_rescue_needed: "Always 0.",
 } as const;
 
-/** Events of the log that had another name. */
+/** The former names of renamed log events. */
 export const EVENTS: Readonly<Partial<Record<NodeEvent["kind"], string>>> = {
   waitingForGroup: "formationWaiting",
   founded: "formed",

@@ -1,9 +1,10 @@
 /**
- * A group lease for a group outside of Kubernetes whose settings name none, as earlier versions had none: a directory
- * beside the data directories of its members.
+ * The implicit group lease for a legacy configuration outside Kubernetes, which has no TENURE_GROUP_LEASE: a directory
+ * next to the members' data directories.
  *
- * Nobody says that all members share it. So it counts only once each of the first pods, TENURE_REPLICAS of them, has
- * put its name there. On several machines no directory ever has all names, and there is no holder, never two.
+ * Nothing guarantees that all members share this directory. It is therefore used only after each of the first
+ * TENURE_REPLICAS pods has created a marker file in it. If the pods run on several machines, no directory ever has all
+ * the markers, so there is no leader rather than two.
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,24 +13,24 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import type { Settings } from "../config/variables.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 
-const ENDING = ".pod";
+const MARKER_SUFFIX = ".pod";
 
-export function shareDirectory(
+export function implicitGroupLease(
   { dataDir, group, name }: Pick<Settings, "dataDir" | "group" | "name">,
   replicas: number,
 ): { readonly path: string; readonly guard: (store: GroupLeaseStore) => GroupLeaseStore } {
   const path = makeDirectory(dirname(resolve(dataDir)), `${group}.group-lease`);
-  // The first pods of a StatefulSet: app-0, app-1 …
-  const founders = Array.from({ length: replicas }, (_, ordinal) => name.replace(/(?:-\d+)?$/u, `-${ordinal}`));
+  // The initial pods of a StatefulSet: app-0, app-1, and so on.
+  const initialPods = Array.from({ length: replicas }, (_, ordinal) => name.replace(/(?:-\d+)?$/u, `-${ordinal}`));
   let isShared = false;
   const check = (): void => {
     if (isShared) return;
-    const missing = missingFrom(path, name, founders);
+    const missing = registerAndListMissing(path, name, initialPods);
     isShared = missing.length === 0;
     if (isShared) return;
-    const why = `waits until ${missing.join(", ")} started in ${path}, too`;
-    const remedy = "it does not wait if TENURE_GROUP_LEASE names a directory that all members share";
-    throw new TenureError("group_lease_unavailable", `${why}; ${remedy}`);
+    const problem = `waiting for ${missing.join(", ")} to start and register in ${path}`;
+    const remedy = "to avoid this wait, set TENURE_GROUP_LEASE to a directory that all members share";
+    throw new TenureError("group_lease_unavailable", `${problem}; ${remedy}`);
   };
   const guard = (store: GroupLeaseStore): GroupLeaseStore => ({
     async read() {
@@ -45,7 +46,7 @@ export function shareDirectory(
   return { path, guard };
 }
 
-/** Where the place beside the data directory cannot be written to, such as in an image, the one for temporary files. */
+/** Falls back to the temporary directory if `parent` is not writable, as in a container image. */
 function makeDirectory(parent: string, name: string): string {
   const path = join(parent, name);
   try {
@@ -56,12 +57,12 @@ function makeDirectory(parent: string, name: string): string {
   }
 }
 
-function missingFrom(path: string, name: string, founders: readonly string[]): readonly string[] {
+function registerAndListMissing(path: string, name: string, initialPods: readonly string[]): readonly string[] {
   try {
     mkdirSync(path, { recursive: true });
-    writeFileSync(join(path, name + ENDING), "");
+    writeFileSync(join(path, name + MARKER_SUFFIX), "");
     const present = new Set(readdirSync(path));
-    return founders.filter((founder) => !present.has(founder + ENDING));
+    return initialPods.filter((pod) => !present.has(pod + MARKER_SUFFIX));
   } catch (error) {
     throw new TenureError("group_lease_unavailable", `cannot write to ${path}: ${messageOf(error)}`, { cause: error });
   }

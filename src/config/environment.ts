@@ -1,16 +1,16 @@
 /**
- * Finds the settings among the variables of the environment. A variable `TENURE_…` is either taken, or unknown, or one
- * of those that Kubernetes makes: a mistyped name never passes in silence. An empty value counts as not set.
+ * Extracts the settings from the environment. Every `TENURE_…` variable is a setting, belongs to the application or to
+ * Kubernetes, or is reported as unknown, so a typo never goes unnoticed. An empty value is treated as unset.
  *
- * Kubernetes puts "service links" into every container for each Service of the namespace that has a cluster IP. For a
- * Service called `tenure` or `tenure-…` they begin with TENURE_ as well, so these names are left alone:
+ * Kubernetes injects "service links" into every container for each Service in the namespace that has a cluster IP. For
+ * a Service named `tenure` or `tenure-…` they also start with TENURE_, so these names are ignored:
  *
  *     TENURE[_…]_SERVICE_HOST          TENURE[_…]_SERVICE_PORT[_<PORT NAME>]
  *     TENURE[_…]_PORT                  when its value is a URL such as tcp://10.96.0.7:4040
  *     TENURE[_…]_PORT_<n>_TCP          (or UDP, SCTP), alone or with _PROTO, _PORT or _ADDR
  *
- * The second line holds for known names too: a Service `tenure-http` makes TENURE_HTTP_PORT, with a URL that no user
- * would mean as a port.
+ * The second line also applies to the names of settings: a Service named `tenure-http` produces TENURE_HTTP_PORT, with
+ * a URL that cannot be mistaken for a port.
  */
 import { KEYS, VARIABLES, type Key } from "./variables.ts";
 
@@ -22,7 +22,7 @@ const LINK_PORT_NAME = /^TENURE(_[A-Z0-9_]+)?_PORT$/;
 const LINK_PORT_VALUE = /^(tcp|udp|sctp):\/\/\S+:\d+$/;
 
 /** Read by clients and tenure-run: both containers may share one set of variables. */
-const OF_APPLICATION = new Set(["TENURE_URL", "TENURE_TOKEN"]);
+const APPLICATION_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN"]);
 
 const KEY_BY_NAME = new Map<string, Key>(KEYS.map((key) => [VARIABLES[key].name, key]));
 
@@ -36,7 +36,7 @@ export function readEnvironment(env: Environment): {
     if (!name.startsWith("TENURE_") || text === "" || isServiceLink(name, text)) continue;
     const key = KEY_BY_NAME.get(name);
     if (key !== undefined) given.set(key, text);
-    else if (!OF_APPLICATION.has(name)) unknown.push(name);
+    else if (!APPLICATION_VARIABLES.has(name)) unknown.push(name);
   }
   return { given, unknown };
 }

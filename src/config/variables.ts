@@ -1,6 +1,6 @@
 /**
- * Every setting, once: its variable, default, kind and description. Reading, --help and
- * docs/reference/configuration.md come from this table.
+ * The table of all settings, each with its variable, type, default and description. Parsing, the help text and
+ * docs/reference/configuration.md are all derived from it.
  */
 import * as limits from "../base/limits.ts";
 import type { GroupLeasePlace } from "../group-lease-store/open.ts";
@@ -22,7 +22,7 @@ import {
   uid,
 } from "./setting-types.ts";
 
-/** What defaults follow from, as far as it is sound. */
+/** The settings from which defaults are derived. A field is missing if that setting is invalid. */
 interface Sources {
   readonly service?: string;
   readonly leaseDurationMs?: number;
@@ -30,11 +30,11 @@ interface Sources {
 }
 
 export interface Default<T> {
-  /** For people. */
+  /** Describes the default in the help and the reference. */
   readonly says: string;
-  /** Read as if it had been given. */
+  /** A literal default, parsed as if the user had set it. */
   readonly text?: string;
-  /** Or the value itself; undefined while what it follows from is faulty. */
+  /** A computed default. Returns undefined if a setting that it depends on is invalid. */
   readonly derive?: (draft: Sources) => T | undefined;
 }
 
@@ -42,7 +42,7 @@ export interface Variable<T> {
   readonly name: `TENURE_${string}`;
   readonly kind: SettingType<T>;
   readonly default: Default<T>;
-  /** What it does: sentences without a closing reference to its default or its bounds. */
+  /** Complete sentences that do not repeat the default or the allowed values. */
   readonly description: string;
 }
 
@@ -62,8 +62,8 @@ function derived<T>(says: string, derive: (draft: Sources) => T | undefined): De
 
 const none = derived("none", () => null);
 
-/** From here on, two heartbeats of a fifth do not fit into what the holder may use of its lease. */
-const MANY_HEARTBEATS_DRIFT = 0.4;
+/** At this drift or above, two heartbeat intervals of a fifth of the lease no longer fit into the usable lease. */
+const HIGH_CLOCK_DRIFT = 0.4;
 
 export const VARIABLES = {
   service: setting({
@@ -153,7 +153,7 @@ export const VARIABLES = {
     default: derived(
       "a fifth of the lease duration; an eighth from a clock drift of 0.4 on",
       ({ leaseDurationMs, clockDrift }) =>
-        leaseDurationMs && clockDrift && leaseDurationMs / (clockDrift < MANY_HEARTBEATS_DRIFT ? 5 : 8),
+        leaseDurationMs && clockDrift && leaseDurationMs / (clockDrift < HIGH_CLOCK_DRIFT ? 5 : 8),
     ),
     description:
       "How often the leader renews its lease. Two intervals must fit into the part of the lease that remains after " +
@@ -268,18 +268,18 @@ export const VARIABLES = {
 
 export type Key = keyof typeof VARIABLES;
 
-/** What the user has set, checked once: it keeps every rule of this table and of cross-checks.ts. */
+/** Validated settings, which satisfy every rule in this table and in cross-checks.ts. */
 export type Settings = {
   readonly [K in Key]: (typeof VARIABLES)[K] extends Variable<infer T> ? T : never;
 };
 
-/** Settings while they are read: a field is missing when nothing was given yet or when what was given is faulty. */
+/** Partially parsed settings. A field is missing if it has not been read yet or is invalid. */
 export type Draft = { -readonly [K in Key]?: Settings[K] };
 
 /** All keys, in the order of the table. */
 export const KEYS = Object.keys(VARIABLES).filter((key): key is Key => key in VARIABLES);
 
-/** Up to the first dot. */
+/** Returns the part of a DNS name before the first dot. */
 export function firstLabel(name: string): string {
   return name.split(".", 1).join("");
 }

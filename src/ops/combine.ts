@@ -1,9 +1,12 @@
-/** Several observers as one. What one throws never reaches the node; the others are told of it as a fault. */
+/**
+ * Fans events out to several observers. An exception from one observer never reaches the node; the other observers
+ * receive it as a `fault` event.
+ */
 import { messageOf } from "../base/errors.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
 
 export function combineObservers(observers: readonly Observer[]): Observer {
-  const tell = (observer: Observer, event: NodeEvent): string | null => {
+  const notify = (observer: Observer, event: NodeEvent): string | null => {
     try {
       observer.observe(event);
       return null;
@@ -14,10 +17,10 @@ export function combineObservers(observers: readonly Observer[]): Observer {
   return {
     observe(event) {
       for (const observer of observers) {
-        const message = tell(observer, event);
+        const message = notify(observer, event);
         if (message === null) continue;
         const fault: NodeEvent = { kind: "fault", code: "internal", where: `observer of ${event.kind}`, message };
-        for (const other of observers) if (other !== observer) tell(other, fault);
+        for (const other of observers) if (other !== observer) notify(other, fault);
       }
     },
   };

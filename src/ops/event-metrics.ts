@@ -1,6 +1,6 @@
 /**
- * The metrics that count what the node reports. Labels come from closed sets, except `peer`, of which there are at
- * most MAX_METRIC_PEERS.
+ * Counters and histograms that are driven by node events. Label cardinality is bounded: every label has a fixed set of
+ * values except `peer`, which has at most MAX_METRIC_PEERS.
  */
 import { ERRORS } from "../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../base/limits.ts";
@@ -8,27 +8,27 @@ import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../ports/obser
 import type { Counter, Histogram } from "prom-client";
 import type { MetricMaker } from "./metric-maker.ts";
 
-/** A crashed holder is replaced after its lease, 2 s by default; below 10 ms only tests with tiny leases come. */
+/** Failover takes about one lease duration, 2 s by default. Only tests with tiny leases fall below 10 ms. */
 const FAILOVER_BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60];
-/** A few round trips: from half a millisecond in one zone to what no handover should take. */
+/** A handover takes a few round trips: from half a millisecond within one zone up to a clearly abnormal second. */
 const HANDOVER_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
-/** From a lock that is free to a queue of an hour. */
+/** From an uncontended lock to an hour in the wait queue. */
 const LOCK_WAIT_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.05, 0.25, 1, 5, 30, 300, 3_600];
-/** From one host to another continent. */
+/** From the same host to another continent. */
 const ROUND_TRIP_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
-/** From a disk with a protected cache to one that endangers even a lease of a minute. */
+/** From a disk with a battery-backed cache to one that is slow enough to endanger a one-minute lease. */
 const SYNC_BUCKETS = [
   0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
 export interface EventMetrics extends Observer {
-  /** Forgets the peers that are none of these. */
+  /** Removes the series of all peers that are not in `names`. */
   keepPeers(names: readonly string[]): void;
 }
 
-export function createEventMetrics(make: MetricMaker): EventMetrics {
-  const { counts, lockLapses, outcomes, faults } = createCounters(make);
-  const { failover, handover, lockWait, roundTrip, sync } = createHistograms(make);
+export function createEventMetrics(factory: MetricMaker): EventMetrics {
+  const { countersByEvent, lockLapses, outcomes, faults } = createCounters(factory);
+  const { failover, handover, lockWait, roundTrip, sync } = createHistograms(factory);
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
@@ -37,7 +37,7 @@ export function createEventMetrics(make: MetricMaker): EventMetrics {
   };
   return {
     observe(event: NodeEvent): void {
-      const counter = counts[event.kind];
+      const counter = countersByEvent[event.kind];
       if (counter !== undefined) counter.inc();
       if (event.kind === "electionEnded") outcomes.inc({ outcome: event.outcome });
       else if (event.kind === "fault" || event.kind === "fatal") faults.inc({ code: event.code });
@@ -60,15 +60,15 @@ export function createEventMetrics(make: MetricMaker): EventMetrics {
 }
 
 interface Counters {
-  readonly counts: Readonly<Partial<Record<NodeEvent["kind"], Counter>>>;
+  readonly countersByEvent: Readonly<Partial<Record<NodeEvent["kind"], Counter>>>;
   readonly lockLapses: Counter;
   readonly outcomes: Counter<"outcome">;
   readonly faults: Counter<"code">;
 }
 
-function createCounters(make: MetricMaker): Counters {
-  const counter = (name: string, help: string): Counter => make.counter(`tenure_${name}`, help);
-  const counts = {
+function createCounters(factory: MetricMaker): Counters {
+  const counter = (name: string, help: string): Counter => factory.counter(`tenure_${name}`, help);
+  const countersByEvent = {
     holding: counter("tenures_total", "Number of times this pod acquired leadership."),
     renewed: counter("lease_renewals_total", "Number of leader lease renewals by this pod, one per heartbeat."),
     lapsed: counter("lease_lapses_total", "Number of times the lease expired while this pod was the leader."),
@@ -80,18 +80,18 @@ function createCounters(make: MetricMaker): Counters {
     "lock_lapses_total",
     "Number of named locks that expired in this pod because no Raft leader renewed them.",
   );
-  const outcomes = make.counter(
+  const outcomes = factory.counter(
     "tenure_elections_total",
     "Number of elections this pod started, by outcome: won, lost, or refused (the PreVote did not reach a quorum).",
     ["outcome"],
   );
   for (const outcome of ELECTION_OUTCOMES) outcomes.inc({ outcome }, 0);
-  const faults = make.counter("tenure_faults_total", "Number of errors by code. See docs/reference/errors.md.", [
+  const faults = factory.counter("tenure_faults_total", "Number of errors by code. See docs/reference/errors.md.", [
     "code",
   ]);
-  // From the start, so that the first fault of a kind is a rise and not a new series.
+  // Initialize every series, so that the first error of a kind shows up as an increase and not as a new series.
   for (const code of Object.keys(ERRORS)) faults.inc({ code }, 0);
-  return { counts, lockLapses, outcomes, faults };
+  return { countersByEvent, lockLapses, outcomes, faults };
 }
 
 interface Histograms {
@@ -102,30 +102,30 @@ interface Histograms {
   readonly sync: Histogram;
 }
 
-function createHistograms(make: MetricMaker): Histograms {
+function createHistograms(factory: MetricMaker): Histograms {
   return {
-    failover: make.histogram(
+    failover: factory.histogram(
       "tenure_failover_duration_seconds",
       "Time without a leader after a crash or lease expiry, as observed by this pod.",
       FAILOVER_BUCKETS,
     ),
-    handover: make.histogram(
+    handover: factory.histogram(
       "tenure_handover_duration_seconds",
       "Time without a leader during a handover, as observed by this pod.",
       HANDOVER_BUCKETS,
     ),
-    lockWait: make.histogram(
+    lockWait: factory.histogram(
       "tenure_lock_wait_seconds",
       "Time that a process in this pod waited before acquiring a named lock.",
       LOCK_WAIT_BUCKETS,
     ),
-    roundTrip: make.histogram(
+    roundTrip: factory.histogram(
       "tenure_peer_round_trip_seconds",
       "Round-trip time to each current member of the group.",
       ROUND_TRIP_BUCKETS,
       ["peer"],
     ),
-    sync: make.histogram(
+    sync: factory.histogram(
       "tenure_storage_sync_duration_seconds",
       "Duration of disk syncs. Votes and log commits wait for these syncs.",
       SYNC_BUCKETS,

@@ -1,9 +1,11 @@
 /**
- * The log: JSON lines on standard output. An observer never blocks: lines wait in a buffer of at most
- * MAX_LOG_BUFFER_BYTES, are dropped beyond it, and are written in the background or when the process ends.
+ * Writes node events to standard output as JSON lines.
  *
- * Which faults are news. Those of the same code and place are not, until REPEATED_FAULT_QUIET_MS have passed since the
- * last that was.
+ * Logging never blocks the node. Lines are buffered up to MAX_LOG_BUFFER_BYTES, dropped beyond that, and written in the
+ * background or at exit.
+ *
+ * Repeated errors are rate-limited: after an error is logged, others with the same code and location are demoted to
+ * `debug` for REPEATED_FAULT_QUIET_MS.
  */
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
@@ -15,29 +17,29 @@ import {
   REPEATED_FAULT_QUIET_MS,
 } from "../base/limits.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
-import { type Level, lineOf } from "./log-lines.ts";
+import { type Level, logLineFor } from "./log-lines.ts";
 
-export interface FaultRepeats {
-  /** The number of those kept quiet since the last news of this kind, or null: this one is to be kept quiet too. */
-  judge(code: string, where: string, nowMs: number): number | null;
+interface ErrorRateLimiter {
+  /** Returns null if this error is to be suppressed, or else how many like it were suppressed since the last one. */
+  admit(code: string, where: string, nowMs: number): number | null;
 }
 
-export function createFaultRepeats(): FaultRepeats {
-  // In order of their last news: a Map keeps the order of insertion.
-  const told = new Map<string, { readonly sinceMs: number; quiet: number }>();
+function createErrorRateLimiter(): ErrorRateLimiter {
+  // Ordered by the time they were last logged, so the first entry is the one to evict.
+  const logged = new Map<string, { readonly sinceMs: number; suppressed: number }>();
   return {
-    judge(code, where, nowMs) {
-      const kind = `${code} ${where}`;
-      const last = told.get(kind);
+    admit(code, where, nowMs) {
+      const key = `${code} ${where}`;
+      const last = logged.get(key);
       if (last !== undefined && nowMs - last.sinceMs < REPEATED_FAULT_QUIET_MS) {
-        last.quiet += 1;
+        last.suppressed += 1;
         return null;
       }
-      told.delete(kind);
-      told.set(kind, { sinceMs: nowMs, quiet: 0 });
-      const [oldest = kind] = told.keys();
-      if (told.size > MAX_REPEATED_FAULTS) told.delete(oldest);
-      return last?.quiet ?? 0;
+      logged.delete(key);
+      logged.set(key, { sinceMs: nowMs, suppressed: 0 });
+      const [oldest = key] = logged.keys();
+      if (logged.size > MAX_REPEATED_FAULTS) logged.delete(oldest);
+      return last?.suppressed ?? 0;
     },
   };
 }
@@ -45,33 +47,33 @@ export function createFaultRepeats(): FaultRepeats {
 export interface LogObserverOptions {
   /** The lowest level that is written. */
   readonly level: "trace" | "debug" | "info" | "warn" | "error" | "fatal" | "silent";
-  /** Takes whole lines, at once; standard output unless given. */
+  /** Receives complete lines synchronously. Defaults to standard output. */
   readonly destination?: { write(line: string): void };
   /** A monotonic clock in ms. */
   readonly nowMs?: () => number;
-  /** Events of which there is a second line, under this name. */
-  readonly alsoAs?: Readonly<Partial<Record<NodeEvent["kind"], string>>> | undefined;
+  /** Legacy event names. Each of these events is logged a second time under its alias. */
+  readonly aliases?: Readonly<Partial<Record<NodeEvent["kind"], string>>> | undefined;
 }
 
 export interface LogObserver extends Observer {
   /**
-   * Writes what waits, in order, and resolves when it is written, or after a second where somebody reads too slowly. To
-   * be called last: later lines are lost.
+   * Writes the buffered lines in order. Resolves when they are written, or after one second if the reader is too slow.
+   * Events observed afterwards are dropped.
    */
   end(): Promise<void>;
-  /** The same at once; a line that the kernel is still taking may then come after those that waited. */
+  /** Writes the buffered lines synchronously. A write that is still in flight may appear after them. */
   flush(): void;
 }
 
-/** While the process ends, a full pipe is given this many chances of 100 ms to be read. */
-const FLUSH_TRIES = 10;
-/** An orderly end waits for the kernel this long, in ms. */
-const MAX_END_MS = 1_000;
-/** A sudden end gives a line that the kernel is taking this long, in ms, so that it comes before those behind it. */
-const IN_FLIGHT_MS = 20;
+/** At exit, a write to a full pipe is retried this many times, 100 ms apart. */
+const FLUSH_RETRIES = 10;
+/** How long a graceful shutdown waits for pending writes. */
+const END_TIMEOUT_MS = 1_000;
+/** How long a synchronous flush waits for an in-flight write, to keep the lines in order. */
+const IN_FLIGHT_WAIT_MS = 20;
 
 export function createLogObserver(options: LogObserverOptions): LogObserver {
-  const { level, nowMs = () => performance.now(), alsoAs = {} } = options;
+  const { level, nowMs = () => performance.now(), aliases = {} } = options;
   const output = options.destination === undefined ? standardOutput() : null;
   const destination = options.destination ?? output;
   const logger = pino(
@@ -82,30 +84,33 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    // pino's own `fatal` would flush whatever has a `flushSync`, and so overtake the lines that are under way.
+    // Hide `flushSync` from pino, whose `fatal` would call it and overtake the writes that are in flight.
     {
       write: (line: string): void => {
         destination?.write(line);
       },
     },
   );
-  const repeats = createFaultRepeats();
+  const rateLimiter = createErrorRateLimiter();
   const last = new Map<NodeEvent["kind"], NodeEvent>();
   let isEnded = false;
   return {
     observe(event) {
       if (isEnded) return;
-      const { level: usual, text } = lineOf(event, last.get(event.kind));
+      const { level: defaultLevel, text } = logLineFor(event, last.get(event.kind));
       if (event.kind === "waitingForGroup" || event.kind === "roleChanged") last.set(event.kind, event);
-      const repeated = event.kind === "fault" ? repeats.judge(event.code, event.where, nowMs()) : 0;
-      const chosen: Level = repeated === null ? "debug" : usual;
-      if (!logger.isLevelEnabled(chosen)) return;
+      const repeated = event.kind === "fault" ? rateLimiter.admit(event.code, event.where, nowMs()) : 0;
+      const lineLevel: Level = repeated === null ? "debug" : defaultLevel;
+      if (!logger.isLevelEnabled(lineLevel)) return;
       const { kind, ...fields } = event;
-      const told = repeated === null || repeated === 0 ? {} : { repeated };
+      const repeatField = repeated === null || repeated === 0 ? {} : { repeated };
       const write = (name: string): void =>
-        logger[chosen]({ event: name, ...cut(fields), ...told, message: undefined }, cutText(text));
+        logger[lineLevel](
+          { event: name, ...truncateFields(fields), ...repeatField, message: undefined },
+          truncate(text),
+        );
       write(kind);
-      if (alsoAs[kind] !== undefined) write(alsoAs[kind]);
+      if (aliases[kind] !== undefined) write(aliases[kind]);
     },
     async end() {
       isEnded = true;
@@ -122,22 +127,22 @@ interface StandardOutput {
 }
 
 function standardOutput(): StandardOutput {
-  let tries: number | null = null;
+  let retries: number | null = null;
   const destination = pino.destination({
     dest: 1,
     sync: false,
     maxLength: MAX_LOG_BUFFER_BYTES,
-    // Retried in the background for ever; for a short time once the process waits for it.
-    retryEAGAIN: () => tries === null || (tries += 1) <= FLUSH_TRIES,
+    // Retry indefinitely in the background, but only briefly once the exit is waiting for the write.
+    retryEAGAIN: () => retries === null || (retries += 1) <= FLUSH_RETRIES,
   });
-  // Nobody reads, or the disk behind it is full: the node lives on without a log.
+  // If the pipe is closed or the disk is full, the node keeps running without a log.
   destination.on("error", () => {});
   const flush = (): void => {
-    tries = 0;
+    retries = 0;
     try {
       destination.flushSync();
     } catch {
-      // All is written, or nobody reads any more, and there is nowhere else to say so.
+      // Either everything is written or the reader is gone. There is nowhere else to report an error.
     }
   };
   return {
@@ -145,28 +150,28 @@ function standardOutput(): StandardOutput {
     async end() {
       const isClosed = once(destination, "close").catch(() => {});
       destination.end();
-      await Promise.race([isClosed, setTimeout(MAX_END_MS, undefined, { ref: false })]);
+      await Promise.race([isClosed, setTimeout(END_TIMEOUT_MS, undefined, { ref: false })]);
       flush();
     },
     flush() {
-      letTheKernelFinish();
+      waitForInFlightWrite();
       flush();
     },
   };
 }
 
-/** Nothing tells a thread that waits whether a line of another thread has been taken. */
-function letTheKernelFinish(): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, IN_FLIGHT_MS);
+/** Sleeps for a fixed time, because a blocked main thread cannot observe when a thread pool write completes. */
+function waitForInFlightWrite(): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, IN_FLIGHT_WAIT_MS);
 }
 
-/** Texts from outside, such as addresses and messages of peers, must not make a line grow. */
-function cut(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+/** Bounds the length of a line despite external input, such as addresses and messages from peers. */
+function truncateFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(fields).map(([key, value]) => [key, typeof value === "string" ? cutText(value) : value]),
+    Object.entries(fields).map(([key, value]) => [key, typeof value === "string" ? truncate(value) : value]),
   );
 }
 
-function cutText(text: string): string {
+function truncate(text: string): string {
   return text.length > MAX_LOG_TEXT_LENGTH ? `${text.slice(0, MAX_LOG_TEXT_LENGTH)}…` : text;
 }

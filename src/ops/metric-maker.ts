@@ -1,4 +1,4 @@
-/** Makes the metrics of one registry. */
+/** Creates metrics that are registered in one registry instead of prom-client's global one. */
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 
 export class MetricMaker {

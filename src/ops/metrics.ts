@@ -1,7 +1,8 @@
 /**
- * The metrics: an observer that counts, and a text for scrapers.
+ * The Prometheus metrics: an observer that counts events, and the text that a scrape returns.
  *
- * One registry of its own, filled at creation; docs/reference/metrics.md lists it (`npm run docs`).
+ * All metrics are registered at creation in a private registry, from which `npm run docs` generates
+ * docs/reference/metrics.md.
  */
 import type { NodeSample, Observer } from "../ports/observer.ts";
 import { createEventMetrics } from "./event-metrics.ts";
@@ -11,11 +12,11 @@ import { createProcessMetrics } from "./process-metrics.ts";
 import { Registry } from "prom-client";
 import { createWatchMetrics, type WatchOptions } from "./watch-metrics.ts";
 
-/** Registers metrics of another room, and returns what sets them from a sample. */
-export type MoreMetrics = (make: MetricMaker) => (sample: NodeSample) => void;
+/** Registers the metrics of another module, and returns a function that updates them from a sample. */
+export type MoreMetrics = (factory: MetricMaker) => (sample: NodeSample) => void;
 
 export interface MetricsOptions {
-  /** Asked once for each scrape. */
+  /** Called once per scrape. */
   readonly sample: () => NodeSample;
   readonly ready: () => boolean;
   readonly version: string;
@@ -23,7 +24,7 @@ export interface MetricsOptions {
   readonly more?: MoreMetrics;
 }
 
-/** A row of the reference. */
+/** A row of docs/reference/metrics.md. */
 export interface MetricRow {
   readonly name: string;
   readonly type: string;
@@ -32,31 +33,31 @@ export interface MetricRow {
 }
 
 export interface Metrics extends Observer {
-  /** The state of this moment, as Prometheus text. Rejects with what `sample` throws. */
+  /** Renders the current values in the Prometheus text format. Rejects if `sample` throws. */
   render(): Promise<string>;
   describe(): readonly MetricRow[];
 }
 
 export function createMetrics({ sample, ready, version, watch, more }: MetricsOptions): Metrics {
   const registry = new Registry();
-  const make = new MetricMaker(registry);
-  const setNode = createNodeMetrics(make);
-  const events = createEventMetrics(make);
-  const ofWatch = createWatchMetrics(make, watch);
-  const sampleProcess = createProcessMetrics(make, version);
-  const setMore = more?.(make);
+  const factory = new MetricMaker(registry);
+  const updateNode = createNodeMetrics(factory);
+  const events = createEventMetrics(factory);
+  const alerting = createWatchMetrics(factory, watch);
+  const updateProcess = createProcessMetrics(factory, version);
+  const updateExtra = more?.(factory);
   return {
     observe(event) {
       events.observe(event);
-      ofWatch.observe(event);
+      alerting.observe(event);
     },
     async render() {
-      const now = sample();
-      setNode(now, ready());
-      ofWatch.set(now);
-      events.keepPeers(now.peers.map((peer) => peer.name));
-      sampleProcess();
-      setMore?.(now);
+      const current = sample();
+      updateNode(current, ready());
+      alerting.set(current);
+      events.keepPeers(current.peers.map((peer) => peer.name));
+      updateProcess();
+      updateExtra?.(current);
       return registry.metrics();
     },
     describe: () => describe(registry),

@@ -1,5 +1,5 @@
 /**
- * The metrics that a scrape samples from the node. All of them come from one sample, so a scrape never shows a holder
+ * Gauges that are sampled from the node at each scrape. They all come from one sample, so a scrape never shows a leader
  * without a token.
  */
 import { LOCK_STATES, type NodeSample, ROLES } from "../ports/observer.ts";
@@ -8,9 +8,9 @@ import type { MetricMaker } from "./metric-maker.ts";
 
 const SAMPLE_ROLES: readonly NodeSample["role"][] = [...ROLES, "learner", "none"];
 
-/** Registers them, and returns what sets them all from a sample. */
-export function createNodeMetrics(make: MetricMaker): (sample: NodeSample, ready: boolean) => void {
-  const gauge = (name: string, help: string): Gauge => make.gauge(`tenure_${name}`, help);
+/** Registers the metrics, and returns a function that updates them from a sample. */
+export function createNodeMetrics(factory: MetricMaker): (sample: NodeSample, ready: boolean) => void {
+  const gauge = (name: string, help: string): Gauge => factory.gauge(`tenure_${name}`, help);
   const isLeader = gauge("is_leader", "1 if this pod is the leader, 0 otherwise.");
   const token = gauge("fencing_token", "Fencing token of the default lock if this pod is the leader, 0 otherwise.");
   const remaining = gauge("lease_remaining_seconds", "Time remaining on this pod's leader lease, or 0 if it has none.");
@@ -19,25 +19,27 @@ export function createNodeMetrics(make: MetricMaker): (sample: NodeSample, ready
     "Remaining validity of the group lease on this pod. Absent until the pod has a group lease.",
   );
   const term = gauge("term", "Current Raft term. A rapid increase indicates frequent elections.");
-  const role = make.gauge("tenure_raft_role", "1 for this pod's current Raft role, 0 for the other roles.", ["role"]);
-  const leaderless = make.counter(
+  const role = factory.gauge("tenure_raft_role", "1 for this pod's current Raft role, 0 for the other roles.", [
+    "role",
+  ]);
+  const leaderless = factory.counter(
     "tenure_leaderless_seconds_total",
     "Total time during which this pod knew of no leader.",
   );
   const commitIndex = gauge("commit_index", "Index of the last Raft log entry that this pod knows to be committed.");
   const lastIndex = gauge("last_log_index", "Index of the last entry in this pod's Raft log.");
-  const members = make.gauge("tenure_members", "Number of group members by kind: voter or learner.", ["kind"]);
-  const connected = make.gauge("tenure_peer_connected", "1 if this pod is connected to the peer, 0 otherwise.", [
+  const members = factory.gauge("tenure_members", "Number of group members by kind: voter or learner.", ["kind"]);
+  const connected = factory.gauge("tenure_peer_connected", "1 if this pod is connected to the peer, 0 otherwise.", [
     "peer",
   ]);
   const eligible = gauge("eligible", "1 if this pod is eligible to hold locks, 0 if it was made ineligible.");
   const draining = gauge("draining", "1 while the sidecar is draining before a handover or shutdown, 0 otherwise.");
-  const silent = gauge(
+  const applicationIdle = gauge(
     "application_silent_seconds",
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
   const locksHeld = gauge("locks_held", "Number of named locks held by processes in this pod.");
-  const locks = make.gauge(
+  const locks = factory.gauge(
     "tenure_locks",
     "Number of named locks by state: held, kept, or wanted (waiters but no holder). Reported by the Raft leader only.",
     ["state"],
@@ -62,7 +64,7 @@ export function createNodeMetrics(make: MetricMaker): (sample: NodeSample, ready
     for (const peer of sample.peers) connected.set({ peer: peer.name }, Number(peer.connected));
     eligible.set(Number(sample.eligible));
     draining.set(Number(sample.draining));
-    silent.set(sample.applicationSilentMs / 1_000);
+    applicationIdle.set(sample.applicationSilentMs / 1_000);
     locksHeld.set(sample.locksHeld);
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);

@@ -1,19 +1,19 @@
-/** Remembers what keeps this pod and others apart, such as a refused certificate: `status` names the cause. */
+/** Records recent persistent peer errors, such as a rejected certificate, so that `status` can show the cause. */
 import type { ErrorCode } from "../base/errors.ts";
 import type { PeerFault } from "../ports/application.ts";
 import type { Observer } from "../ports/observer.ts";
 
-/** Faults that stay until somebody mends them. Those of the network come and go. */
-const LASTING: ReadonlySet<ErrorCode> = new Set([
+/** Errors that persist until an operator fixes them, unlike transient network errors. */
+const PERSISTENT_CODES: ReadonlySet<ErrorCode> = new Set([
   "peer_certificate",
   "peer_group",
   "peer_name",
   "peer_protocol",
   "tls_unusable",
 ]);
-/** A fault that goes on is met again within seconds. */
+/** An error that persists recurs within seconds, so an older one is considered resolved. */
 const RECENT_MS = 15_000;
-const MAX_REMEMBERED = 16;
+const MAX_PEERS = 16;
 
 export interface PeerFaults extends Observer {
   /** Newest first. */
@@ -25,12 +25,12 @@ export function createPeerFaults(monotonicMs: () => number): PeerFaults {
   return {
     observe(event) {
       if (event.kind === "peerConnected") faults.delete(event.peer);
-      if (event.kind !== "fault" || !LASTING.has(event.code)) return;
+      if (event.kind !== "fault" || !PERSISTENT_CODES.has(event.code)) return;
       const { where: peer, code, message } = event;
       faults.delete(peer);
       faults.set(peer, { peer, code, message, atMs: monotonicMs() });
       const [oldest] = faults.keys();
-      if (faults.size > MAX_REMEMBERED && oldest !== undefined) faults.delete(oldest);
+      if (faults.size > MAX_PEERS && oldest !== undefined) faults.delete(oldest);
     },
     recent() {
       const nowMs = monotonicMs();

@@ -1,20 +1,20 @@
 /**
- * The metrics of the process itself. Nothing runs between scrapes: to observe the garbage collector alone would cost
- * more than an idle sidecar does.
+ * Process metrics, sampled at each scrape. prom-client's default metrics are not used because they run between scrapes:
+ * observing the garbage collector alone would cost more CPU than an idle sidecar uses.
  */
 import { readdirSync } from "node:fs";
 import type { MetricMaker } from "./metric-maker.ts";
 
-/** Returns what samples them. */
-export function createProcessMetrics(make: MetricMaker, version: string): () => void {
-  const resident = make.gauge("process_resident_memory_bytes", "Resident memory of the process, in bytes.");
-  const cpu = make.counter("process_cpu_seconds_total", "Total user and system CPU time, in seconds.");
-  const openFds = make.gauge("process_open_fds", "Number of open file descriptors.");
-  const startTime = make.gauge(
+/** Registers the metrics, and returns a function that updates them. */
+export function createProcessMetrics(factory: MetricMaker, version: string): () => void {
+  const resident = factory.gauge("process_resident_memory_bytes", "Resident memory of the process, in bytes.");
+  const cpu = factory.counter("process_cpu_seconds_total", "Total user and system CPU time, in seconds.");
+  const openFds = factory.gauge("process_open_fds", "Number of open file descriptors.");
+  const startTime = factory.gauge(
     "process_start_time_seconds",
     "Start time of the process, in seconds since the Unix epoch.",
   );
-  const build = make.gauge("tenure_build_info", "Always 1. The labels give the versions of tenure and Node.js.", [
+  const build = factory.gauge("tenure_build_info", "Always 1. The labels give the versions of tenure and Node.js.", [
     "version",
     "node",
   ]);
@@ -29,7 +29,7 @@ export function createProcessMetrics(make: MetricMaker, version: string): () => 
   };
 }
 
-/** Without the one that reading the list takes; NaN where there is no /proc. */
+/** Excludes the descriptor that reads the directory. Returns NaN if there is no /proc. */
 function countOpenFds(): number {
   try {
     return readdirSync("/proc/self/fd").length - 1;

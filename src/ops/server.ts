@@ -1,10 +1,10 @@
 /**
- * The operations port: metrics and probes, for scrapers and the kubelet. The whole cluster can reach it, so nothing
- * here changes anything, and a connection has one answer and a short life.
+ * The operations port: metrics for scrapers and probes for the kubelet. The whole cluster can reach this port, so it is
+ * read-only, and each connection gets one response and has a short lifetime.
  *
- * `/healthz` says that the event loop turns and that the node lives. `/readyz` does not fall back when the quorum is
- * lost: that would take the application out of its Service for a fault that restarting cannot cure. `/readyz?wait` is
- * for startup probes: it answers as soon as a new pod is ready.
+ * `/healthz` reports that the event loop is responsive and the node is running. `/readyz` stays ready after a loss of
+ * quorum; otherwise the application would be removed from its Service for a problem that a restart cannot fix.
+ * `/readyz?wait` is for startup probes, and responds as soon as a new pod becomes ready.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,17 +12,18 @@ import { messageOf } from "../base/errors.ts";
 import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS, READY_WAIT_MS, SCRAPE_INTERVAL_MS } from "../base/limits.ts";
 import { createHttpPort, type OnFault } from "../net/http-port.ts";
 import type { Metrics } from "./metrics.ts";
-import { inFormatFor } from "./open-metrics.ts";
+import { negotiateFormat } from "./open-metrics.ts";
 
 const MS_PER_SECOND = 1_000;
-const LOOK_EVERY_MS = 50;
+const READY_POLL_INTERVAL_MS = 50;
+const PATHS: readonly string[] = ["/metrics", "/healthz", "/readyz"];
 
 export interface OpsServerOptions {
-  /** An address of this machine; `::` takes both families. */
+  /** A local address. `::` listens on both IPv4 and IPv6. */
   readonly host: string;
-  /** 0 takes a free one. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** Latched: has been a member of a committed configuration. */
+  /** Latched: true once the node has been a member of a committed configuration. */
   readonly ready: () => boolean;
   readonly live: () => boolean;
   readonly metrics: Pick<Metrics, "render">;
@@ -31,77 +32,79 @@ export interface OpsServerOptions {
 
 export interface OpsServer {
   readonly port: number;
-  /** Lets answers go out for up to HTTP_CLOSE_GRACE_MS, then cuts what is left. */
+  /** Lets pending responses finish for up to HTTP_CLOSE_GRACE_MS, then destroys the remaining connections. */
   close(): Promise<void>;
 }
 
 /** Throws `listen_failed`. */
 export async function startOpsServer(options: OpsServerOptions): Promise<OpsServer> {
   const { host, port, onFault } = options;
-  const text = shareText(options.metrics);
-  const bounds = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
-  const http = createHttpPort({ name: "operations port", onFault, hasOneAnswer: true, ...bounds }, (req, res) => {
-    void answer(req, options, text).then(({ status, headers, body }) => {
-      const always = { "Content-Length": Buffer.byteLength(body), "Cache-Control": "no-store", Connection: "close" };
-      res.writeHead(status, { "Content-Type": "text/plain; charset=utf-8", ...always, ...headers }).end(body);
+  const renderMetrics = coalesceScrapes(options.metrics);
+  const limits = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
+  const http = createHttpPort({ name: "operations port", onFault, hasOneAnswer: true, ...limits }, (req, res) => {
+    void handle(req, options, renderMetrics).then(({ status, headers, body }) => {
+      const commonHeaders = {
+        "Content-Length": Buffer.byteLength(body),
+        "Cache-Control": "no-store",
+        Connection: "close",
+      };
+      res.writeHead(status, { "Content-Type": "text/plain; charset=utf-8", ...commonHeaders, ...headers }).end(body);
     });
   });
   return { port: await http.listen({ host, port }), close: () => http.close() };
 }
 
-interface Answer {
+interface OpsResponse {
   readonly status: number;
   readonly headers?: OutgoingHttpHeaders;
   readonly body: string;
 }
 
-async function answer(
+async function handle(
   { url = "", method = "", headers }: IncomingMessage,
   { ready, live, onFault }: OpsServerOptions,
   metrics: () => Promise<string>,
-): Promise<Answer> {
+): Promise<OpsResponse> {
   const [path = "", query] = url.split("?", 2);
-  if (!PATHS.includes(path)) return { status: 404, body: `not found; here are ${PATHS.join(", ")}\n` };
+  if (!PATHS.includes(path)) return { status: 404, body: `not found; available paths: ${PATHS.join(", ")}\n` };
   if (method !== "GET" && method !== "HEAD") {
-    return { status: 405, headers: { Allow: "GET, HEAD" }, body: "GET and HEAD only\n" };
+    return { status: 405, headers: { Allow: "GET, HEAD" }, body: "method not allowed; use GET or HEAD\n" };
   }
   if (path === "/healthz") return probe(live(), "not live\n");
   if (path === "/readyz") {
-    if (new URLSearchParams(query).has("wait")) await becomes(ready);
+    if (new URLSearchParams(query).has("wait")) await waitUntilReady(ready);
     return probe(ready(), "not yet a member of the group\n");
   }
   try {
-    const { contentType, body } = inFormatFor(headers.accept ?? "", await metrics());
+    const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics());
     return { status: 200, headers: { "Content-Type": contentType }, body };
   } catch (error) {
     onFault("internal", path, messageOf(error));
-    return { status: 500, body: "a fault of tenure; see its log\n" };
+    return { status: 500, body: "internal error; see the sidecar's log\n" };
   }
 }
 
-/** Not later: a pod that waits for its group for long is worth a warning. */
-async function becomes(ready: () => boolean): Promise<void> {
-  while (!ready() && process.uptime() * MS_PER_SECOND < READY_WAIT_MS) await delay(LOOK_EVERY_MS);
+/** Waits only during the first READY_WAIT_MS of the process, so that a slow join surfaces as a failed probe. */
+async function waitUntilReady(ready: () => boolean): Promise<void> {
+  while (!ready() && process.uptime() * MS_PER_SECOND < READY_WAIT_MS) await delay(READY_POLL_INTERVAL_MS);
 }
 
-const PATHS: readonly string[] = ["/metrics", "/healthz", "/readyz"];
-
-function probe(isWell: boolean, ill: string): Answer {
-  return isWell ? { status: 200, body: "ok\n" } : { status: 503, body: ill };
+function probe(isOk: boolean, failureBody: string): OpsResponse {
+  return isOk ? { status: 200, body: "ok\n" } : { status: 503, body: failureBody };
 }
 
 /**
- * Scrapes that come together share one text: it is made after the last of them has come, and at most once in
- * SCRAPE_INTERVAL_MS. Rejects with what rendering throws.
+ * Coalesces concurrent scrapes into one rendering, which starts after the last of them arrived, and at most once per
+ * SCRAPE_INTERVAL_MS. Rejects if rendering fails.
  */
-function shareText(metrics: Pick<Metrics, "render">): () => Promise<string> {
-  let coming: Promise<string> | null = null;
+function coalesceScrapes(metrics: Pick<Metrics, "render">): () => Promise<string> {
+  let pending: Promise<string> | null = null;
   let nextMs = 0;
-  const make = async (): Promise<string> => {
+  const render = async (): Promise<string> => {
     await delay(Math.max(0, nextMs - performance.now()));
-    coming = null;
+    pending = null;
     nextMs = performance.now() + SCRAPE_INTERVAL_MS;
     return metrics.render();
   };
-  return () => (coming ??= make());
+  return () => (pending ??= render());
 }

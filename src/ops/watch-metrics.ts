@@ -1,6 +1,6 @@
 /**
- * The metrics that alerts hold the others against, so that an alert needs no number of the deployment: a sync is slow
- * compared with `tenure_lease_duration_seconds` of the same pod.
+ * Reference metrics for alert rules, so that the rules need no deployment-specific thresholds. For example, a disk sync
+ * is slow relative to `tenure_lease_duration_seconds` of the same pod.
  */
 import type { Now } from "../base/types.ts";
 import type { ClusterMember } from "../ports/application.ts";
@@ -9,17 +9,16 @@ import type { Counter, Gauge } from "prom-client";
 import type { MetricMaker } from "./metric-maker.ts";
 
 export interface WatchOptions {
-  /** D, in ms. */
   readonly leaseDurationMs: number;
   /** The largest rate error of a clock that the lease allows for, as a fraction. */
   readonly clockDrift: number;
-  /** Both clocks; read at creation and at each scrape. */
+  /** Reads both clocks. Called at creation and at each scrape. */
   readonly now: () => Now;
-  /** That part of the latest timers was not later, in ms; 1: all of them. */
-  readonly lateMs: (part: number) => number;
-  /** Of this node's configuration; empty before there is a group. Asked once for each scrape. */
+  /** Returns the given quantile of the recent timer lag, in ms. Quantile 1 is the maximum. */
+  readonly lateMs: (quantile: number) => number;
+  /** The members of this node's configuration; empty before it has a group. Called once per scrape. */
   readonly members: () => readonly Pick<ClusterMember, "voter" | "connected">[];
-  /** In ms of the wall clock since 1970; null without TLS. Asked once for each scrape. */
+  /** In ms since the Unix epoch, or null without TLS. Called once per scrape. */
   readonly certificateNotAfterMs: () => number | null;
 }
 
@@ -27,8 +26,8 @@ export interface WatchMetrics extends Observer {
   set(sample: Pick<NodeSample, "isLeader" | "token">): void;
 }
 
-export function createWatchMetrics(make: MetricMaker, options: WatchOptions): WatchMetrics {
-  const gauge = (name: string, help: string): Gauge => make.gauge(`tenure_${name}`, help);
+export function createWatchMetrics(factory: MetricMaker, options: WatchOptions): WatchMetrics {
+  const gauge = (name: string, help: string): Gauge => factory.gauge(`tenure_${name}`, help);
   const { leaseDurationMs, clockDrift } = options;
   gauge("lease_duration_seconds", "Configured leader lease duration (TENURE_LEASE_DURATION).").set(
     leaseDurationMs / 1_000,
@@ -46,34 +45,37 @@ export function createWatchMetrics(make: MetricMaker, options: WatchOptions): Wa
     "holding_since_timestamp_seconds",
     "Time at which this pod became the leader, in seconds since the Unix epoch, or 0 if it is not the leader.",
   );
-  const late = gauge("event_loop_delay_seconds", "99th percentile of the event loop delay over the last two minutes.");
-  const latest = gauge(
+  const delayP99 = gauge(
+    "event_loop_delay_seconds",
+    "99th percentile of the event loop delay over the last two minutes.",
+  );
+  const delayMax = gauge(
     "event_loop_delay_max_seconds",
     "Maximum event loop delay over the last two minutes. A delay close to the lease duration makes the lease expire.",
   );
-  const setCertificate = certificateExpiry(make);
-  const setClocks = clockMetrics(make, options.now());
-  let began = { token: 0, atSeconds: 0 };
+  const setCertificate = certificateExpiry(factory);
+  const setClocks = clockMetrics(factory, options.now());
+  let tenureStart = { token: 0, atSeconds: 0 };
   return {
     observe(event: NodeEvent) {
-      if (event.kind === "holding") began = { token: event.token, atSeconds: Date.now() / 1_000 };
+      if (event.kind === "holding") tenureStart = { token: event.token, atSeconds: Date.now() / 1_000 };
       else if (event.kind === "groupLeaseRenewed") renewed.set(event.leftMs / 1_000);
     },
     set({ isLeader, token }) {
-      // By token: an event that is still on its way must not lend its date to another tenure.
-      since.set(isLeader && token === began.token ? began.atSeconds : 0);
+      // Compare tokens, so that a new tenure whose event has not arrived yet does not get the previous start time.
+      since.set(isLeader && token === tenureStart.token ? tenureStart.atSeconds : 0);
       voters.set(options.members().filter(({ voter, connected }) => voter && connected).length);
-      late.set(options.lateMs(0.99) / 1_000);
-      latest.set(options.lateMs(1) / 1_000);
+      delayP99.set(options.lateMs(0.99) / 1_000);
+      delayMax.set(options.lateMs(1) / 1_000);
       setCertificate(options.certificateNotAfterMs());
       setClocks(options.now());
     },
   };
 }
 
-/** A series with TLS only: a date of 0 would be a certificate that expired in 1970. */
-function certificateExpiry(make: MetricMaker): (notAfterMs: number | null) => void {
-  const expiry = make.gauge(
+/** The series exists only with TLS, because a value of 0 would look like a certificate that expired in 1970. */
+function certificateExpiry(factory: MetricMaker): (notAfterMs: number | null) => void {
+  const expiry = factory.gauge(
     "tenure_certificate_expiry_timestamp_seconds",
     "Expiry time of the peer certificate in use, in seconds since the Unix epoch. Absent without TLS.",
   );
@@ -85,25 +87,25 @@ function certificateExpiry(make: MetricMaker): (notAfterMs: number | null) => vo
 }
 
 /**
- * The clocks, for comparison with another one. The scrapes of Prometheus carry its own time, so the slope of the first
- * counter over a few minutes is this clock's rate.
+ * Exposes the clocks for comparison with an external one. Prometheus timestamps each scrape with its own clock, so the
+ * slope of the monotonic counter over a few minutes is the rate of this machine's clock.
  */
-function clockMetrics(make: MetricMaker, start: Now): (now: Now) => void {
-  const monotonic = make.counter(
+function clockMetrics(factory: MetricMaker, start: Now): (now: Now) => void {
+  const monotonic = factory.counter(
     "tenure_clock_monotonic_seconds_total",
     "Time elapsed on CLOCK_MONOTONIC since the process started. Its rate should be 1.",
   );
-  const suspended = make.counter(
+  const suspended = factory.counter(
     "tenure_clock_suspended_seconds_total",
     "Total time that the machine has been suspended since the process started.",
   );
-  const leadMs = (now: Now): number => now.holderMs - now.monotonicMs;
+  const suspendOffsetMs = (now: Now): number => now.holderMs - now.monotonicMs;
   const setTo = (counter: Counter, ms: number): void => {
     counter.reset();
     counter.inc(Math.max(0, ms) / 1_000);
   };
   return (now) => {
     setTo(monotonic, now.monotonicMs - start.monotonicMs);
-    setTo(suspended, leadMs(now) - leadMs(start));
+    setTo(suspended, suspendOffsetMs(now) - suspendOffsetMs(start));
   };
 }

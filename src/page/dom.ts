@@ -1,4 +1,4 @@
-/** The few steps by which the pages make elements. Text from outside is only ever set as text, never read as HTML. */
+/** DOM helpers for the status page, the demo and the playground. External text is never interpreted as HTML. */
 
 type Attributes = Readonly<Record<string, string | number>>;
 
@@ -7,26 +7,26 @@ export function element<K extends keyof HTMLElementTagNameMap>(
   className = "",
   ...children: readonly (Node | string)[]
 ): HTMLElementTagNameMap[K] {
-  const made = document.createElement(tag);
-  if (className !== "") made.className = className;
-  made.append(...children);
-  return made;
+  const created = document.createElement(tag);
+  if (className !== "") created.className = className;
+  created.append(...children);
+  return created;
 }
 
 export function shape<K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attributes): SVGElementTagNameMap[K] {
-  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
-  setAttributes(made, attributes);
-  return made;
+  const created = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  setAttributes(created, attributes);
+  return created;
 }
 
-/** @param note such as the key that does the same */
+/** @param note secondary text, such as the keyboard shortcut */
 export function createButton(text: string, note: string, action: () => void): HTMLButtonElement {
-  const made = element("button", "", element("span", "", text), element("kbd", "", note));
-  made.addEventListener("click", action);
-  return made;
+  const created = element("button", "", element("span", "", text), element("kbd", "", note));
+  created.addEventListener("click", action);
+  return created;
 }
 
-/** Touches only what has changed: pages are drawn many times a second. */
+/** Sets only the attributes that changed, because pages are redrawn many times per second. */
 export function setAttributes(target: Element, attributes: Attributes): void {
   for (const [name, value] of Object.entries(attributes)) {
     const text = String(value);
@@ -38,13 +38,13 @@ export function setText(target: Element | null | undefined, text: string): void 
   if (target && target.textContent !== text) target.textContent = text;
 }
 
-/** Leaves equal children in place, so that a reader can select their text. */
+/** Keeps the existing children if they are unchanged, so that a text selection survives a redraw. */
 export function setChildren(target: Element, children: readonly Node[]): void {
-  const made = element("div", "", ...children);
-  if (target.innerHTML !== made.innerHTML) target.replaceChildren(...made.childNodes);
+  const created = element("div", "", ...children);
+  if (target.innerHTML !== created.innerHTML) target.replaceChildren(...created.childNodes);
 }
 
-/** An element of the page itself, which is there. */
+/** Returns an element of the static page. Throws if it does not exist. */
 export function byId(id: string): HTMLElement {
   const found = document.getElementById(id);
   if (found === null) throw new Error(`the page has no #${id}`);

@@ -1,51 +1,51 @@
-/** Pods in a circle, each with what is left of its lease and of its promise, and the group lease in the middle. */
+/** Draws the pods in a circle, each with its remaining lease and promise, and the group lease in the center. */
 import { element, setAttributes, setText, shape } from "./dom.ts";
 
 export interface Dial {
   readonly name: string;
-  /** What it is, in a few words. */
+  /** A short description, such as the pod's role. */
   readonly note: string;
   readonly detail: string;
-  /** `acts`: its application may act now. `off`: nothing is heard of it. */
+  /** `acts`: the pod's application may act now. `calm`: the normal state. `off`: the pod is unreachable. */
   readonly tone: "acts" | "calm" | "off" | "trouble";
-  /** What is left of the lease, and of the promise: 0 to 1. */
+  /** The remaining fractions of the lease and of the promise, from 0 to 1. */
   readonly lease: number;
   readonly promise: number;
 }
 
-export interface Place {
+export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
 export const ROLES: Readonly<Record<string, string>> = {
-  leader: "leads",
-  follower: "follows",
-  preCandidate: "asks for votes",
-  candidate: "asks for votes",
-  learner: "stands by",
+  leader: "leader",
+  follower: "follower",
+  preCandidate: "candidate",
+  candidate: "candidate",
+  learner: "learner",
 };
 
-/** Of a circle in a square of 100. */
+/** The radius of the circle, in a 100 by 100 square. */
 const RADIUS = 36;
 
-/** How wide a pod is, so that its neighbours have room. */
+/** The diameter of each dial, chosen so that neighbors do not overlap. */
 export function widthOf(count: number): number {
   return Math.min(29, 1.7 * RADIUS * Math.sin(Math.PI / Math.max(3, count)));
 }
 
-/** The first pod stands at the top, the others follow clockwise; -1 is the middle. */
-export function placeOf(position: number, count: number): Place {
+/** The first pod is at the top and the others follow clockwise. Position -1 is the center. */
+export function placeOf(position: number, count: number): Point {
   if (position < 0) return { x: 50, y: 50 };
   const angle = (position / count) * 2 * Math.PI - Math.PI / 2;
   return { x: 50 + RADIUS * Math.cos(angle), y: 50 + RADIUS * Math.sin(angle) };
 }
 
-function createDial({ x, y }: Place): HTMLButtonElement {
-  const made = element("button", "dial", element("b"), element("span", "note"), element("span", "detail"));
-  made.style.left = `${x}%`;
-  made.style.top = `${y}%`;
-  return made;
+function createDial({ x, y }: Point): HTMLButtonElement {
+  const button = element("button", "dial", element("b"), element("span", "note"), element("span", "detail"));
+  button.style.left = `${x}%`;
+  button.style.top = `${y}%`;
+  return button;
 }
 
 function drawDial(button: HTMLElement, { name, note, detail, tone, lease, promise }: Dial): void {
@@ -56,7 +56,7 @@ function drawDial(button: HTMLElement, { name, note, detail, tone, lease, promis
 }
 
 export class Ring {
-  /** Behind the pods; 100 units wide and high. */
+  /** The SVG layer behind the dials, 100 units wide and high. */
   readonly layer = shape("svg", { class: "layer", viewBox: "0 0 100 100", "aria-hidden": "true" });
   readonly middle: HTMLButtonElement;
   readonly pods: readonly HTMLButtonElement[];
@@ -75,7 +75,7 @@ export class Ring {
     this.layer.append(...this.#links.map(({ line }) => line));
     host.classList.add("ring");
     host.style.setProperty("--dial", String(widthOf(count)));
-    // Below three pods nothing is left of the circle.
+    // With three pods, the bottom of the circle is empty.
     host.style.marginBottom = count === 3 ? "-10%" : "0";
     host.replaceChildren(this.layer, ...this.pods, this.middle);
   }
@@ -84,7 +84,7 @@ export class Ring {
     for (const [position, dial] of [...pods, middle].entries()) drawDial(this.pods[position] ?? this.middle, dial);
   }
 
-  /** @param stateOf `cut`: nothing gets through. `busy`: something is on its way. To -1 is to the group lease. */
+  /** @param stateOf `cut`: the link is down. `busy`: a message is in flight. A `to` of -1 is the group lease. */
   drawLinks(stateOf: (from: number, to: number) => "open" | "cut" | "busy"): void {
     for (const { from, to, line } of this.#links) setAttributes(line, { class: `link ${stateOf(from, to)}` });
   }

@@ -1,6 +1,6 @@
 /**
- * The status page of a sidecar: who holds the lock, for how long it still may, and what is wrong. It reads `/cluster`
- * and `/history`, and never `/leader`: that would count as a question of the application.
+ * The sidecar's status page: the leader, its remaining lease, and any problems. It polls `/cluster`, `/history` and
+ * `/locks`, but never `/leader`, because that would count as activity of the application.
  */
 import { holderOf } from "../cli/holder.ts";
 import { lockRows } from "../cli/locks.ts";
@@ -12,66 +12,66 @@ import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
 import { type Dial, Ring, ROLES } from "./ring.ts";
 import { tenureRows } from "./tenures.ts";
 
-const LOOK_EVERY_MS = 250;
-const LOOK_AT_LOCKS_EVERY_MS = 2_000;
-/** More do not fit in a circle; the table has all of them. */
+const POLL_INTERVAL_MS = 250;
+const LOCKS_POLL_INTERVAL_MS = 2_000;
+/** More dials do not fit in the circle. The table lists all members. */
 const MAX_IN_RING = 7;
 
-/** What was seen, and when, on this page's clock. */
-interface Look {
-  readonly seen: ClusterResponse;
+/** The latest responses, and when they were received on this page's clock. */
+interface Snapshot {
+  readonly cluster: ClusterResponse;
   readonly atMs: number;
   readonly history: HistoryResponse;
   readonly historyAtMs: number;
 }
 
-let look: Look | null = null;
+let latest: Snapshot | null = null;
 let ring: Ring | null = null;
 
-async function read<T>(path: string): Promise<T> {
+async function fetchJson<T>(path: string): Promise<T> {
   const response = await fetch(path);
-  if (!response.ok) throw new Error(`${path} answers ${response.status}`);
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the page comes from the sidecar that answers
+  if (!response.ok) throw new Error(`${path} returned ${response.status}`);
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the same sidecar serves this page
   return (await response.json()) as T;
 }
 
-async function lookAgain(): Promise<void> {
+async function pollCluster(): Promise<void> {
   try {
     if (!document.hidden) {
-      const cluster = await read<ClusterResponse>("cluster");
+      const response = await fetchJson<ClusterResponse>("cluster");
       const atMs = performance.now();
-      const seen = { ...cluster, members: cluster.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
-      // Holders change when the answer for this pod's application does.
-      const last = look;
-      const isKnown = last?.seen.self === seen.self && last.seen.standing.index === seen.standing.index;
-      const historyAtMs = isKnown ? last.historyAtMs : atMs;
-      const history = isKnown ? last.history : await read<HistoryResponse>("history");
-      look = { seen, atMs, history, historyAtMs };
-      drawWords(look);
+      const cluster = { ...response, members: response.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+      // The history changes only when the index of this pod's leader status does.
+      const last = latest;
+      const isUnchanged = last?.cluster.self === cluster.self && last.cluster.standing.index === cluster.standing.index;
+      const historyAtMs = isUnchanged ? last.historyAtMs : atMs;
+      const history = isUnchanged ? last.history : await fetchJson<HistoryResponse>("history");
+      latest = { cluster, atMs, history, historyAtMs };
+      drawText(latest);
     }
     byId("lost").hidden = true;
   } catch {
     byId("lost").hidden = false;
   }
-  setTimeout(() => void lookAgain(), LOOK_EVERY_MS);
+  setTimeout(() => void pollCluster(), POLL_INTERVAL_MS);
 }
 
-function drawWords({ seen: cluster, atMs, history, historyAtMs }: Look): void {
+function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
   const holder = holderOf(cluster, history);
-  document.title = `${cluster.group}: ${holder?.name ?? "nobody holds"}`;
+  document.title = `${cluster.group}: ${holder?.name ?? "no leader"}`;
   setText(byId("group"), cluster.group);
-  setText(byId("self"), `as ${cluster.self} sees it, term ${cluster.term}`);
-  setText(byId("holder"), `${holder?.name ?? "Nobody"} holds the lock`);
+  setText(byId("self"), `as seen by ${cluster.self}, term ${cluster.term}`);
+  setText(byId("holder"), `${holder?.name ?? "No pod"} holds the lock`);
   setAttributes(byId("holder"), { class: holder === null ? "trouble" : "" });
   const since = typeof holder?.forMs === "number" ? [`for ${formatElapsed(holder.forMs)}`] : [];
   setText(
     byId("since"),
     [...since, ...(typeof holder?.token === "number" ? [`token ${holder.token}`] : [])].join(", "),
   );
-  const troubles = diagnose(cluster).map(({ kind, text, hints }) =>
+  const diagnoses = diagnose(cluster).map(({ kind, text, hints }) =>
     element("li", kind, text, ...(hints.length === 0 ? [] : [element("pre", "", hints.join("\n"))])),
   );
-  setChildren(byId("troubles"), troubles);
+  setChildren(byId("troubles"), diagnoses);
   setChildren(byId("tenures"), tenureRows(history, holder !== null, atMs - historyAtMs));
   setChildren(
     byId("members"),
@@ -81,7 +81,7 @@ function drawWords({ seen: cluster, atMs, history, historyAtMs }: Look): void {
 
 function memberRow(member: ClusterMember, isHolder: boolean): HTMLElement {
   const { self, connected, lastContactMs, voter, version, eligible } = member;
-  const lost = lastContactMs === null ? "never heard" : `lost for ${formatElapsed(lastContactMs)}`;
+  const lost = lastContactMs === null ? "never connected" : `disconnected for ${formatElapsed(lastContactMs)}`;
   const role = ROLES[member.role] ?? "unknown";
   const cells = [
     member.name,
@@ -93,69 +93,69 @@ function memberRow(member: ClusterMember, isHolder: boolean): HTMLElement {
   return element("tr", connected ? "" : "trouble", ...cells.map((text) => element("td", "", text)));
 }
 
-/** What runs down is drawn between two looks, too. */
-function drawLeases({ seen, atMs }: Look): void {
-  const { leaseDurationMs, holder, members, standing } = seen;
-  const passedMs = performance.now() - atMs;
+/** Called on every animation frame, so that the leases count down between polls. */
+function drawLeases({ cluster, atMs }: Snapshot): void {
+  const { leaseDurationMs, holder, members, standing } = cluster;
+  const elapsedMs = performance.now() - atMs;
   const leader = members.find(({ role }) => role === "leader");
-  /** Of a promise that was made when a member was heard, at the latest. */
-  const leftMs = (heardMs: number | null = null): number =>
-    heardMs === null ? 0 : Math.max(0, leaseDurationMs - heardMs - passedMs);
-  const heardOfHolderMs = holder === null ? 0 : leftMs(leader?.lastContactMs);
-  const lockMs = standing.isLeader ? Math.max(0, standing.remainingMs - passedMs) : heardOfHolderMs;
-  const groupMs = Math.max(0, (seen.groupLease.leftMs ?? 0) - passedMs);
-  const [lockPart, groupPart] = [
+  /** An upper bound on what remains of a promise that was made at the last contact with a member. */
+  const promiseLeftMs = (contactAgoMs: number | null = null): number =>
+    contactAgoMs === null ? 0 : Math.max(0, leaseDurationMs - contactAgoMs - elapsedMs);
+  const holderPromiseMs = holder === null ? 0 : promiseLeftMs(leader?.lastContactMs);
+  const lockMs = standing.isLeader ? Math.max(0, standing.remainingMs - elapsedMs) : holderPromiseMs;
+  const groupMs = Math.max(0, (cluster.groupLease.leftMs ?? 0) - elapsedMs);
+  const [lockFraction, groupFraction] = [
     lockMs / leaseDurationMs,
-    Math.min(1, groupMs / (seen.groupLease.wholeMs ?? Infinity)),
+    Math.min(1, groupMs / (cluster.groupLease.wholeMs ?? Infinity)),
   ];
-  const groupLeft = groupMs === 0 ? "ended" : formatElapsed(groupMs);
-  byId("lock").style.width = `${100 * lockPart}%`;
-  byId("group-lease").style.width = `${100 * groupPart}%`;
-  setText(byId("lock-left"), lockMs === 0 ? "ended" : `${(lockMs / 1_000).toFixed(1)} s`);
+  const groupLeft = groupMs === 0 ? "expired" : formatElapsed(groupMs);
+  byId("lock").style.width = `${100 * lockFraction}%`;
+  byId("group-lease").style.width = `${100 * groupFraction}%`;
+  setText(byId("lock-left"), lockMs === 0 ? "expired" : `${(lockMs / 1_000).toFixed(1)} s`);
   setText(byId("group-left"), groupLeft);
   const voters = members.filter(({ voter }) => voter).slice(0, MAX_IN_RING);
   if (ring?.pods.length !== voters.length) ring = new Ring(byId("ring"), voters.length);
   const dials = voters.map(({ name, role, self, connected, lastContactMs }): Dial => {
     const isHolder = name === holder;
-    // A leader knows the promises of all, a follower its own.
-    const heardMs = leader?.self === true ? lastContactMs : self ? leader?.lastContactMs : null;
+    // The Raft leader knows every member's promise. A follower knows only its own.
+    const contactAgoMs = leader?.self === true ? lastContactMs : self ? leader?.lastContactMs : null;
     return {
-      // A generated name is told from others by its end.
+      // Generated pod names differ only in their suffix.
       name: name.length > 14 ? `…${name.slice(name.lastIndexOf("-"))}` : name,
       note: connected ? (ROLES[role] ?? "unknown") : "not connected",
-      detail: isHolder ? "holds" : self ? "this pod" : "",
+      detail: isHolder ? "holder" : self ? "this pod" : "",
       tone: isHolder ? "acts" : connected ? "calm" : "off",
-      lease: isHolder ? lockPart : 0,
-      promise: leftMs(heardMs) / leaseDurationMs,
+      lease: isHolder ? lockFraction : 0,
+      promise: promiseLeftMs(contactAgoMs) / leaseDurationMs,
     };
   });
   const tone = groupMs === 0 ? "trouble" : "calm";
-  ring.draw(dials, { name: "group lease", note: "", detail: groupLeft, tone, lease: 0, promise: groupPart });
-  const isCut = (position: number): boolean => voters[position]?.connected === false;
-  ring.drawLinks((from, to) => (to >= 0 && (isCut(from) || isCut(to)) ? "cut" : "open"));
+  ring.draw(dials, { name: "group lease", note: "", detail: groupLeft, tone, lease: 0, promise: groupFraction });
+  const isDisconnected = (position: number): boolean => voters[position]?.connected === false;
+  ring.drawLinks((from, to) => (to >= 0 && (isDisconnected(from) || isDisconnected(to)) ? "cut" : "open"));
 }
 
 function frame(): void {
-  if (look !== null) drawLeases(look);
-  if (matchMedia("(prefers-reduced-motion: reduce)").matches) setTimeout(frame, LOOK_EVERY_MS);
+  if (latest !== null) drawLeases(latest);
+  if (matchMedia("(prefers-reduced-motion: reduce)").matches) setTimeout(frame, POLL_INTERVAL_MS);
   else requestAnimationFrame(frame);
 }
 
-/** They may be thousands, and do without a dial. */
-async function lookAtLocks(): Promise<void> {
+/** Named locks are polled less often and have no dials, because there may be thousands. */
+async function pollLocks(): Promise<void> {
   try {
-    const rows = document.hidden ? [] : lockRows(await read<LockListResponse>("locks"));
+    const rows = document.hidden ? [] : lockRows(await fetchJson<LockListResponse>("locks"));
     if (!document.hidden) {
       byId("locks-title").hidden = rows.length === 0;
       const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", text))));
       setChildren(byId("locks"), cells);
     }
   } catch {
-    // The other questions say so.
+    // The main polling loop reports an unreachable sidecar.
   }
-  setTimeout(() => void lookAtLocks(), LOOK_AT_LOCKS_EVERY_MS);
+  setTimeout(() => void pollLocks(), LOCKS_POLL_INTERVAL_MS);
 }
 
-void lookAgain();
-void lookAtLocks();
+void pollCluster();
+void pollLocks();
 frame();

@@ -1,32 +1,34 @@
-/** Past holders on one time line. The log has no times, so there is a bar only for what this pod saw itself. */
+/**
+ * Draws past tenures on a timeline. The Raft log has no timestamps, so only tenures that this pod observed have a bar.
+ */
 import { formatElapsed } from "../cli/format.ts";
 import type { HistoryResponse } from "../ports/application.ts";
 import { element } from "./dom.ts";
 
-const SHOWN = 16;
+const MAX_ROWS = 16;
 
-/** @param passedMs since the answer */
-export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, passedMs: number): readonly HTMLElement[] {
-  const shown = tenures.slice(0, SHOWN);
+/** @param elapsedMs the time since the response was received */
+export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapsedMs: number): readonly HTMLElement[] {
+  const shown = tenures.slice(0, MAX_ROWS);
   const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
-  const wholeMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + passedMs);
+  const timelineMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + elapsedMs);
   return shown.map((tenure) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
-    const isNow = isHeld && end === "current";
-    const how = end === "released" ? "handed over" : "ended";
-    const endMs = isNow ? 0 : (lastSeenMs ?? 0) + passedMs;
-    const heldMs = (firstSeenMs ?? 0) + passedMs - endMs;
+    const isCurrent = isHeld && end === "current";
+    const outcome = end === "released" ? "handed over" : "ended";
+    const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
+    const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
     const bar = element("i");
-    bar.style.width = `${((100 * heldMs) / wholeMs).toFixed(1)}%`;
-    bar.style.right = `${((100 * endMs) / wholeMs).toFixed(1)}%`;
+    bar.style.width = `${((100 * heldMs) / timelineMs).toFixed(1)}%`;
+    bar.style.right = `${((100 * endMs) / timelineMs).toFixed(1)}%`;
     const isSeen = firstSeenMs !== null;
     const cells = [
       name,
-      isNow ? `holds for ${formatElapsed(heldMs)}` : isSeen ? `${how} after ${formatElapsed(heldMs)}` : how,
-      // Nobody here knows when the oldest began.
-      isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not seen by this pod",
+      isCurrent ? `held for ${formatElapsed(heldMs)}` : isSeen ? `${outcome} after ${formatElapsed(heldMs)}` : outcome,
+      // The oldest observed tenure may have begun before this pod saw it, so its bar is open-ended.
+      isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
       String(token),
     ];
-    return element("tr", isNow ? "current" : "", ...cells.map((cell) => element("td", "", cell)));
+    return element("tr", isCurrent ? "current" : "", ...cells.map((cell) => element("td", "", cell)));
   });
 }

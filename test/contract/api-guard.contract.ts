@@ -1,7 +1,4 @@
-/**
- * What the lock API refuses and survives: strange hosts, methods and bodies, slow clients, many clients, its own end.
- * Longer than 300 lines because it is one table of refusals over one server.
- */
+/** The lock API's defenses: foreign hosts, invalid methods and bodies, slow and numerous clients, and shutdown. */
 import { once } from "node:events";
 import { link, lstat, rename, writeFile } from "node:fs/promises";
 import { IncomingMessage } from "node:http";
@@ -21,14 +18,14 @@ const GET = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const POLL = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
 describe("Host and Origin", () => {
-  it.each(["/leader", "/cluster", "/resign", "/nowhere"])("refuses %s under a name of another", async (path) => {
+  it.each(["/leader", "/cluster", "/resign", "/nowhere"])("rejects %s with a foreign Host", async (path) => {
     const { application, ask } = await startBench();
     application.hold(7);
     const method = path === "/resign" ? "POST" : "GET";
     for (const host of ["evil.example", "evil.example:4040", "127.0.0.1.evil.example", "localhost.evil.example"]) {
-      const answer = await ask({ path, method, headers: { host } });
-      expect(answer.status, host).toBe(403);
-      expect(json(answer)).toMatchObject({ error: { code: "host_forbidden" } });
+      const response = await ask({ path, method, headers: { host } });
+      expect(response.status, host).toBe(403);
+      expect(json(response)).toMatchObject({ error: { code: "host_forbidden" } });
     }
     expect(application.leader().isLeader).toBe(true);
     for (const host of ["localhost", "LOCALHOST:4040", "localhost.:1", "127.0.0.1", "127.8.9.10:80", "[::1]:4040"]) {
@@ -36,7 +33,7 @@ describe("Host and Origin", () => {
     }
   });
 
-  it("refuses a request without Host, and one whose target names another host", async () => {
+  it("rejects a request without Host, or whose absolute target has a foreign host", async () => {
     const { api } = await startBench();
     for (const request of [
       "GET /leader HTTP/1.0\r\n\r\n",
@@ -50,7 +47,7 @@ describe("Host and Origin", () => {
     expect(await (await wire(api.port, absolute)).ended()).toMatch(/503 .*"isLeader":false/s);
   });
 
-  it("refuses every page but one of its own origin, and offers nothing to others", async () => {
+  it("rejects cross-origin requests and sends no CORS headers", async () => {
     const { application, api, ask } = await startBench();
     application.hold(7);
     const own = `127.0.0.1:${api.port}`;
@@ -62,16 +59,16 @@ describe("Host and Origin", () => {
       `https://${own}`,
       "http://",
     ]) {
-      const answer = await ask({ path: "/resign", method: "POST", headers: { origin } });
-      expect(answer.status, origin).toBe(403);
+      const response = await ask({ path: "/resign", method: "POST", headers: { origin } });
+      expect(response.status, origin).toBe(403);
       expect((await ask({ path: "/leader", headers: { origin } })).status, origin).toBe(403);
     }
     expect(application.leader().isLeader).toBe(true);
     const preflight = await ask({ path: "/resign", method: "OPTIONS", headers: { origin: `http://${own}` } });
     expect(preflight.status).toBe(405);
-    const answer = await ask({ path: "/leader?index=0", headers: { origin: `http://${own}` } });
-    expect(answer.status).toBe(200);
-    for (const { headers } of [preflight, answer]) {
+    const response = await ask({ path: "/leader?index=0", headers: { origin: `http://${own}` } });
+    expect(response.status).toBe(200);
+    for (const { headers } of [preflight, response]) {
       expect(Object.keys(headers).filter((name) => name.startsWith("access-control") || name === "etag")).toEqual([]);
       expect(headers).not.toHaveProperty("x-powered-by");
     }
@@ -87,26 +84,26 @@ describe("paths and methods", () => {
     ["/history", "GET, HEAD"],
     ["/resign", "POST"],
     ["/eligibility", "GET, HEAD, PUT"],
-  ])("%s takes %s and answers any other method with 405", async (path, allowed) => {
+  ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
     const { application, ask } = await startBench();
     application.hold(7);
     for (const method of ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"]) {
       if (allowed.split(", ").includes(method)) continue;
-      const answer = await ask({ path, method });
-      expect(answer.status, method).toBe(405);
-      expect(answer.headers.allow).toBe(allowed);
-      if (method !== "HEAD") expect(json(answer)).toMatchObject({ error: { code: "method_not_allowed" } });
+      const response = await ask({ path, method });
+      expect(response.status, method).toBe(405);
+      expect(response.headers.allow).toBe(allowed);
+      if (method !== "HEAD") expect(json(response)).toMatchObject({ error: { code: "method_not_allowed" } });
     }
     expect(application.leader()).toMatchObject({ isLeader: true, index: 1 });
   });
 
   it.each(["/nowhere", "/leader/", "/LEADER", "/leader/x", "//leader", "/%6Ceader", "/__proto__", "/watch%00"])(
-    "knows no %s",
+    "responds with 404 to %s",
     async (path) => {
       const { ask } = await startBench();
-      const answer = await ask(path);
-      expect(answer.status).toBe(404);
-      expect(json(answer)).toMatchObject({ error: { code: "not_found" } });
+      const response = await ask(path);
+      expect(response.status).toBe(404);
+      expect(json(response)).toMatchObject({ error: { code: "not_found" } });
     },
   );
 });
@@ -132,27 +129,27 @@ describe("bodies", () => {
     ["application/json", '{"to":""}', "body_invalid"],
     ["application/json", `{"to":"${"a".repeat(254)}"}`, "body_invalid"],
     ["application/json", '{"target":"app-2"}', "body_invalid"],
-  ])("POST /resign refuses %s %s", async (type, body, code) => {
+  ])("POST /resign rejects %s %s", async (type, body, code) => {
     const { application, ask } = await startBench();
     application.hold(7);
-    const answer = await ask({ path: "/resign", method: "POST", headers: { "content-type": type }, body });
-    expect(answer.status).toBe(400);
-    expect(json(answer)).toMatchObject({ error: { code } });
+    const response = await ask({ path: "/resign", method: "POST", headers: { "content-type": type }, body });
+    expect(response.status).toBe(400);
+    expect(json(response)).toMatchObject({ error: { code } });
     expect(application.leader().isLeader).toBe(true);
   });
 
   it.each(["", "{}", '{"eligible":"false"}', '{"eligible":0}', '{"eligible":false,"x":1}', "false"])(
-    "PUT /eligibility refuses %j",
+    "PUT /eligibility rejects %j",
     async (body) => {
       const { application, ask } = await startBench();
-      const answer = await ask({ path: "/eligibility", method: "PUT", headers: asJson, body });
-      expect(answer.status).toBe(400);
-      expect(json(answer)).toMatchObject({ error: { code: "body_invalid" } });
+      const response = await ask({ path: "/eligibility", method: "PUT", headers: asJson, body });
+      expect(response.status).toBe(400);
+      expect(json(response)).toMatchObject({ error: { code: "body_invalid" } });
       expect(application.eligible()).toBe(true);
     },
   );
 
-  it("refuses a compressed body, and one above the limit, announced or not, and stays usable", async () => {
+  it("rejects compressed and oversized bodies, with or without Content-Length, and stays usable", async () => {
     const { api, ask } = await startBench();
     const encoded = { ...asJson, "content-encoding": "gzip" };
     expect((await ask({ path: "/resign", method: "POST", headers: encoded, body: "x" })).status).toBe(400);
@@ -165,7 +162,7 @@ describe("bodies", () => {
       "POST /resign HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
     );
     client.socket.write(`${large.length.toString(16)}\r\n${large}\r\n`);
-    // The rest of the body is thrown away, and the connection goes on with the next request.
+    // The rest of the body is discarded, and the connection serves the next request.
     client.socket.write(`2000\r\n${"b".repeat(0x2000)}\r\n0\r\n\r\n${GET}`);
     await client.until(/^HTTP\/1\.1 413 .*body_too_large.*503 Service Unavailable/s);
     client.socket.destroy();
@@ -180,8 +177,8 @@ describe("readJson", () => {
   });
 });
 
-describe("many and slow clients", () => {
-  it("cuts off a client that does not finish its request, but never a wait for an answer", async () => {
+describe("connection limits", () => {
+  it("times out an incomplete request, but not a long poll or a watch", async () => {
     const { api } = await startBench({
       settings: { headersTimeout: 40, requestTimeout: 80, connectionsCheckingInterval: 10 },
     });
@@ -192,21 +189,21 @@ describe("many and slow clients", () => {
     const watcher = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
     const body = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{");
     const headers = await wire(dripping.api.port, "GET /leader HTTP/1.1\r\nHost: loc");
-    const silent = await wire(api.port);
-    await Promise.all([headers.ended(), body.ended(), silent.ended()]);
+    const idle = await wire(api.port);
+    await Promise.all([headers.ended(), body.ended(), idle.ended()]);
     expect(poll.socket.closed).toBe(false);
     expect(watcher.socket.closed).toBe(false);
     poll.socket.destroy();
     watcher.socket.destroy();
   });
 
-  it("closes idle connections after a while", async () => {
+  it("closes idle connections after the keep-alive timeout", async () => {
     const { api } = await startBench({ settings: { keepAliveTimeout: 30 } });
     const client = await wire(api.port, GET);
     expect(await client.ended()).toContain("Connection: keep-alive");
   });
 
-  it("makes room for the application when others hold all connections", async () => {
+  it("evicts the oldest connection when the limit is reached", async () => {
     const { api, ask, faults } = await startBench({ maxConnections: 8 });
     const others = [await wire(api.port, POLL), await wire(api.port), await wire(api.port, "GET /leader HT")];
     while (others.length < 8) others.push(await wire(api.port, GET));
@@ -220,45 +217,45 @@ describe("many and slow clients", () => {
     }
   });
 
-  it("answers beside a thousand silent connections", async () => {
+  it("responds while a thousand idle connections are open", async () => {
     const { api, ask } = await startBench();
-    const silent = await Promise.all(Array.from({ length: 1_000 }, () => wire(api.port)));
+    const idleClients = await Promise.all(Array.from({ length: 1_000 }, () => wire(api.port)));
     expect((await ask("/leader")).status).toBe(503);
     expect((await ask("/cluster")).status).toBe(200);
-    for (const client of silent) client.socket.destroy();
+    for (const client of idleClients) client.socket.destroy();
   });
 });
 
-describe("a client that has given up", () => {
-  it("is not taken by its word that it has stopped: it may have asked again since", async () => {
+describe("a client that has disconnected", () => {
+  it("has its resignation ignored, because it may have polled again since", async () => {
     const { application, api, ask } = await startBench();
-    const orders: unknown[] = [];
-    application.onResign(async (to) => void orders.push(to));
+    const resignations: unknown[] = [];
+    application.onResign(async (to) => void resignations.push(to));
     // This first request loads the code.
     await ask({ path: "/resign", method: "POST" });
     const { socket } = await wire(api.port);
     socket.write('POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{"to":"app-2"}');
     socket.destroy();
-    for (let asked = 0; asked < 5; asked += 1) await ask("/leader");
-    expect(orders).toEqual([null]);
+    for (let sent = 0; sent < 5; sent += 1) await ask("/leader");
+    expect(resignations).toEqual([null]);
   });
 });
 
 describe("close", () => {
-  it("ends every wait with the present state, lets answers go out, and frees the port", async () => {
+  it("completes waiting requests with the current state, finishes pending responses and frees the port", async () => {
     const { application, api } = await startBench();
     const gate = Promise.withResolvers<void>();
-    let isAsked = false;
+    let isCalled = false;
     application.onResign(() => {
-      isAsked = true;
+      isCalled = true;
       return gate.promise;
     });
     const poll = await wire(api.port, POLL);
     const watcher = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
     const idle = await wire(api.port, GET);
     const resign = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
-    await Promise.all([watcher.until(/id: 0\n/), idle.until(/503/), eventually(() => isAsked)]);
-    expect(application.listeners(), "one for each that waits, and no other").toBe(2);
+    await Promise.all([watcher.until(/id: 0\n/), idle.until(/503/), eventually(() => isCalled)]);
+    expect(application.listeners(), "one listener per waiting request").toBe(2);
     const closed = api.close();
     expect(await poll.ended()).toMatch(/^HTTP\/1\.1 503 .*"index":0,"client":null\}$/s);
     expect(await watcher.ended()).toMatch(/\r\n0\r\n\r\n$/);
@@ -268,26 +265,26 @@ describe("close", () => {
     gate.resolve();
     expect(await resign.ended()).toMatch(/^HTTP\/1\.1 200 OK/);
     await closed;
-    // Its connection could be used again, and is closed as soon as the answer is out.
+    // The connection is keep-alive, but is closed as soon as the response is sent.
     expect(performance.now() - startMs).toBeLessThan(HTTP_CLOSE_GRACE_MS / 2);
     await expect(askAt({ port: api.port, path: "/leader" })).rejects.toThrow("ECONNREFUSED");
   });
 
-  it("cuts what does not end by itself", async () => {
+  it("destroys connections that do not finish within the grace period", async () => {
     const { application, api } = await startBench();
-    let isAsked = false;
+    let isCalled = false;
     application.onResign(() => {
-      isAsked = true;
+      isCalled = true;
       return new Promise(() => {});
     });
     const resign = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
-    await eventually(() => isAsked);
+    await eventually(() => isCalled);
     await api.close();
     expect(await resign.ended()).toBe("");
   });
 });
 
-describe("the ports", () => {
+describe("listening", () => {
   let directory: TemporaryDirectory;
   beforeEach(async () => {
     directory = await createTemporaryDirectory();
@@ -300,14 +297,14 @@ describe("the ports", () => {
     return startLockApi({ application, overview: application, locks: createFakeLocks(), ...where, onFault: () => {} });
   };
 
-  it("says which port cannot be had", async () => {
+  it("reports the port that is unavailable", async () => {
     const { api } = await startBench();
-    const refused = start(api.port, null);
-    await expect(refused).rejects.toMatchObject({ code: "listen_failed" });
-    await expect(refused).rejects.toThrow(`cannot listen on 127.0.0.1:${api.port}: `);
+    const rejected = start(api.port, null);
+    await expect(rejected).rejects.toMatchObject({ code: "listen_failed" });
+    await expect(rejected).rejects.toThrow(`cannot listen on 127.0.0.1:${api.port}: `);
   });
 
-  it("serves a Unix socket too, to every user and under any Host, and takes over a leftover one only", async () => {
+  it("serves a Unix socket to every user and for any Host, and does not replace a live socket or a file", async () => {
     const path = join(directory.path, "lock.sock");
     const { api } = await startBench({}, path);
     expect((await lstat(path)).mode & 0o777).toBe(0o666);
@@ -326,11 +323,11 @@ describe("the ports", () => {
     expect((await lstat(file)).size).toBe(4);
   });
 
-  it("takes over the socket that a killed process left", async () => {
+  it("replaces the stale socket of a killed process", async () => {
     const path = join(directory.path, "left.sock");
     const killed = createServer().listen(path);
     await once(killed, "listening");
-    // What a SIGKILL leaves: the file, and nobody behind it. Node would remove the file in an orderly close.
+    // Simulate SIGKILL, which leaves the file without a listener. Node would remove it on a normal close.
     await link(path, `${path}.kept`);
     killed.close();
     await rename(`${path}.kept`, path);

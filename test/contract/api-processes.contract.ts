@@ -1,12 +1,12 @@
-/** What the API tells the node of the processes that ask: their names, their connections and their waits. */
+/** How the API reports client sessions to the node: their IDs, connections and pending long polls. */
 import { describe, expect, it } from "vitest";
 import { eventually, json, wire } from "../support/http.ts";
 import { startBench } from "../support/lock-api.ts";
 
 const get = (target: string): string => `GET ${target} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
 
-describe("a process that names itself", () => {
-  it("is there for as long as one of its connections is open", async () => {
+describe("a client with an ID", () => {
+  it("is connected while one of its connections is open", async () => {
     const { application, api } = await startBench();
     const client = await wire(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
     await client.until(/"client":null\}.*"client":null\}$/s);
@@ -16,7 +16,7 @@ describe("a process that names itself", () => {
     expect(application.heard).toHaveLength(4);
   });
 
-  it("waits while its long poll does, and not longer than its connection is open", async () => {
+  it("stops waiting when the connection of its long poll closes", async () => {
     const { application, api } = await startBench();
     const client = await wire(api.port, get("/leader?client=worker-1&index=0&wait=300s"));
     await eventually(() => application.heard.includes("worker-1 waits"));
@@ -25,7 +25,7 @@ describe("a process that names itself", () => {
     expect(application.heard.filter((line) => line === "worker-1 waits no more")).toHaveLength(1);
   });
 
-  it("does not ask by an open watch, as one without a name does", async () => {
+  it("does not count as waiting because of an open watch, unlike an anonymous client", async () => {
     const { application, api } = await startBench();
     const clients = [await wire(api.port, get("/watch?client=worker-1")), await wire(api.port, get("/watch"))];
     for (const client of clients) await client.until(/\n\n/);
@@ -35,11 +35,11 @@ describe("a process that names itself", () => {
     await eventually(() => application.listeners() === 0);
   });
 
-  it.each(["", "a b", "é", "a/b", "x".repeat(65), "a&client=b"])("has no name like %j", async (name) => {
+  it.each(["", "a b", "é", "a/b", "x".repeat(65), "a&client=b"])("is rejected if the ID is %j", async (name) => {
     const { application, ask } = await startBench();
-    const answer = await ask(`/leader?client=${name === "é" ? "%C3%A9" : name.replace(" ", "%20")}`);
-    expect(answer.status).toBe(400);
-    expect(json(answer)).toMatchObject({ error: { code: "query_invalid" } });
+    const response = await ask(`/leader?client=${name === "é" ? "%C3%A9" : name.replace(" ", "%20")}`);
+    expect(response.status).toBe(400);
+    expect(json(response)).toMatchObject({ error: { code: "query_invalid" } });
     expect(application.heard).toEqual([]);
   });
 });

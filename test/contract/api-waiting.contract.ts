@@ -1,6 +1,4 @@
-/**
- * The two ways to wait for a change: long poll and watch.
- */
+/** Waiting for a change with a long poll or a watch. */
 import { describe, expect, it } from "vitest";
 import { MAX_PIPELINED_REQUESTS } from "../../src/base/limits.ts";
 import { eventually, json, wire } from "../support/http.ts";
@@ -8,24 +6,24 @@ import { startBench } from "../support/lock-api.ts";
 
 const WATCH = "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
-/** The events of a stream: id and data of each. */
+/** Parses the ID and data of each event in a stream. */
 function eventsOf(text: string): { readonly id: string; readonly data: Record<string, unknown> }[] {
   const events = text.matchAll(/event: leadership\nid: (\d+)\ndata: (\{.*\})\n\n/g);
   return [...events].map(([, id = "", data = ""]) => ({ id, data: JSON.parse(data) as Record<string, unknown> }));
 }
 
 describe("long poll", () => {
-  it("answers at once when the client is behind", async () => {
+  it("responds immediately when the client's index is behind", async () => {
     const { application, ask } = await startBench();
     application.follow("app-2");
     application.follow("app-0");
     for (const index of [0, 1]) {
-      const answer = await ask(`/leader?index=${index}&wait=300s`);
-      expect(json(answer), String(index)).toMatchObject({ index: 2, name: "app-0" });
+      const response = await ask(`/leader?index=${index}&wait=300s`);
+      expect(json(response), String(index)).toMatchObject({ index: 2, name: "app-0" });
     }
   });
 
-  it("waits while the index does not exceed that of the client, however large it is", async () => {
+  it("waits while the current index does not exceed the client's, however large that is", async () => {
     const { application, ask } = await startBench();
     application.follow("app-2");
     for (const index of [1, 2, Number.MAX_SAFE_INTEGER]) {
@@ -35,7 +33,7 @@ describe("long poll", () => {
     }
   });
 
-  it("answers the next change to a client whose index is above all of this life", async () => {
+  it("responds at the next change when the client's index is ahead, as after a restart", async () => {
     const { application, ask } = await startBench();
     const pending = ask(`/leader?index=${Number.MAX_SAFE_INTEGER}&wait=300s`);
     await eventually(() => application.asked() > 0);
@@ -43,92 +41,92 @@ describe("long poll", () => {
     expect(json(await pending)).toMatchObject({ isLeader: true, index: 1 });
   });
 
-  it("waits for a change, and answers with what is then", async () => {
+  it("waits for a change and responds with the new state", async () => {
     const { application, ask } = await startBench();
     const pending = ask("/leader?index=0&wait=300s");
     await eventually(() => application.asked() > 0);
     application.notify();
     application.hold(7);
-    const answer = await pending;
-    expect(answer.status).toBe(200);
-    expect(answer.headers["fencing-token"]).toBe("7");
-    expect(json(answer)).toMatchObject({ isLeader: true, index: 1 });
+    const response = await pending;
+    expect(response.status).toBe(200);
+    expect(response.headers["fencing-token"]).toBe("7");
+    expect(json(response)).toMatchObject({ isLeader: true, index: 1 });
   });
 
-  it("answers when the wait is over, from the clock of that moment", async () => {
+  it("computes the response when the wait times out, not when it began", async () => {
     const { application, ask } = await startBench();
     application.hold(7, 60);
     const startMs = performance.now();
-    const answer = await ask("/leader?index=1&wait=120ms");
+    const response = await ask("/leader?index=1&wait=120ms");
     expect(performance.now() - startMs).toBeGreaterThanOrEqual(119);
-    // The lease ran out during the wait, and no change was told: an answer kept from its begin would be 200.
-    expect(answer.status).toBe(503);
-    expect(json(answer)).toMatchObject({ isLeader: false, remainingMs: 0, index: 1 });
+    // The lease expired during the wait without a notification. A response computed at the start would be 200.
+    expect(response.status).toBe(503);
+    expect(json(response)).toMatchObject({ isLeader: false, remainingMs: 0, index: 1 });
   });
 
-  it("answers what was pipelined behind a wait from the clock of the moment at which it is written", async () => {
+  it("computes the response to a pipelined request when it is written", async () => {
     const { application, api } = await startBench();
     application.hold(7, 60);
     const poll = "GET /leader?index=1&wait=120ms HTTP/1.1\r\nHost: localhost\r\n\r\n";
     const plain = "GET /leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    const answers = await (await wire(api.port, poll + plain)).ended();
-    expect(answers.match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 503", "HTTP/1.1 503"]);
+    const responses = await (await wire(api.port, poll + plain)).ended();
+    expect(responses.match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 503", "HTTP/1.1 503"]);
   });
 
-  it("closes a connection that sends more requests than may wait", async () => {
+  it("closes a connection that exceeds the pipelining limit", async () => {
     const { api } = await startBench();
     const poll = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n";
     const plain = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    const patient = await wire(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS - 1));
+    const withinLimit = await wire(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS - 1));
     expect(await (await wire(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS))).ended()).toBe("");
-    expect(patient.socket.closed).toBe(false);
-    patient.socket.destroy();
+    expect(withinLimit.socket.closed).toBe(false);
+    withinLimit.socket.destroy();
   });
 
-  it("answers at once with wait=0s", async () => {
+  it("responds immediately with wait=0s", async () => {
     const { ask } = await startBench();
     expect(json(await ask("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
   });
 
   it.each([
-    ["index=1&wait=30", "allowed: a duration such as 30s or 500ms, from 0s to 300s (the unit is missing)"],
-    ["index=1&wait=abc", 'wait is "abc"; allowed: a duration'],
-    ["index=1&wait=-1s", 'wait is "-1s"'],
+    ["index=1&wait=30", "expected a duration such as 30s or 500ms, from 0s to 300s (the unit is missing)"],
+    ["index=1&wait=abc", 'invalid wait "abc": expected a duration'],
+    ["index=1&wait=-1s", 'invalid wait "-1s"'],
     ["index=1&wait=301s", "from 0s to 300s"],
-    ["index=1&wait=1.5s", 'wait is "1.5s"'],
-    ["index=1&wait=", 'wait is ""'],
-    ["index=-1&wait=1s", 'index is "-1"; allowed: an integer from 0 to 2^53 - 1'],
-    ["index=9007199254740993", "index is"],
-    ["index=", "index is"],
-    ["index=1e3", "index is"],
-    ["index=1&index=2", 'index is "1, 2"; allowed: one value'],
-    ["wait=1s", 'wait is "1s"; allowed: to be given together with index'],
-  ])("refuses ?%s", async (query, message) => {
+    ["index=1&wait=1.5s", 'invalid wait "1.5s"'],
+    ["index=1&wait=", 'invalid wait ""'],
+    ["index=-1&wait=1s", 'invalid index "-1": expected an integer from 0 to 2^53 - 1'],
+    ["index=9007199254740993", "invalid index"],
+    ["index=", "invalid index"],
+    ["index=1e3", "invalid index"],
+    ["index=1&index=2", 'invalid index "1, 2": expected one value'],
+    ["wait=1s", "wait requires index"],
+  ])("rejects ?%s", async (query, message) => {
     const { ask } = await startBench();
-    const answer = await ask(`/leader?${query}`);
-    expect(answer.status).toBe(400);
-    const { error } = json(answer) as { error: { code: string; message: string } };
+    const response = await ask(`/leader?${query}`);
+    expect(response.status).toBe(400);
+    const { error } = json(response) as { error: { code: string; message: string } };
     expect(error.code).toBe("query_invalid");
     expect(error.message).toContain(message);
   });
 
-  it("leaves nothing behind when the client goes away", async () => {
+  it("frees the waiter slot when the client disconnects", async () => {
     const { application, api, ask } = await startBench({ maxWaiters: 1 });
     const client = await wire(api.port, "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n");
     await eventually(() => application.asked() === 1);
-    const refused = await ask("/leader?index=0&wait=300s");
-    expect(refused.status).toBe(503);
-    expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
+    const rejected = await ask("/leader?index=0&wait=300s");
+    expect(rejected.status).toBe(503);
+    expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect((await ask("/leader")).status).toBe(503);
     client.socket.destroy();
     const isFull = async (): Promise<boolean> =>
       (await ask("/leader?index=0&wait=1ms")).text.includes("too_many_waiters");
-    while (await isFull()); // ends by the test's timeout if the place is never free
+    while (await isFull()); // The test times out if the slot is never freed.
   });
 });
 
 describe("GET /watch", () => {
-  it("sends the state at once and at each change, and nothing for what is no change", async () => {
+  it("sends the current state and each change, but no event for a renewal", async () => {
     const { application, api } = await startBench();
     const client = await wire(api.port, WATCH);
     await client.until(/\n\n/);
@@ -147,7 +145,7 @@ describe("GET /watch", () => {
     client.socket.destroy();
   });
 
-  it("sends comments in between", async () => {
+  it("sends keep-alive comments between events", async () => {
     const { api } = await startBench({ watchCommentIntervalMs: 20 });
     const client = await wire(api.port, WATCH);
     await client.until(/\n:\n\n[^]*\n:\n\n/);
@@ -155,14 +153,14 @@ describe("GET /watch", () => {
     client.socket.destroy();
   });
 
-  it("cuts off a reader that is too slow, and holds up no other", async () => {
+  it("disconnects a slow reader without delaying other readers", async () => {
     const { application, api, ask } = await startBench({ maxWatchQueueBytes: 4_096, maxWaiters: 2 });
     const slow = await wire(api.port, WATCH);
     await slow.until(/id: 0\n/);
     slow.socket.pause();
-    const quick = await wire(api.port, WATCH);
-    await quick.until(/id: 0\n/);
-    // The kernel's buffers fill up first; the quick reader has read each event before the next one is made.
+    const fast = await wire(api.port, WATCH);
+    await fast.until(/id: 0\n/);
+    // The kernel's buffers fill up first. The fast reader consumes each event before the next one is produced.
     const name = "n".repeat(60_000);
     const isFull = async (index: number): Promise<boolean> =>
       (await ask(`/leader?index=${index}&wait=1ms`)).text.includes("too_many_waiters");
@@ -171,27 +169,27 @@ describe("GET /watch", () => {
     do {
       changes += 1;
       application.follow(name);
-      await eventually(() => quick.received().length > readBytes + name.length);
-      readBytes = quick.received().length;
+      await eventually(() => fast.received().length > readBytes + name.length);
+      readBytes = fast.received().length;
     } while ((await isFull(changes)) && changes < 1_000);
-    // Its place is free, although the slow reader has not noticed yet.
+    // The slow reader's slot is free, although it has not noticed the disconnect yet.
     expect(changes).toBeLessThan(1_000);
     expect(slow.socket.destroyed).toBe(false);
-    await quick.until(new RegExp(`id: ${changes}\\n`));
-    expect(eventsOf(quick.received())).toHaveLength(changes + 1);
+    await fast.until(new RegExp(`id: ${changes}\\n`));
+    expect(eventsOf(fast.received())).toHaveLength(changes + 1);
     slow.socket.resume();
     await slow.ended();
     expect(slow.received()).not.toContain(`id: ${changes}\n`);
-    quick.socket.destroy();
+    fast.socket.destroy();
   });
 
-  it("counts together with long polls, and makes room when a watcher leaves", async () => {
+  it("shares the waiter limit with long polls, and frees a slot when a watcher disconnects", async () => {
     const { api, ask } = await startBench({ maxWaiters: 1 });
     const first = await wire(api.port, WATCH);
     await first.until(/id: 0\n/);
-    const refused = await ask("/watch");
-    expect(refused.status).toBe(503);
-    expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
+    const rejected = await ask("/watch");
+    expect(rejected.status).toBe(503);
+    expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(json(await ask("/leader?index=0&wait=1s"))).toMatchObject({ error: { code: "too_many_waiters" } });
     first.socket.destroy();
     let second = await wire(api.port, WATCH);

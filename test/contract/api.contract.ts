@@ -1,6 +1,4 @@
-/**
- * The lock API's answers, black-box over real HTTP.
- */
+/** Black-box tests of the lock API's responses over real HTTP. */
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { eventually, json, wire } from "../support/http.ts";
@@ -25,13 +23,13 @@ describe("GET /leader", () => {
   it("is 503 with every field while another pod holds the lock", async () => {
     const { application, ask } = await startBench();
     application.follow("app-2");
-    const answer = await ask("/leader");
-    expect(answer.status).toBe(503);
-    expect(answer.headers).not.toHaveProperty("fencing-token");
-    expect(answer.headers["cache-control"]).toBe("no-store");
-    expect(answer.headers["content-type"]).toBe("application/json");
-    expect(Object.keys(json(answer) as object)).toEqual(FIELDS);
-    expect(json(answer)).toEqual({
+    const response = await ask("/leader");
+    expect(response.status).toBe(503);
+    expect(response.headers).not.toHaveProperty("fencing-token");
+    expect(response.headers["cache-control"]).toBe("no-store");
+    expect(response.headers["content-type"]).toBe("application/json");
+    expect(Object.keys(json(response) as object)).toEqual(FIELDS);
+    expect(json(response)).toEqual({
       isLeader: false,
       name: "app-2",
       self: "app-1",
@@ -46,23 +44,23 @@ describe("GET /leader", () => {
     });
   });
 
-  it("is 200 with the token, what remains and the deadline while this pod holds the lock", async () => {
+  it("is 200 with the token, the remaining time and the deadline while this pod holds the lock", async () => {
     const { application, ask } = await startBench();
     application.hold(TOKEN, 5_000);
     const beforeNs = process.hrtime.bigint();
-    const answer = await ask("/leader");
-    expect(answer.status).toBe(200);
-    expect(answer.headers["fencing-token"]).toBe(String(TOKEN));
-    expect(answer.headers["cache-control"]).toBe("no-store");
-    expect(Object.keys(json(answer) as object)).toEqual(FIELDS);
-    const body = json(answer) as { remainingMs: number; deadlineMonotonicNs: string };
+    const response = await ask("/leader");
+    expect(response.status).toBe(200);
+    expect(response.headers["fencing-token"]).toBe(String(TOKEN));
+    expect(response.headers["cache-control"]).toBe("no-store");
+    expect(Object.keys(json(response) as object)).toEqual(FIELDS);
+    const body = json(response) as { remainingMs: number; deadlineMonotonicNs: string };
     expect(body).toMatchObject({ isLeader: true, name: "app-1", token: TOKEN, reason: "holder", index: 1 });
     expect(body.remainingMs).toBeGreaterThan(4_000);
     expect(body.remainingMs).toBeLessThanOrEqual(5_000);
     expect(Number(BigInt(body.deadlineMonotonicNs) - beforeNs) / 1e6).toBeGreaterThan(4_900);
   });
 
-  it("asks the application again for every request, also on one connection", async () => {
+  it("computes a fresh response for every request, even on the same connection", async () => {
     const { application, api } = await startBench();
     const client = await wire(api.port);
     const get = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
@@ -71,14 +69,14 @@ describe("GET /leader", () => {
     application.hold(TOKEN, 40);
     client.socket.write(get);
     await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null\}$/s);
-    // The lease runs out without an event. Only the clock changes the answer.
+    // The lease expires without an event; only the clock changes the response.
     await eventually(() => !application.leader().isLeader);
     client.socket.write(get);
     await client.until(/200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null\}$/s);
     client.socket.destroy();
   });
 
-  it("answers HEAD with the status and headers of GET and no body", async () => {
+  it("responds to HEAD with the status and headers of GET and no body", async () => {
     const { application, api, ask } = await startBench();
     application.hold(TOKEN);
     const get = await ask("/leader");
@@ -93,15 +91,15 @@ describe("GET /leader", () => {
     expect((await ask({ path: "/leader?index=0", method: "HEAD" })).status).toBe(503);
   });
 
-  it("answers 500 when the application fails, reports the fault, and never says that it leads", async () => {
+  it("responds with 500, reports the error and sends no token when the application port throws", async () => {
     const { application, ask, faults } = await startBench();
     application.hold(TOKEN);
     application.breakWith(new Error("boom"));
     for (const path of ["/leader", "/leader?index=0", "/", "/cluster", "/history", "/watch"]) {
-      const answer = await ask(path);
-      expect(answer.status, path).toBe(500);
-      expect(json(answer)).toEqual({ error: { code: "internal", message: "a fault of tenure; see its log" } });
-      expect(answer.headers, path).not.toHaveProperty("fencing-token");
+      const response = await ask(path);
+      expect(response.status, path).toBe(500);
+      expect(json(response)).toEqual({ error: { code: "internal", message: "internal error; see the sidecar's log" } });
+      expect(response.headers, path).not.toHaveProperty("fencing-token");
     }
     expect(faults).toHaveLength(6);
     expect(faults[0]).toEqual({ code: "internal", where: "/leader", message: "boom" });
@@ -111,20 +109,20 @@ describe("GET /leader", () => {
 });
 
 describe("GET /", () => {
-  it("is the old sidecar's answer: the holder's name, or an empty one", async () => {
+  it("returns the holder's name or an empty string, in the leader-elector format", async () => {
     const { application, ask } = await startBench();
     expect((await ask("/")).text).toBe('{"name":""}');
     application.follow("app-2");
     expect((await ask("/")).text).toBe('{"name":"app-2"}');
     application.hold(TOKEN);
-    const answer = await ask("/");
-    expect(answer.text).toBe('{"name":"app-1"}');
-    expect(answer.status).toBe(200);
+    const response = await ask("/");
+    expect(response.text).toBe('{"name":"app-1"}');
+    expect(response.status).toBe(200);
   });
 });
 
 describe("GET /cluster and /history", () => {
-  it("hands on what the application says", async () => {
+  it("return the overview unchanged", async () => {
     const { application, ask } = await startBench();
     application.follow("app-2");
     expect(json(await ask("/cluster"))).toEqual(application.cluster());
@@ -136,7 +134,7 @@ describe("GET /cluster and /history", () => {
 });
 
 describe("POST /resign", () => {
-  it("answers once the lock is released, not before", async () => {
+  it("responds only after the lock is released", async () => {
     const { application, ask } = await startBench();
     application.hold(TOKEN);
     const gate = Promise.withResolvers<void>();
@@ -145,21 +143,21 @@ describe("POST /resign", () => {
       targets.push(to);
       return gate.promise;
     });
-    let isAnswered = false;
+    let hasResponded = false;
     const pending = ask({ path: "/resign", method: "POST" }).finally(() => {
-      isAnswered = true;
+      hasResponded = true;
     });
     await eventually(() => targets.length === 1);
-    await ask("/leader"); // a whole exchange later there is still no answer
-    expect(isAnswered).toBe(false);
+    await ask("/leader"); // Still pending after a full round trip.
+    expect(hasResponded).toBe(false);
     gate.resolve();
-    const answer = await pending;
-    expect(answer.status).toBe(200);
-    expect(json(answer)).toEqual({ released: true });
+    const response = await pending;
+    expect(response.status).toBe(200);
+    expect(json(response)).toEqual({ released: true });
     expect(targets).toEqual([null]);
   });
 
-  it("hands `to` on, and takes an empty body, {} and null for any", async () => {
+  it("passes `to` through, and treats an empty body, {} and null as any pod", async () => {
     const { application, ask } = await startBench();
     const targets: (string | null)[] = [];
     application.onResign(async (to) => void targets.push(to));
@@ -173,26 +171,26 @@ describe("POST /resign", () => {
     // What `curl -d ''` and Python's urlopen(url, data=b"") send.
     const form = { "content-type": "application/x-www-form-urlencoded" };
     expect((await ask({ path: "/resign", method: "POST", headers: form, body: "" })).status).toBe(200);
-    // Without a content type, as of a client that sends the bytes and nothing else.
+    // Without a content type, as sent by a minimal client.
     expect((await ask({ path: "/resign", method: "POST", body: '{"to":"app-0"}' })).status).toBe(200);
     expect(targets).toEqual(["app-2", null, null, null, null, null, "app-0"]);
   });
 
-  it("hands on the token that is given up, with or without a target, and refuses what is none", async () => {
+  it("passes the token through, with or without a target", async () => {
     const { application, ask } = await startBench();
-    const orders: unknown[] = [];
-    application.onResign(async (to, token) => void orders.push({ ...(to && { to }), ...(token && { token }) }));
+    const calls: unknown[] = [];
+    application.onResign(async (to, token) => void calls.push({ ...(to && { to }), ...(token && { token }) }));
     for (const body of ['{"token":41}', '{"token":42,"to":"app-2"}', '{"token":null}']) {
       expect((await ask({ path: "/resign", method: "POST", body })).status, body).toBe(200);
     }
-    expect(orders).toEqual([{ token: 41 }, { to: "app-2", token: 42 }, {}]);
+    expect(calls).toEqual([{ token: 41 }, { to: "app-2", token: 42 }, {}]);
   });
 
   it("is 409 for a pod that is not the holder, and for a target that cannot take over", async () => {
     const { application, ask, faults } = await startBench();
-    const refused = await ask({ path: "/resign", method: "POST" });
-    expect(refused.status).toBe(409);
-    expect(json(refused)).toEqual({ error: { code: "not_holder", message: "app-1 does not hold the lock" } });
+    const rejected = await ask({ path: "/resign", method: "POST" });
+    expect(rejected.status).toBe(409);
+    expect(json(rejected)).toEqual({ error: { code: "not_holder", message: "app-1 does not hold the lock" } });
     application.hold(TOKEN);
     const unknown = await ask({ path: "/resign", method: "POST", body: '{"to":"elsewhere"}' });
     expect(unknown.status).toBe(409);
@@ -201,7 +199,7 @@ describe("POST /resign", () => {
     expect(faults).toEqual([]);
   });
 
-  it("is 503 while the sidecar stops, and 500 for a fault of its own", async () => {
+  it("is 503 during shutdown, and 500 for an internal error", async () => {
     const { application, ask, faults } = await startBench();
     application.onResign(() => Promise.reject(new TenureError("shutting_down", "the sidecar is stopping")));
     const stopping = await ask({ path: "/resign", method: "POST" });
@@ -215,35 +213,35 @@ describe("POST /resign", () => {
 });
 
 describe("POST /transfer", () => {
-  it("hands `to` on to the application, not as a resignation, and answers once the lock is released", async () => {
+  it("starts a transfer to `to`, and responds only after the lock is released", async () => {
     const { application, ask } = await startBench();
     application.hold(TOKEN);
-    const orders: (string | null)[] = [];
+    const calls: (string | null)[] = [];
     const gate = Promise.withResolvers<void>();
     application.onTransfer((to) => {
-      orders.push(to);
+      calls.push(to);
       return gate.promise;
     });
-    let isAnswered = false;
+    let hasResponded = false;
     const pending = ask({ path: "/transfer", method: "POST", body: '{"to":"app-2"}' }).finally(() => {
-      isAnswered = true;
+      hasResponded = true;
     });
-    await eventually(() => orders.length === 1);
-    await ask("/leader"); // a whole exchange later there is still no answer
-    expect(isAnswered).toBe(false);
+    await eventually(() => calls.length === 1);
+    await ask("/leader"); // Still pending after a full round trip.
+    expect(hasResponded).toBe(false);
     gate.resolve();
-    const answer = await pending;
-    expect(answer.status).toBe(200);
-    expect(json(answer)).toEqual({ released: true });
+    const response = await pending;
+    expect(response.status).toBe(200);
+    expect(json(response)).toEqual({ released: true });
     expect((await ask({ path: "/transfer", method: "POST" })).status).toBe(200);
-    expect(orders).toEqual(["app-2", null]);
+    expect(calls).toEqual(["app-2", null]);
   });
 
-  it("refuses a misspelt target", async () => {
+  it("rejects a misspelled field", async () => {
     const { application, ask } = await startBench();
     application.hold(TOKEN);
-    const answer = await ask({ path: "/transfer", method: "POST", body: '{"too":"app-2"}' });
-    expect(answer.status).toBe(400);
+    const response = await ask({ path: "/transfer", method: "POST", body: '{"too":"app-2"}' });
+    expect(response.status).toBe(400);
     expect((await ask("/leader")).status).toBe(200);
   });
 });
@@ -252,9 +250,9 @@ describe("/eligibility", () => {
   it("is set by PUT and read by GET", async () => {
     const { application, ask } = await startBench();
     expect(json(await ask("/eligibility"))).toEqual({ eligible: true });
-    const answer = await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":false}' });
-    expect(answer.status).toBe(200);
-    expect(json(answer)).toEqual({ eligible: false });
+    const response = await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":false}' });
+    expect(response.status).toBe(200);
+    expect(json(response)).toEqual({ eligible: false });
     expect(application.eligible()).toBe(false);
     expect(json(await ask("/eligibility"))).toEqual({ eligible: false });
     await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":true}' });

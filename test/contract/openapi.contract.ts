@@ -1,6 +1,6 @@
 /**
- * Compares openapi.yaml with the lock API, both ways: every documented path, method and status is seen as a real
- * answer, and every real answer is as documented, headers included.
+ * Compares openapi.yaml with the lock API in both directions: every documented path, method and status occurs in a real
+ * response, and every real response matches its documentation, including headers.
  */
 import { readFileSync } from "node:fs";
 import Ajv2020 from "ajv/dist/2020.js";
@@ -47,7 +47,7 @@ const RAW = parse(TEXT) as Document;
 const SPEC = resolve(RAW) as Document;
 const ajv = new Ajv2020.default({ strict: true, allowUnionTypes: true, strictRequired: false, keywords: ["example"] });
 
-/** The document with every reference replaced by what it names; nothing in it is recursive. */
+/** Inlines every reference. The document has no recursive schemas. */
 function resolve(node: unknown): unknown {
   if (Array.isArray(node)) return node.map(resolve);
   if (typeof node !== "object" || node === null) return node;
@@ -55,12 +55,12 @@ function resolve(node: unknown): unknown {
   const path = String(node.$ref);
   let target: unknown = RAW;
   for (const step of path.replace(/^#\//, "").split("/")) target = (target as Record<string, unknown>)[step];
-  if (target === undefined) throw new Error(`openapi.yaml: ${path} names nothing`);
+  if (target === undefined) throw new Error(`openapi.yaml: ${path} cannot be resolved`);
   return resolve(target);
 }
 
-/** What is wrong with `value`; null when it fits. */
-function faultOf(schema: object, value: unknown): string | null {
+/** Returns the validation errors of `value`, or null if it is valid. */
+function validationErrors(schema: object, value: unknown): string | null {
   const isValid = ajv.validate(schema, value);
   return isValid ? null : ajv.errorsText();
 }
@@ -78,28 +78,28 @@ interface Case {
 }
 
 const asJson = { "content-type": "application/json" };
-const evil = { host: "evil.example" };
-const holds = ({ application, locks }: Bench): void => {
+const foreignHost = { host: "evil.example" };
+const holdLocks = ({ application, locks }: Bench): void => {
   application.hold(251_301_442_093_057);
   locks.ask({ name: "report", client: null, wants: "lock" });
 };
-const breaks = ({ application, locks }: Bench): void => {
+const failInternally = ({ application, locks }: Bench): void => {
   application.breakWith(new Error("boom"));
   locks.breakWith(new Error("boom"));
 };
-const locked = ({ locks }: Bench): void => locks.giveTo("report", "app-2");
-const unlocked = ({ locks }: Bench): void => void locks.ask({ name: "report", client: null, wants: "lock" });
-const stops = ({ application, locks }: Bench): void => {
+const lockElsewhere = ({ locks }: Bench): void => locks.giveTo("report", "app-2");
+const lockHere = ({ locks }: Bench): void => void locks.ask({ name: "report", client: null, wants: "lock" });
+const shutDown = ({ application, locks }: Bench): void => {
   application.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
   locks.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
 };
-/** Takes the only place of a waiter. */
-const waits = async ({ api }: Bench): Promise<void> => {
+/** Occupies the only waiter slot. */
+const fillWaiters = async ({ api }: Bench): Promise<void> => {
   const client = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
   await client.until(/id: 0\n/);
 };
 
-/** The path as the document has it. */
+/** Converts a request path to its template in the document. */
 function templateOf(path: string): string {
   return path
     .replace(/\?.*/u, "")
@@ -109,23 +109,27 @@ function templateOf(path: string): string {
 
 function cases(): Case[] {
   const list: Case[] = [];
-  const both = (status: number, path: string, how: Pick<Case, "prepare"> & Pick<Ask, "headers"> = {}): void => {
-    const { headers = {}, ...rest } = how;
+  const addGetAndHead = (
+    status: number,
+    path: string,
+    options: Pick<Case, "prepare"> & Pick<Ask, "headers"> = {},
+  ): void => {
+    const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, ask: { path, method, headers } });
   };
   for (const path of ["/", "/cluster", "/history", "/eligibility"]) {
-    both(200, path);
-    both(200, path, { prepare: holds });
-    both(403, path, { headers: evil });
-    both(500, path, { prepare: breaks });
+    addGetAndHead(200, path);
+    addGetAndHead(200, path, { prepare: holdLocks });
+    addGetAndHead(403, path, { headers: foreignHost });
+    addGetAndHead(500, path, { prepare: failInternally });
   }
-  both(200, "/leader", { prepare: holds });
-  both(200, "/leader?index=0&wait=1s", { prepare: holds });
-  both(400, "/leader?index=x");
-  both(403, "/leader", { headers: evil });
-  both(500, "/leader", { prepare: breaks });
-  both(503, "/leader");
-  both(503, "/leader?index=0&wait=5m", { prepare: waits });
+  addGetAndHead(200, "/leader", { prepare: holdLocks });
+  addGetAndHead(200, "/leader?index=0&wait=1s", { prepare: holdLocks });
+  addGetAndHead(400, "/leader?index=x");
+  addGetAndHead(403, "/leader", { headers: foreignHost });
+  addGetAndHead(500, "/leader", { prepare: failInternally });
+  addGetAndHead(503, "/leader");
+  addGetAndHead(503, "/leader?index=0&wait=5m", { prepare: fillWaiters });
   for (const [status, method, path, good] of [
     [200, "POST", "/resign", "{}"],
     [200, "POST", "/locks/report/resign", '{"keepMs":20000}'],
@@ -135,75 +139,75 @@ function cases(): Case[] {
   ] as const) {
     const ask = { method, path, headers: asJson };
     list.push(
-      { status, ask: { ...ask, body: good }, prepare: holds },
+      { status, ask: { ...ask, body: good }, prepare: holdLocks },
       { status: 400, ask: { ...ask, body: "{" } },
       { status: 400, ask: { ...ask, body: '{"x":1}' } },
-      { status: 403, ask: { ...ask, headers: { ...asJson, ...evil }, body: good } },
+      { status: 403, ask: { ...ask, headers: { ...asJson, ...foreignHost }, body: good } },
       { status: 413, ask: { ...ask, body: " ".repeat(MAX_BODY_BYTES + 1) } },
-      { status: 500, ask: { ...ask, body: good }, prepare: breaks },
-      { status: 503, ask: { ...ask, body: good }, prepare: stops },
+      { status: 500, ask: { ...ask, body: good }, prepare: failInternally },
+      { status: 503, ask: { ...ask, body: good }, prepare: shutDown },
     );
   }
   for (const method of ["GET", "PUT"]) {
     const path = "/locks/report/leader";
     list.push(
-      { status: 200, ask: { method, path }, prepare: unlocked },
-      { status: 503, ask: { method, path }, prepare: locked },
+      { status: 200, ask: { method, path }, prepare: lockHere },
+      { status: 503, ask: { method, path }, prepare: lockElsewhere },
       { status: 400, ask: { method, path: `${path}?client=` } },
       { status: 400, ask: { method, path: `/locks/${"x".repeat(MAX_LOCK_NAME_BYTES + 1)}/leader` } },
-      { status: 403, ask: { method, path, headers: evil } },
-      { status: 500, ask: { method, path }, prepare: breaks },
+      { status: 403, ask: { method, path, headers: foreignHost } },
+      { status: 500, ask: { method, path }, prepare: failInternally },
     );
   }
   list.push(
-    { status: 200, ask: { path: "/locks" }, prepare: unlocked },
-    { status: 403, ask: { path: "/locks", headers: evil } },
-    { status: 500, ask: { path: "/locks" }, prepare: breaks },
+    { status: 200, ask: { path: "/locks" }, prepare: lockHere },
+    { status: 403, ask: { path: "/locks", headers: foreignHost } },
+    { status: 500, ask: { path: "/locks" }, prepare: failInternally },
     { status: 409, ask: { method: "POST", path: "/locks/report/resign" } },
   );
   for (const path of ["/init", "/rescue"]) {
     const ask = { path, method: "POST", body: "{}" };
-    list.push({ status: 409, ask }, { status: 403, ask: { ...ask, headers: evil } });
+    list.push({ status: 409, ask }, { status: 403, ask: { ...ask, headers: foreignHost } });
   }
   for (const path of ["/resign", "/transfer"]) {
     list.push(
       { status: 409, ask: { path, method: "POST" } },
-      { status: 409, ask: { path, method: "POST", body: '{"to":"elsewhere"}' }, prepare: holds },
+      { status: 409, ask: { path, method: "POST", body: '{"to":"elsewhere"}' }, prepare: holdLocks },
     );
   }
   list.push(
     { status: 400, ask: { path: "/watch?client=" } },
-    { status: 403, ask: { path: "/watch", headers: evil } },
-    { status: 500, ask: { path: "/watch" }, prepare: breaks },
-    { status: 503, ask: { path: "/watch" }, prepare: waits },
+    { status: 403, ask: { path: "/watch", headers: foreignHost } },
+    { status: 500, ask: { path: "/watch" }, prepare: failInternally },
+    { status: 503, ask: { path: "/watch" }, prepare: fillWaiters },
   );
   return list;
 }
 
-describe("answers", () => {
+describe("responses", () => {
   it.each(cases())("$status $ask.method $ask.path is as documented", async ({ status, ask, prepare }) => {
     const bench = await startBench({ maxWaiters: 1 });
     await prepare?.(bench);
     const { method = "GET" } = ask;
     const path = templateOf(ask.path);
-    const answer = await bench.ask(ask);
-    expect(answer.status).toBe(status);
+    const response = await bench.ask(ask);
+    expect(response.status).toBe(status);
     const documented = SPEC.paths[path]?.[method.toLowerCase()]?.responses[status];
     expect(documented, "documented").toBeDefined();
     for (const [name, { required, schema }] of Object.entries(documented?.headers ?? {})) {
-      const value = answer.headers[name.toLowerCase()];
-      if (required || value !== undefined) expect(faultOf(schema, value), `header ${name}`).toBeNull();
+      const value = response.headers[name.toLowerCase()];
+      if (required || value !== undefined) expect(validationErrors(schema, value), `header ${name}`).toBeNull();
     }
     const isDocumented = Object.keys(documented?.headers ?? {}).includes("Fencing-Token");
-    expect("fencing-token" in answer.headers, "Fencing-Token").toBe(isDocumented);
-    const type = answer.headers["content-type"] ?? "";
+    expect("fencing-token" in response.headers, "Fencing-Token").toBe(isDocumented);
+    const type = response.headers["content-type"] ?? "";
     if (method === "HEAD") {
-      expect(answer.text).toBe("");
+      expect(response.text).toBe("");
       expect(documented?.content).toBeUndefined();
     } else {
-      // Pages are for those who ask for them, see test/process/pages.
+      // HTML is sent only on request; see test/process/pages.
       expect(Object.keys(documented?.content ?? {}).filter((each) => each !== "text/html")).toEqual([type]);
-      expect(faultOf(documented?.content?.[type]?.schema ?? {}, json(answer))).toBeNull();
+      expect(validationErrors(documented?.content?.[type]?.schema ?? {}, json(response))).toBeNull();
     }
   });
 
@@ -215,22 +219,22 @@ describe("answers", () => {
     const [, data = ""] = /^event: leadership\nid: 1\ndata: (.*)$/m.exec(text) ?? [];
     expect(text).toMatch(/^HTTP\/1\.1 200 /);
     expect(Object.keys(SPEC.paths["/watch"]?.["get"]?.responses["200"]?.content ?? {})).toEqual(["text/event-stream"]);
-    expect(faultOf(SPEC.components.schemas["Leader"] ?? {}, JSON.parse(data))).toBeNull();
+    expect(validationErrors(SPEC.components.schemas["Leader"] ?? {}, JSON.parse(data))).toBeNull();
     client.socket.destroy();
   });
 
-  it("are all documented, and all that is documented is an answer above", () => {
+  it("cover exactly the documented operations and statuses", () => {
     const documented = operations().flatMap(({ path, method, operation }) =>
       Object.keys(operation.responses).map((status) => `${method} ${path} ${status}`),
     );
-    const answered = new Set(["GET /watch 200"]);
-    for (const { status, ask } of cases()) answered.add(`${ask.method ?? "GET"} ${templateOf(ask.path)} ${status}`);
-    expect([...answered].toSorted()).toEqual(documented.toSorted());
+    const covered = new Set(["GET /watch 200"]);
+    for (const { status, ask } of cases()) covered.add(`${ask.method ?? "GET"} ${templateOf(ask.path)} ${status}`);
+    expect([...covered].toSorted()).toEqual(documented.toSorted());
   });
 });
 
-describe("the document", () => {
-  it("is OpenAPI 3.1 with unique operations and sound examples", () => {
+describe("openapi.yaml", () => {
+  it("is OpenAPI 3.1 with unique operation IDs and valid examples", () => {
     expect(SPEC.openapi).toBe("3.1.0");
     const ids = operations().map(({ operation }) => operation.operationId);
     expect(new Set(ids).size).toBe(ids.length);
@@ -242,10 +246,11 @@ describe("the document", () => {
     const schemas = Object.values(SPEC.components.schemas).map((schema) => ({ schema, example: schema.example }));
     const examples = [...media, ...schemas].filter(({ example }) => example !== undefined);
     expect(examples.length).toBeGreaterThan(20);
-    for (const { schema, example } of examples) expect(faultOf(schema, example), JSON.stringify(example)).toBeNull();
+    for (const { schema, example } of examples)
+      expect(validationErrors(schema, example), JSON.stringify(example)).toBeNull();
   });
 
-  it("says what the code says: reasons, error codes, limits", () => {
+  it("matches the reasons, error codes and limits in the code", () => {
     const { schemas } = SPEC.components;
     expect(schemas["Reason"]).toMatchObject({ enum: REASONS });
     expect(schemas["LockReason"]).toMatchObject({ enum: LOCK_REASONS });
@@ -264,14 +269,14 @@ describe("the document", () => {
     expect(TEXT).toContain(`from 0s to ${MAX_WAIT_MS / 1_000}s`);
   });
 
-  it("is judged strictly: a field more, a field less, or another type does not fit", () => {
+  it("rejects an extra field, a missing field or a wrong type", () => {
     const schema = SPEC.components.schemas["Leader"] ?? {};
     const response = SPEC.paths["/leader"]?.["get"]?.responses["200"];
     const example = response?.content?.["application/json"]?.example;
-    expect(faultOf(schema, example)).toBeNull();
-    const { index: _index, ...less } = example as { index: number };
-    for (const wrong of [less, { ...(example as object), more: 1 }, { ...(example as object), token: "7" }]) {
-      expect(faultOf(schema, wrong)).not.toBeNull();
+    expect(validationErrors(schema, example)).toBeNull();
+    const { index: _index, ...incomplete } = example as { index: number };
+    for (const wrong of [incomplete, { ...(example as object), more: 1 }, { ...(example as object), token: "7" }]) {
+      expect(validationErrors(schema, wrong)).not.toBeNull();
     }
   });
 });

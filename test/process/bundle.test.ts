@@ -1,4 +1,4 @@
-/** The bundle runs with no package beside it. */
+/** The built bundle is self-contained, and loads code only when it is needed. */
 import { spawnSync } from "node:child_process";
 import { copyFile, mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -8,10 +8,10 @@ import { startGroup } from "../support/process-test.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
-const ALONE = { size: 1, env: { TENURE_DRAIN_TIMEOUT: "0s" } };
+const SINGLE_POD = { size: 1, env: { TENURE_DRAIN_TIMEOUT: "0s" } };
 
 describe("dist/main.js", () => {
-  it("runs the code of no command when it is a sidecar", async () => {
+  it("loads the CLI modules lazily", async () => {
     const text = await readFile(MAIN, "utf8");
     const modules = new Set(
       [...text.matchAll(/^\/\/ (?<path>src\/cli\/.*)$/gmu)].map(({ groups }) => groups?.["path"]),
@@ -30,37 +30,37 @@ describe("dist/main.js", () => {
     expect((await readFile(MAIN)).length).toBeLessThan(2_200_000);
   });
 
-  it("runs alone in a directory, with no package to be found", async () => {
+  it("runs from a directory without node_modules", async () => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
-    const alone = join(directory.path, "main.js");
+    const copy = join(directory.path, "main.js");
     for (const name of ["main.js", "package.json"]) {
       await copyFile(join(dirname(MAIN), name), join(directory.path, name));
     }
     const empty = join(directory.path, "elsewhere");
     await mkdir(empty);
-    // The node of the command line, the bundle of this directory.
-    const command = ["sh", "-c", `cd ${empty} && exec "$0" ${alone}`];
-    await useAllOf(await startGroup({ ...ALONE, command: () => command }));
+    // Run the copied bundle with the Node.js binary that the harness passes as $0.
+    const command = ["sh", "-c", `cd ${empty} && exec "$0" ${copy}`];
+    await exerciseRoutes(await startGroup({ ...SINGLE_POD, command: () => command }));
   });
 
-  it("opens no file of the Kubernetes client, whatever it is asked", async (context) => {
+  it("opens no file of the Kubernetes client while serving every route", async (context) => {
     const probe = spawnSync("strace", ["-D", "-f", "-qq", "-e", "trace=openat", "-o", "/dev/null", "true"]);
     context.skip(probe.status !== 0, "needs strace");
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
     const trace = join(directory.path, "opened");
     const command = ["strace", "-D", "-f", "-qq", "-e", "trace=open,openat,openat2", "-o", trace];
-    const group = await startGroup({ ...ALONE, command: () => command });
-    await useAllOf(group);
+    const group = await startGroup({ ...SINGLE_POD, command: () => command });
+    await exerciseRoutes(group);
     const opened = [...(await readFile(trace, "utf8")).matchAll(/open\w*\(.*?"(?<path>[^"]+)"/gu)];
     const paths = opened.map(({ groups }) => groups?.["path"] ?? "");
     expect(paths).toContain(MAIN);
     expect(paths.filter((path) => path.includes("kubernetes"))).toStrictEqual([]);
   });
 
-  /** Every path of both ports, and an orderly end. */
-  async function useAllOf(group: LocalGroup): Promise<void> {
+  /** Requests the routes of both ports, and then shuts the sidecar down gracefully. */
+  async function exerciseRoutes(group: LocalGroup): Promise<void> {
     const holder = await group.agreed();
     for (const path of ["/", "/leader", "/leader?index=0", "/cluster", "/history", "/eligibility"]) {
       expect((await holder.ask("GET", path)).status).toBe(200);

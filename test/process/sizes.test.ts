@@ -1,6 +1,6 @@
 /**
- * Groups of one to many pods, and groups whose settings differ during a rollout. Sizes 3, 5 and 7 are in
- * membership.test.ts, fifty replicas in the benchmarks.
+ * Groups of different sizes, groups with mixed settings during a rollout, and log compaction. Sizes 3, 5 and 7 are also
+ * covered by membership.test.ts, and 50 replicas by the benchmarks.
  */
 import { describe, expect, it } from "vitest";
 import { journalOf, startGroup } from "../support/process-test.ts";
@@ -11,20 +11,20 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 describe.each([
-  { size: 1, spare: 0 },
-  { size: 2, spare: 0 },
-  { size: 4, spare: 1 },
-  { size: 5, spare: 2 },
-])("a group of $size", ({ size, spare }) => {
-  it(`has one holder, and survives ${spare} crash(es)`, async () => {
+  { size: 1, tolerated: 0 },
+  { size: 2, tolerated: 0 },
+  { size: 4, tolerated: 1 },
+  { size: 5, tolerated: 2 },
+])("a group of $size", ({ size, tolerated }) => {
+  it(`has one holder, and survives ${tolerated} crash(es)`, async () => {
     const group = await startGroup({ size });
     const holder = await group.agreed();
     const { token } = await holder.leader();
     const journal = journalOf(group);
     await journal.tenure(token);
-    const lost = [holder, ...group.othersThan(holder)].slice(0, Math.max(spare, 1));
+    const lost = [holder, ...group.othersThan(holder)].slice(0, Math.max(tolerated, 1));
     await Promise.all(lost.map((member) => member.crash()));
-    if (spare === 0) await group.startMember(holder.name);
+    if (tolerated === 0) await group.startMember(holder.name);
     const next = await group.agreed();
     expect((await next.leader()).token).toBeGreaterThan(token ?? Number.NaN);
     await journal.stop();
@@ -32,8 +32,8 @@ describe.each([
   });
 });
 
-describe("pods of one group with different settings, as in a rollout", () => {
-  it("stay exclusive, whichever of them holds or takes over: D travels in the messages", async () => {
+describe("a group with mixed settings, as in a rollout", () => {
+  it("keeps mutual exclusion across failovers, because messages carry the lease duration", async () => {
     const settings: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "app-0": { TENURE_LEASE_DURATION: "3s", TENURE_HEARTBEAT_INTERVAL: "300ms", TENURE_CLOCK_DRIFT: "0.05" },
       "app-1": { TENURE_LEASE_DURATION: "1s", TENURE_HEARTBEAT_INTERVAL: "100ms" },
@@ -55,21 +55,21 @@ describe("pods of one group with different settings, as in a rollout", () => {
   });
 });
 
-describe("a log that lives long", () => {
-  it("is compacted; a follower far behind gets the snapshot, and a restart of everyone loses nothing", async () => {
+describe("a long Raft log", () => {
+  it("is compacted, reaches a lagging follower as a snapshot, and survives a restart of all pods", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_LOG_LEVEL: "debug" } });
     const [absent] = group.othersThan(await group.agreed());
-    if (absent === undefined) throw new Error("there are three");
+    if (absent === undefined) throw new Error("expected a follower");
     await absent.crash();
     let token = 0;
     const hasSnapshot = (from: string) => (member: Sidecar) => member.log.some((line) => line["from"] === from);
-    // Each, because any of them may lead when the absent one comes back, and their logs begin at different entries.
+    // Check every member: any of them may lead when the absent one returns, and their logs start at different entries.
     const areCompacted = (): boolean => group.members.every(hasSnapshot("self"));
     for (let turn = 0; turn < 150 && !areCompacted(); turn += 1) {
       const holder = await group.holder();
-      const answer = await holder.leader();
-      // While the lock moves there is no token: ask again.
-      token = answer.token ?? token;
+      const response = await holder.leader();
+      // There is no token during a handover, so keep the previous one.
+      token = response.token ?? token;
       await holder.ask("POST", "/resign", { body: {} });
     }
     expect(areCompacted()).toBe(true);
@@ -85,9 +85,9 @@ describe("a log that lives long", () => {
     const next = await group.agreed();
     expect((await next.leader()).token).toBeGreaterThan(token);
     const after = await historyOf(next);
-    const news = after.indexOf(before[0] ?? 0);
-    expect(news).toBeGreaterThan(0);
-    expect(after.slice(news)).toStrictEqual(before.slice(0, after.length - news));
+    const addedCount = after.indexOf(before[0] ?? 0);
+    expect(addedCount).toBeGreaterThan(0);
+    expect(after.slice(addedCount)).toStrictEqual(before.slice(0, after.length - addedCount));
   });
 });
 

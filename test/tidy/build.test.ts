@@ -1,6 +1,4 @@
-/**
- * The bundle: complete in itself, with its version, readable when it fails.
- */
+/** The bundle is self-contained, has its version built in, and produces readable stack traces. */
 import { spawnSync } from "node:child_process";
 import {
   mkdirSync,
@@ -47,7 +45,7 @@ describe("the bundle", () => {
     rmSync(directory, { recursive: true });
   });
 
-  it("runs with no package beside it and knows its version", async () => {
+  it("runs without node_modules and reports its version", async () => {
     await build(ENTRY);
     expect(start()).toMatchObject({ status: 0, stdout: "1.2.3 function\n", stderr: "" });
     expect(readdirSync(out).toSorted()).toEqual([
@@ -60,7 +58,7 @@ describe("the bundle", () => {
     ]);
   });
 
-  it("keeps names and lines in a stack trace, and names its sources with the map", async () => {
+  it("keeps function names in stack traces, and maps them to the sources with the source map", async () => {
     await build(ENTRY);
     expect(start("--explode").stderr).toMatch(/at explodeWithAName \(.*main\.js:\d+:\d{1,3}\)/u);
     const mapped = spawnSync(process.execPath, ["--enable-source-maps", join(out, "main.js"), "--explode"], {
@@ -69,7 +67,7 @@ describe("the bundle", () => {
     expect(mapped.stderr).toMatch(/main\.ts:5:\d+/u);
   });
 
-  it("names every package that it holds, and no other, with its licence", async () => {
+  it("lists exactly the bundled packages with their licenses", async () => {
     await build(ENTRY);
     const licenses = readFileSync(join(out, "LICENSES.txt"), "utf8");
     expect(licenses).toMatch(/^express \d+\.\d+\.\d+ \(MIT\)$/mu);
@@ -96,7 +94,7 @@ describe("the bundle", () => {
     expect(JSON.parse(stdout)).toEqual({ level: 30, secret: "[Redacted]", parser: "jsonParser", summary: "function" });
   });
 
-  it("holds of the Kubernetes client what a pod needs, and runs none of it before it is asked for", async () => {
+  it("includes only KubeConfig from the Kubernetes client, and loads it lazily", async () => {
     await build(`
       const load = () => import("@kubernetes/client-node/dist/config.js");
       if (process.argv.includes("--load")) void load().then(({ KubeConfig }) => {
@@ -109,13 +107,13 @@ describe("the bundle", () => {
     expect(start("--load")).toMatchObject({ status: 0, stdout: "inClusterUser\n", stderr: "" });
   });
 
-  it("refuses what would fail at run time only", async () => {
+  it("fails the build for code that would only fail at run time", async () => {
     await expect(build("console.log(import.meta.url);")).rejects.toThrow(/import\.meta/u);
     await expect(build("await 1;")).rejects.toThrow(/[Tt]op-level await/u);
     await expect(build('import "not-a-package";')).rejects.toThrow(/not-a-package/u);
   });
 
-  it("leaves the old bundle in place when it cannot make a new one", async () => {
+  it("leaves the old bundle in place when the build fails", async () => {
     mkdirSync(out);
     writeFileSync(join(out, "main.js"), "console.log('old');\n");
     await expect(build("syntax error")).rejects.toThrow(/main\.ts|Expected/u);

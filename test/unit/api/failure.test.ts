@@ -1,4 +1,4 @@
-/** A failed assertion inside a request ends the process: it must not live on behind a 500. */
+/** A failed assertion in a request handler must end the process, not just produce a 500 response. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
@@ -10,8 +10,11 @@ const MODULES = ["../../../src/api/server.ts", "../../../src/base/assert.ts", ".
 );
 const FAKE = new URL("../../support/fake-application.ts", import.meta.url).href;
 
-/** Starts the API over an application that fails with `error`, asks it for `path`, and waits for the process's end. */
-async function endOf(error: string, path: string): Promise<{ status: number | null; answer: number; stderr: string }> {
+/** Starts the API in a child process whose application throws `error`, requests `path`, and waits for the exit. */
+async function runUntilExit(
+  error: string,
+  path: string,
+): Promise<{ status: number | null; httpStatus: number; stderr: string }> {
   const program = `
     import { startLockApi } from ${JSON.stringify(MODULES[0])};
     import { AssertionError } from ${JSON.stringify(MODULES[1])};
@@ -36,30 +39,30 @@ async function endOf(error: string, path: string): Promise<{ status: number | nu
   });
   const closed = once(child, "close") as Promise<[number | null]>;
   const [port] = (await once(child, "message")) as [number];
-  const { status: answer } = await ask({ port, path });
-  if (child.connected) child.send("end, if you still live");
+  const { status: httpStatus } = await ask({ port, path });
+  if (child.connected) child.send("exit");
   const [status] = await closed;
-  return { status, answer, stderr };
+  return { status, httpStatus, stderr };
 }
 
-describe("an error in a request", () => {
-  it.each(["/leader", "/cluster"])("of %s ends the process when it is a failed assertion", async (path) => {
-    const { status, answer, stderr } = await endOf('AssertionError("two holders")', path);
-    expect(answer).toBe(500);
+describe("an error in a request handler", () => {
+  it.each(["/leader", "/cluster"])("for %s ends the process if it is a failed assertion", async (path) => {
+    const { status, httpStatus, stderr } = await runUntilExit('AssertionError("two holders")', path);
+    expect(httpStatus).toBe(500);
     expect(status).toBe(1);
     expect(stderr).toContain(`fault internal ${path}\n`);
     expect(stderr).toContain("AssertionError: two holders");
   });
 
-  it("ends the process when it is the end of the node, such as a clock that went backwards", async () => {
-    const { status, stderr } = await endOf('TenureError("clock_backwards", "by 3 ms")', "/leader");
+  it("ends the process if it is fatal to the node, such as clock_backwards", async () => {
+    const { status, stderr } = await runUntilExit('TenureError("clock_backwards", "by 3 ms")', "/leader");
     expect(status).toBe(1);
     expect(stderr).toContain("fault clock_backwards /leader\n");
   });
 
   it("does not end the process otherwise", async () => {
-    const { status, answer, stderr } = await endOf('Error("boom")', "/cluster");
-    expect(answer).toBe(500);
+    const { status, httpStatus, stderr } = await runUntilExit('Error("boom")', "/cluster");
+    expect(httpStatus).toBe(500);
     expect(stderr).toBe("fault internal /cluster\n");
     expect(status).toBe(0);
   });

@@ -47,11 +47,11 @@ const FOREIGN = [
 ];
 
 describe("isLoopbackAuthority", () => {
-  it.each(LOOPBACK)("takes %j", (authority) => {
+  it.each(LOOPBACK)("accepts %j", (authority) => {
     expect(isLoopbackAuthority(authority)).toBe(true);
   });
 
-  it.each(FOREIGN)("refuses %j", (authority) => {
+  it.each(FOREIGN)("rejects %j", (authority) => {
     expect(isLoopbackAuthority(authority)).toBe(false);
   });
 });
@@ -61,7 +61,7 @@ describe("isSameOrigin", () => {
     ["http://localhost", "localhost"],
     ["http://127.0.0.1:4040", "127.0.0.1:4040"],
     ["HTTP://[::1]:80", "[::1]:80"],
-  ])("takes %j at %j", (origin, host) => {
+  ])("accepts %j at %j", (origin, host) => {
     expect(isSameOrigin(origin, host)).toBe(true);
   });
 
@@ -73,7 +73,7 @@ describe("isSameOrigin", () => {
     ["null", "null"],
     ["", "localhost"],
     ["http://undefined", undefined],
-  ])("refuses %j at %j", (origin, host) => {
+  ])("rejects %j at %j", (origin, host) => {
     expect(isSameOrigin(origin, host)).toBe(false);
   });
 });

@@ -1,4 +1,4 @@
-/** `copy-run`: tenure-run on a volume. */
+/** `copy-run` copies tenure-run to a volume. */
 import { mkdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -16,7 +16,7 @@ describe("copy-run", () => {
   });
   afterEach(() => temporary.remove());
 
-  it("puts the program there, for everybody to run, and replaces an older one", async () => {
+  it("copies the program, makes it executable for all users, and replaces an older copy", async () => {
     await writeFile(path("volume/tenure-run"), "old", { mode: 0o555 });
     await writeFile(path("dist/tenure-run"), "new", { mode: 0o600 });
     await copyRun(path("volume"), path("dist"));
@@ -24,7 +24,7 @@ describe("copy-run", () => {
     expect((await stat(path("volume/tenure-run"))).mode & 0o777).toBe(0o755);
   });
 
-  it("names what is not there", async () => {
+  it("reports the path that is missing", async () => {
     await expect(copyRun(path("volume"), path("dist"))).rejects.toThrow(path("dist/tenure-run"));
     await writeFile(path("dist/tenure-run"), "new");
     await expect(copyRun(path("nowhere"), path("dist"))).rejects.toThrow(path("nowhere"));

@@ -1,4 +1,4 @@
-/** What people see of named locks. */
+/** The table of named locks. */
 import { expect, it } from "vitest";
 import { fencingToken } from "../../../src/base/types.ts";
 import { lockRows } from "../../../src/cli/locks.ts";
@@ -6,31 +6,31 @@ import type { GroupLock, LockListResponse } from "../../../src/ports/named-locks
 
 const TOKEN = fencingToken(251_301_442_093_057);
 
-const rowsOf = (answer: Partial<LockListResponse>) =>
-  lockRows({ group: "app", self: "app-1", leader: "app-1", held: [], waiting: [], locks: null, ...answer });
+const rowsOf = (response: Partial<LockListResponse>) =>
+  lockRows({ group: "app", self: "app-1", leader: "app-1", held: [], waiting: [], locks: null, ...response });
 
 const lock = (name: string, holder: string | null, ...waiting: GroupLock["waiting"]): GroupLock => {
   return { name, holder, token: holder === null ? null : TOKEN, keptMs: 0, waiting };
 };
 
-it("has in front what nobody has, and a set as one", () => {
+it("lists locks with waiters but no holder first, and groups locks by prefix", () => {
   const orders = Array.from({ length: 64 }, (_, at) => lock(`orders/${at}`, `app-${(at + 2) % 3}`));
   const report = lock("report", "app-1", { name: "app-0", waitedMs: 240_000 }, { name: "app-2", waitedMs: 3_000 });
   const kept = { ...lock("cron", null), keptMs: 12_000 };
   const lost = lock("gc", null, { name: "app-0", waitedMs: 7_000 });
   expect(rowsOf({ locks: [...orders, report, kept, lost] })).toEqual([
-    ["gc", "nobody", "app-0 (7 s)"],
+    ["gc", "none", "app-0 (7 s)"],
     ["orders/ (64)", "app-0 21, app-1 21, app-2 22", "-"],
     ["report", "app-1", "app-0 (4 min), app-2 (3 s)"],
-    ["cron", "nobody for 12 s", "-"],
+    ["cron", "none (kept for 12 s)", "-"],
   ]);
 });
 
-it("has what this pod has where it does not lead", () => {
+it("lists only this pod's locks if it is not the Raft leader", () => {
   expect(rowsOf({ held: [{ name: "report", token: TOKEN, client: "a" }] })).toEqual([["report", "app-1", "-"]]);
 });
 
-it("is short, however many there are", () => {
+it("shows at most 20 rows and a count of the rest", () => {
   const many = rowsOf({ locks: Array.from({ length: 4_096 }, (_, at) => lock(`lock-${at}`, "app-0")) });
   expect([many.length, many.at(-1)]).toEqual([21, ["and 4076 more", "", ""]]);
 });

@@ -1,4 +1,4 @@
-/** The commands against a fake lock API: what goes to stdout and stderr, and the exit status. */
+/** The commands against a fake lock API: standard output, standard error and exit status. */
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -7,21 +7,21 @@ import { startBench } from "../../support/lock-api.ts";
 import { portOfNobody } from "../../support/nobody.ts";
 import { holding, run, runAt, TOKEN } from "../../support/run-command.ts";
 
-/** An HTTP server that is no sidecar. */
-const stranger = (answer: (end: (text: string) => void) => void): Promise<number> =>
-  serve((_req, res) => answer((text) => res.end(text)));
+/** Starts an HTTP server that is not a sidecar. */
+const otherServer = (respond: (end: (text: string) => void) => void): Promise<number> =>
+  serve((_req, res) => respond((text) => res.end(text)));
 
-/** The sidecar of a version before named locks, whose pod holds the lock. */
-async function earlier(): Promise<number> {
+/** Starts a fake sidecar that predates named locks and holds the default lock. */
+async function legacySidecar(): Promise<number> {
   const { application } = await holding();
-  const answers = new Map<string, () => object>([
+  const responses = new Map<string, () => object>([
     ["/cluster", () => ({ ...application.cluster(), standing: application.leader() })],
     ["/history", () => application.history()],
   ]);
   return serve(({ url = "" }, res) => {
-    const answer = answers.get(url)?.();
-    res.statusCode = answer === undefined ? 404 : 200;
-    res.end(JSON.stringify(answer ?? { error: { code: "not_found", message: `no such path: ${url}` } }));
+    const body = responses.get(url)?.();
+    res.statusCode = body === undefined ? 404 : 200;
+    res.end(JSON.stringify(body ?? { error: { code: "not_found", message: `no such path: ${url}` } }));
   });
 }
 
@@ -36,7 +36,7 @@ async function serve(listener: RequestListener): Promise<number> {
 }
 
 describe("status", () => {
-  it("is 0 with a holder, whichever pod it is", async () => {
+  it("exits with 0 if any pod holds the lock", async () => {
     const { api, application } = await holding();
     const own = await runAt(api.port, "status");
     expect(own).toMatchObject({ status: 0, err: "" });
@@ -47,21 +47,21 @@ describe("status", () => {
     expect(other.out).toContain("\nholder    app-0, known for 1 h 2 min\n");
   });
 
-  it("is 3 while nobody is known to hold the lock", async () => {
+  it("exits with 3 if no holder is known", async () => {
     const { api, application } = await startBench();
     application.follow(null, "no-quorum");
     const outcome = await runAt(api.port, "status");
     expect(outcome).toMatchObject({ status: 3, err: "" });
-    expect(outcome.out).toContain("nobody is known to hold the lock");
+    expect(outcome.out).toContain("holder    none known");
     expect((await runAt(api.port, "status", "--json")).status).toBe(3);
   });
 
-  it("as JSON has the answers of /leader, /cluster, /history and /locks whole", async () => {
+  it("includes the complete responses of /leader, /cluster, /history and /locks with --json", async () => {
     const { api, application, locks } = await holding();
     locks.giveTo("report", "app-2");
-    const told = JSON.parse((await runAt(api.port, "status", "--json")).out) as object;
+    const document = JSON.parse((await runAt(api.port, "status", "--json")).out) as object;
     const standing = expect.objectContaining({ isLeader: true, token: TOKEN }) as object;
-    expect(told).toEqual({
+    expect(document).toEqual({
       holder: { name: "app-1", token: TOKEN, forMs: 3_723_000 },
       leader: standing,
       cluster: { ...application.cluster(), standing },
@@ -70,16 +70,16 @@ describe("status", () => {
     });
   });
 
-  it("leaves the named locks out beside a sidecar that knows none", async () => {
-    const port = await earlier();
+  it("omits named locks if the sidecar does not support them", async () => {
+    const port = await legacySidecar();
     const { status, out, err } = await runAt(port, "status");
     expect([status, err]).toEqual([0, ""]);
     expect(out).toContain(`\nholder    app-1 (this pod), token ${TOKEN}, held for 1 h 2 min\n`);
-    const told = JSON.parse((await runAt(port, "status", "--json")).out) as object;
-    expect(Object.keys(told)).toEqual(["holder", "leader", "cluster", "history"]);
+    const document = JSON.parse((await runAt(port, "status", "--json")).out) as object;
+    expect(Object.keys(document)).toEqual(["holder", "leader", "cluster", "history"]);
   });
 
-  it("asks nothing that would pass for the application", async () => {
+  it("sends no request that counts as application activity", async () => {
     const { api, application } = await holding();
     await runAt(api.port, "status");
     expect(application.asked()).toBe(0);
@@ -87,15 +87,15 @@ describe("status", () => {
 });
 
 describe("transfer and resign", () => {
-  it.each(["transfer", "resign"])("%s hands on whom it was told, and says who holds now", async (order) => {
+  it.each(["transfer", "resign"])("%s passes the target through and prints the new holder", async (command) => {
     const { api } = await holding();
     const out = "app-1 released the lock; app-2 holds it now\n";
-    expect(await runAt(api.port, order, "--to", "app-2")).toEqual({ status: 0, out, err: "" });
+    expect(await runAt(api.port, command, "--to", "app-2")).toEqual({ status: 0, out, err: "" });
   });
 
-  it.each(["transfer", "resign"])("%s as JSON says from whom to whom", async (order) => {
+  it.each(["transfer", "resign"])("%s prints the old and new holder with --json", async (command) => {
     const { api } = await holding();
-    const { status, out } = await runAt(api.port, order, "--to", "app-2", "--json");
+    const { status, out } = await runAt(api.port, command, "--to", "app-2", "--json");
     expect(status).toBe(0);
     expect(JSON.parse(out)).toEqual({
       released: true,
@@ -104,16 +104,13 @@ describe("transfer and resign", () => {
     });
   });
 
-  it.each(["transfer", "resign"])(
-    "%s is 0 once another pod holds, also if it is another one than was asked for",
-    async (order) => {
-      const { api, application } = await holding();
-      application.onResign(async () => application.follow("app-0"));
-      expect((await runAt(api.port, order, "--to", "app-2")).status).toBe(0);
-    },
-  );
+  it.each(["transfer", "resign"])("%s exits with 0 even if a pod other than the target takes over", async (command) => {
+    const { api, application } = await holding();
+    application.onResign(async () => application.follow("app-0"));
+    expect((await runAt(api.port, command, "--to", "app-2")).status).toBe(0);
+  });
 
-  it("wait for the application, and for a successor that comes late", async () => {
+  it("wait for the application to stop and for a delayed successor", async () => {
     const { api, application } = await holding();
     application.onResign(async (to) => {
       expect(to).toBeNull();
@@ -124,25 +121,25 @@ describe("transfer and resign", () => {
     expect(await runAt(api.port, "transfer")).toEqual({
       status: 0,
       out: "app-1 released the lock; app-0 holds it now\n",
-      err: "waits until the application has stopped\n",
+      err: "waiting for the application to stop\n",
     });
   });
 
-  it("are refused in another pod", async () => {
+  it("fail on a pod that is not the holder", async () => {
     const { api, application } = await startBench();
     application.follow("app-2");
     const err = "tenure: not_holder: app-1 does not hold the lock\n";
     expect(await runAt(api.port, "transfer", "--to", "app-1")).toEqual({ status: 1, out: "", err });
   });
 
-  it("to a pod that cannot take over are refused", async () => {
+  it("fail if the target cannot take over", async () => {
     const { api, application } = await holding();
     const err = "tenure: unknown_target: elsewhere is no voter of the group\n";
     expect(await runAt(api.port, "transfer", "--to", "elsewhere")).toEqual({ status: 1, out: "", err });
     expect(application.leader().isLeader).toBe(true);
   });
 
-  it("take an empty variable of a script for no wish", async () => {
+  it("reject an empty --to, as from an unset shell variable", async () => {
     const { api, application } = await holding();
     const { status, err } = await runAt(api.port, "transfer", "--to=");
     expect([status, err]).toEqual([1, expect.stringContaining("body_invalid")]);
@@ -150,60 +147,60 @@ describe("transfer and resign", () => {
   });
 });
 
-describe("a sidecar that is not there", () => {
-  it("is 1, with what to check", async () => {
+describe("connecting to the sidecar", () => {
+  it("exits with 1 and a hint if the sidecar is unreachable", async () => {
     const port = await portOfNobody();
     const { status, out, err } = await runAt(port, "status");
     expect([status, out]).toEqual([1, ""]);
     expect(err).toMatch(new RegExp(`sidecar_unreachable: .*, port ${port}: .*hang up.* TENURE_HTTP_PORT`, "u"));
   });
 
-  it("is given up when it does not answer", async () => {
-    const { status, err } = await runAt(await stranger(() => undefined), "status");
-    expect([status, err]).toEqual([1, expect.stringContaining("it takes too long")]);
+  it("times out if the server does not respond", async () => {
+    const { status, err } = await runAt(await otherServer(() => undefined), "status");
+    expect([status, err]).toEqual([1, expect.stringContaining("the request timed out")]);
   });
 
-  it("is not confused with another server in its place", async () => {
+  it("detects a server that is not a sidecar", async () => {
     for (const body of ["hello", "{}", "null", '{"error":"no"}', "x".repeat(3_000_000)]) {
-      const { status, err } = await runAt(await stranger((end) => end(body)), "status");
+      const { status, err } = await runAt(await otherServer((end) => end(body)), "status");
       expect([status, err]).toEqual([1, expect.stringContaining("sidecar_unreachable: ")]);
     }
   });
 
-  it("is quoted with its code when it fails", async () => {
+  it("prints the sidecar's error code and message", async () => {
     const { api, application } = await holding();
     application.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
     const err = "tenure: shutting_down: the sidecar is stopping\n";
     expect(await runAt(api.port, "status")).toEqual({ status: 1, out: "", err });
   });
 
-  it("is looked for where its own settings say, whatever else they have", async () => {
+  it("uses the configured address even if other settings are invalid", async () => {
     const { api } = await holding();
     const env = { TENURE_HTTP_PORT: String(api.port), TENURE_ODD: "1", TENURE_HTTP_HOST: "localhost" };
     expect((await run(env, "status")).status).toBe(0);
   });
 });
 
-describe("a command line", () => {
-  it.each([["help"], ["--help"], ["-h"], ["transfer", "--help"]])("asks for help: %s %s", async (...argv) => {
+describe("argument parsing", () => {
+  it.each([["help"], ["--help"], ["-h"], ["transfer", "--help"]])("prints the help for %s %s", async (...argv) => {
     const { status, out } = await run({}, ...argv);
     expect([status, out]).toEqual([0, expect.stringContaining("\nusage: node dist/main.js ")]);
   });
 
-  it("asks for the version", async () => {
+  it("prints the version", async () => {
     expect(await run({}, "--version")).toEqual({ status: 0, out: "tenure 0.1.0\n", err: "" });
   });
 
   it.each([
-    ["statsu", "no such command: statsu"],
+    ["statsu", "unknown command: statsu"],
     ["status --jsno", "Unknown option '--jsno'"],
-    ["transfer app-2", 'transfer does not take "app-2"'],
+    ["transfer app-2", 'unexpected argument "app-2" for transfer'],
     ["transfer --to", "'--to <value>' argument missing"],
     ["transfer --to --json", "'--to' argument is ambiguous"],
-    ["copy-run", "copy-run needs a directory"],
-    ["copy-run a b", 'copy-run does not take "b"'],
+    ["copy-run", "copy-run requires a directory"],
+    ["copy-run a b", 'unexpected argument "b" for copy-run'],
     ["--lease-duration=2s", "Unknown option '--lease-duration'"],
-  ])("is 2 with a mistake: %s", async (line, problem) => {
+  ])("exits with 2 for invalid arguments: %s", async (line, problem) => {
     const { status, out, err } = await run({}, ...line.split(" "));
     expect([status, out]).toEqual([2, ""]);
     expect(err).toContain(problem);

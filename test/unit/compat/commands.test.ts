@@ -1,4 +1,4 @@
-/** The commands of earlier versions against a fake lock API: what goes to stdout and stderr, and the exit status. */
+/** Legacy commands against a fake lock API: standard output, standard error and exit status. */
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { runLegacyCommand } from "../../../src/compat/commands.ts";
@@ -12,7 +12,7 @@ async function run(line: string, env: Readonly<Record<string, string>> = {}): Pr
   return { status, out, err };
 }
 
-describe("a command of earlier versions", () => {
+describe("legacy commands", () => {
   it("members lists the members with their incarnations", async () => {
     const { api, application } = await holding();
     const { status, out } = await run(`members --http-port ${api.port}`);
@@ -31,11 +31,11 @@ describe("a command of earlier versions", () => {
   });
 
   it.each([
-    ["init", 1, "tenure: init_refused: pods form a group by themselves"],
-    ["rescue --confirm 00ff --lost app-0 --lost app-2", 1, "tenure: rescue_refused: a new group takes the place of"],
+    ["init", 1, "tenure: init_refused: groups bootstrap automatically"],
+    ["rescue --confirm 00ff --lost app-0 --lost app-2", 1, "tenure: rescue_refused: a group that has lost its quorum"],
     ["rescue", 2, "nothing was changed"],
     ["rescue --force", 2, "Unknown option '--force'"],
-  ])("%s ends with %i and says what took its place", async (line, status, err) => {
+  ])("%s exits with %i and explains why", async (line, status, err) => {
     const { api } = await holding();
     const outcome = await run(line, { TENURE_HTTP_PORT: String(api.port) });
     expect(outcome).toEqual({ status, out: "", err: expect.stringContaining(err) as string });
@@ -49,24 +49,24 @@ describe("a command of earlier versions", () => {
   );
 });
 
-describe("flags of the address", () => {
-  it("win over the environment, for today's commands, too", async () => {
+describe("address flags", () => {
+  it("override the environment, also for current commands", async () => {
     const { api } = await holding();
     const env = { TENURE_HTTP_PORT: "1", TENURE_HTTP_HOST: "127.0.0.9" };
     expect((await run(`status --http-host localhost --http-port ${api.port}`, env)).status).toBe(0);
   });
 
-  it("name a socket", async () => {
+  it("can select a Unix socket", async () => {
     const { path, remove } = await createTemporaryDirectory();
     onTestFinished(() => remove());
     const socket = join(path, "tenure.sock");
     const { application } = await startBench({}, socket);
     application.hold(TOKEN);
     expect((await run(`status --http-socket ${socket}`, { TENURE_HTTP_PORT: "1" })).status).toBe(0);
-    expect((await run("status --http-socket /nowhere")).err).toContain("from the socket /nowhere");
+    expect((await run("status --http-socket /nowhere")).err).toContain("at the socket /nowhere");
   });
 
-  it("need a value", async () => {
+  it("require a value", async () => {
     expect((await run("status --http-port")).status).toBe(2);
   });
 });

@@ -1,4 +1,4 @@
-/** Flags and settings of earlier versions, on a sidecar of today. */
+/** How legacy flags and settings are interpreted. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
@@ -16,10 +16,10 @@ beforeEach(async () => {
   onTestFinished(() => temporary.remove());
 });
 
-type Texts = Readonly<Record<string, string>>;
+type Variables = Readonly<Record<string, string>>;
 
-/** The least that started a sidecar in a cluster. */
-const BASE: Texts = {
+/** The minimal legacy configuration in a cluster. */
+const BASE: Variables = {
   TENURE_SERVICE: "app-peers.default.svc.cluster.local",
   TENURE_REPLICAS: "3",
   TENURE_DATA_DIR: "/data",
@@ -27,37 +27,37 @@ const BASE: Texts = {
   KUBERNETES_SERVICE_HOST: "10.96.0.1",
 };
 
-function sidecar(argv: readonly string[], env: Texts = BASE): { settings: Settings; inheritance: LegacyOptions } {
-  const meaning = parseInvocation(argv, env, "app-0");
-  if (meaning.kind !== "sidecar") throw new Error(JSON.stringify(meaning));
-  return meaning;
+function sidecar(argv: readonly string[], env: Variables = BASE): { settings: Settings; legacy: LegacyOptions } {
+  const invocation = parseInvocation(argv, env, "app-0");
+  if (invocation.kind !== "sidecar") throw new Error(JSON.stringify(invocation));
+  return invocation;
 }
 
-describe("a setting without an effect", () => {
-  it("is told with what took its place", () => {
-    const { inheritance } = sidecar([], { ...BASE, TENURE_STORAGE: "persistent" });
-    expect(inheritance.ignored).toEqual([
-      { setting: "TENURE_REPLICAS", instead: expect.stringContaining("pods join by themselves") as string },
+describe("a removed setting", () => {
+  it("is reported with its replacement", () => {
+    const { legacy } = sidecar([], { ...BASE, TENURE_STORAGE: "persistent" });
+    expect(legacy.ignored).toEqual([
+      { setting: "TENURE_REPLICAS", instead: expect.stringContaining("pods join the group automatically") as string },
       { setting: "TENURE_STORAGE", instead: expect.stringContaining("emptyDir") as string },
     ]);
-    expect(inheritance.replicas).toBe(3);
+    expect(legacy.replicas).toBe(3);
   });
 
-  it("hides no fault", () => {
-    const meaning = parseInvocation([], { ...BASE, TENURE_REPLICA: "3", TENURE_LEASE_DURATION: "2" }, "app-0");
+  it("does not hide other configuration errors", () => {
+    const invocation = parseInvocation([], { ...BASE, TENURE_REPLICA: "3", TENURE_LEASE_DURATION: "2" }, "app-0");
     const names = ["TENURE_REPLICA", "TENURE_LEASE_DURATION"];
-    expect(meaning).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
+    expect(invocation).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
   });
 });
 
-describe("flags", () => {
-  it("stand for their variables, and win over them", () => {
+describe("legacy flags", () => {
+  it("override their variables", () => {
     const args = "--name db-1 --lease-duration=3s --priority 1 --priority 2 --group= --insecure-peers";
     const { settings } = sidecar(args.split(" "), { ...BASE, TENURE_NAME: "db-0", TENURE_GROUP: "orders" });
     expect(settings).toMatchObject({ name: "db-1", leaseDurationMs: 3_000, priority: 2, group: "orders" });
   });
 
-  it("may follow `run`, or stand alone without a value", () => {
+  it("may follow `run`, and --insecure-peers needs no value", () => {
     const env = { ...BASE, TENURE_INSECURE_PEERS: "" };
     expect(sidecar(["run", "--insecure-peers", "--log-level", "debug"], env).settings).toMatchObject({
       insecurePeers: true,
@@ -65,30 +65,30 @@ describe("flags", () => {
     });
   });
 
-  it("that are mistaken are told together with the settings", () => {
-    const meaning = parseInvocation(["run", "--nmae", "--http-port=x", "stray", "--name"], BASE, "app-0");
+  it("are reported together with invalid settings if they are invalid", () => {
+    const invocation = parseInvocation(["run", "--nmae", "--http-port=x", "stray", "--name"], BASE, "app-0");
     const names = ["--nmae", "stray", "--name", "TENURE_HTTP_PORT"];
-    expect(meaning).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
+    expect(invocation).toMatchObject({ kind: "faults", faults: names.map((name) => ({ name })) });
   });
 
-  it("ask for help wherever they stand", () => {
+  it("select a command if --help appears in any position", () => {
     expect(parseInvocation(["--name", "app-0", "--help"], BASE, "app-0")).toEqual({ kind: "command" });
     for (const line of ["status --json", "--json status", "members", "help"]) {
       expect(parseInvocation(line.split(" "), BASE, "app-0"), line).toEqual({ kind: "command" });
     }
   });
 
-  it("are all there", () => {
+  it("include all 23 released flags", () => {
     expect(FLAGS.size).toBe(23);
   });
 });
 
-it("takes values as they were written", () => {
+it("accepts legacy value formats", () => {
   const { settings } = sidecar([], { ...BASE, TENURE_OPS_HOST: "[::1]", TENURE_DRAIN_TIMEOUT: "0.0" });
   expect(settings).toMatchObject({ opsHost: "::1", drainTimeoutMs: 0 });
 });
 
-describe("a group outside of Kubernetes without a group lease", () => {
+describe("the implicit group lease outside Kubernetes", () => {
   const start = (name: string, replicas: string, data = directory): ReturnType<typeof sidecar> =>
     sidecar([], {
       TENURE_SERVICE: "app-peers.test",
@@ -97,8 +97,8 @@ describe("a group outside of Kubernetes without a group lease", () => {
       TENURE_NAME: name,
       TENURE_DATA_DIR: join(data, name),
     });
-  const isOpen = async ({ inheritance }: ReturnType<typeof sidecar>): Promise<boolean> => {
-    const guarded = inheritance.guard?.(new MemoryGroupLease().connect());
+  const isOpen = async ({ legacy }: ReturnType<typeof sidecar>): Promise<boolean> => {
+    const guarded = legacy.guard?.(new MemoryGroupLease().connect());
     try {
       return (await guarded?.read()) === null;
     } catch (error) {
@@ -107,7 +107,7 @@ describe("a group outside of Kubernetes without a group lease", () => {
     }
   };
 
-  it("has one beside the data directories, once all first pods have started there", async () => {
+  it("is next to the data directories, and opens once all initial pods have started", async () => {
     const pods = [start("app-0", "3"), start("app-1", "3")];
     for (const { settings } of pods) {
       expect(settings.groupLease).toEqual({ kind: "file", path: join(directory, "app-peers.group-lease") });
@@ -118,27 +118,27 @@ describe("a group outside of Kubernetes without a group lease", () => {
     expect(readdirSync(join(directory, "app-peers.group-lease"))).toEqual(["app-0.pod", "app-1.pod", "app-2.pod"]);
   });
 
-  it("never has a holder in two places", async () => {
+  it("stays closed if the pods do not share the directory", async () => {
     const other = join(directory, "another-machine");
     expect(await isOpen(start("app-0", "2"))).toBe(false);
     expect(await isOpen(start("app-1", "2", other))).toBe(false);
     expect(await isOpen(start("app-0", "2"))).toBe(false);
   });
 
-  it("of one pod has one at once; a later pod waits for the first", async () => {
+  it("opens for a single replica as soon as the first pod starts", async () => {
     expect(await isOpen(start("app-1", "1"))).toBe(false);
     expect(await isOpen(start("app-0", "1"))).toBe(true);
   });
 
-  it("keeps the group lease that it names", () => {
+  it("is not used if TENURE_GROUP_LEASE is set", () => {
     const env = { ...BASE, KUBERNETES_SERVICE_HOST: "", TENURE_GROUP_LEASE: "file:/run/group" };
-    const { settings, inheritance } = sidecar([], env);
+    const { settings, legacy } = sidecar([], env);
     expect(settings.groupLease).toEqual({ kind: "file", path: "/run/group" });
-    expect(inheritance.guard).toBeUndefined();
+    expect(legacy.guard).toBeUndefined();
   });
 
-  it("is still asked for one where nothing says how many pods there are", () => {
-    const meaning = parseInvocation([], { ...BASE, KUBERNETES_SERVICE_HOST: "", TENURE_REPLICAS: "" }, "app-0");
-    expect(meaning).toMatchObject({ kind: "faults", faults: [{ name: "TENURE_GROUP_LEASE" }] });
+  it("is not used without TENURE_REPLICAS", () => {
+    const invocation = parseInvocation([], { ...BASE, KUBERNETES_SERVICE_HOST: "", TENURE_REPLICAS: "" }, "app-0");
+    expect(invocation).toMatchObject({ kind: "faults", faults: [{ name: "TENURE_GROUP_LEASE" }] });
   });
 });

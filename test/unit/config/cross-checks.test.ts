@@ -1,23 +1,21 @@
-/**
- * Rules between settings, at both sides of each bound.
- */
+/** Rules that involve several settings, tested on both sides of each bound. */
 import { describe, expect, it } from "vitest";
 import { type ConfigError, readSettings } from "../../../src/config/read-settings.ts";
 
 const BASE = { TENURE_SERVICE: "app.test", TENURE_GROUP_LEASE: "file:/run/group", TENURE_DATA_DIR: "/data" };
 
-/** `NAME=value`, without the prefix, in words. */
-function faultsOf(settings: string): readonly ConfigError[] {
+/** `settings` is a space-separated list of `NAME=value`, without the TENURE_ prefix. */
+function errorsOf(settings: string): readonly ConfigError[] {
   const given = settings.split(" ").map((each) => each.split("=", 2));
   const env = { ...BASE, ...Object.fromEntries(given.map(([name, value = ""]) => [`TENURE_${name}`, value])) };
-  const reading = readSettings(env, "app-0");
-  return reading.kind === "faults" ? reading.faults : [];
+  const result = readSettings(env, "app-0");
+  return result.kind === "faults" ? result.faults : [];
 }
-const faulty = (settings: string): readonly string[] => faultsOf(settings).map(({ name }) => name);
+const invalidNames = (settings: string): readonly string[] => errorsOf(settings).map(({ name }) => name);
 const INSECURE = "INSECURE_PEERS=true";
 
-describe("two heartbeats must fit into U", () => {
-  // D = 1100 ms and a drift of 0.1 make U exactly 900 ms.
+describe("two heartbeat intervals must fit into the usable lease", () => {
+  // A lease of 1100 ms and a drift of 0.1 give a usable lease of exactly 900 ms.
   it.each([
     ["1100ms", "449ms", "0.1", []],
     ["1100ms", "450ms", "0.1", ["TENURE_HEARTBEAT_INTERVAL"]],
@@ -26,19 +24,19 @@ describe("two heartbeats must fit into U", () => {
     ["300ms", "10ms", "0.399", []],
     ["300ms", "9ms", "0.1", ["TENURE_HEARTBEAT_INTERVAL"]],
     ["299ms", "200ms", "0.1", ["TENURE_LEASE_DURATION"]],
-  ])("D %s, H %s, drift %s", (lease, heartbeat, drift, names) => {
+  ])("lease %s, heartbeat %s, drift %s", (lease, heartbeat, drift, names) => {
     const durations = `LEASE_DURATION=${lease} HEARTBEAT_INTERVAL=${heartbeat} CLOCK_DRIFT=${drift}`;
-    expect(faulty(`${INSECURE} ${durations}`)).toEqual(names);
+    expect(invalidNames(`${INSECURE} ${durations}`)).toEqual(names);
   });
 
-  it("says what H may be at most, and why", () => {
-    const [fault] = faultsOf(`${INSECURE} LEASE_DURATION=1100ms HEARTBEAT_INTERVAL=450ms`);
-    expect(fault?.given).toBe("450ms");
-    expect(fault?.allowed).toBe("at most 449ms, with a lease duration of 1100ms and a clock drift of 0.1");
+  it("reports the maximum interval and the settings that determine it", () => {
+    const [error] = errorsOf(`${INSECURE} LEASE_DURATION=1100ms HEARTBEAT_INTERVAL=450ms`);
+    expect(error?.given).toBe("450ms");
+    expect(error?.allowed).toBe("at most 449ms, with a lease duration of 1100ms and a clock drift of 0.1");
   });
 
-  it("always holds for the default of H", () => {
-    expect(faulty(`${INSECURE} LEASE_DURATION=300ms CLOCK_DRIFT=0.399999`)).toEqual([]);
+  it("always holds for the default heartbeat interval", () => {
+    expect(invalidNames(`${INSECURE} LEASE_DURATION=300ms CLOCK_DRIFT=0.399999`)).toEqual([]);
   });
 });
 
@@ -51,17 +49,17 @@ describe("ports must differ", () => {
     ["HTTP_PORT=0 OPS_PORT=0 PEER_PORT=0", []],
     ["HTTP_PORT=1 OPS_PORT=1 PEER_PORT=1", ["TENURE_PEER_PORT", "TENURE_OPS_PORT", "TENURE_OPS_PORT"]],
   ])("%s", (ports, names) => {
-    expect(faulty(`${INSECURE} ${ports}`)).toEqual(names);
+    expect(invalidNames(`${INSECURE} ${ports}`)).toEqual(names);
   });
 
-  it("names the one that was set, not a default", () => {
-    expect(faultsOf(`${INSECURE} HTTP_PORT=9464`)).toMatchObject([
-      { given: "9464", problem: "also the port of TENURE_OPS_PORT" },
+  it("blames the port that was set explicitly, not the default", () => {
+    expect(errorsOf(`${INSECURE} HTTP_PORT=9464`)).toMatchObject([
+      { given: "9464", problem: "conflicts with TENURE_OPS_PORT" },
     ]);
   });
 });
 
-describe("TLS between peers is a decision", () => {
+describe("TLS between peers must be configured or explicitly disabled", () => {
   it.each([
     [INSECURE, []],
     ["TLS_DIR=/tls", []],
@@ -72,14 +70,14 @@ describe("TLS between peers is a decision", () => {
     ["INSECURE_PEERS=maybe", ["TENURE_INSECURE_PEERS"]],
     ["TLS_DIR=a\0b", ["TENURE_TLS_DIR"]],
   ])("%s", (settings, names) => {
-    expect(faulty(settings)).toEqual(names);
+    expect(invalidNames(settings)).toEqual(names);
   });
 
-  it("says both ways out", () => {
-    const [fault] = faultsOf("NAME=a");
-    expect(fault?.given).toBeNull();
-    expect(fault?.allowed).toContain("TENURE_INSECURE_PEERS=true");
-    expect(fault?.allowed).toContain("tls.crt, tls.key and ca.crt");
+  it("suggests both remedies", () => {
+    const [error] = errorsOf("NAME=a");
+    expect(error?.given).toBeNull();
+    expect(error?.allowed).toContain("TENURE_INSECURE_PEERS=true");
+    expect(error?.allowed).toContain("tls.crt, tls.key and ca.crt");
   });
 });
 
@@ -88,15 +86,15 @@ describe("the group lease", () => {
     ["LEASE_DURATION=2s GROUP_LEASE_DURATION=4s", []],
     ["LEASE_DURATION=2001ms GROUP_LEASE_DURATION=4s", ["TENURE_GROUP_LEASE_DURATION"]],
     ["LEASE_DURATION=1h", []],
-  ])("lasts at least twice as long as the lock lease: %s", (durations, names) => {
-    expect(faulty(`${INSECURE} ${durations}`)).toEqual(names);
+  ])("lasts at least twice as long as the leader lease: %s", (durations, names) => {
+    expect(invalidNames(`${INSECURE} ${durations}`)).toEqual(names);
   });
 
-  it("is a file outside of a pod", () => {
-    const [fault] = faultsOf(`${INSECURE} GROUP_LEASE=orders`);
-    expect(fault).toMatchObject({ name: "TENURE_GROUP_LEASE", given: "orders" });
-    expect(fault?.allowed).toContain("file:PATH");
-    expect(faultsOf(`${INSECURE} GROUP_LEASE=`)).toEqual([{ ...fault, given: null }]);
+  it("must be a file outside a pod", () => {
+    const [error] = errorsOf(`${INSECURE} GROUP_LEASE=orders`);
+    expect(error).toMatchObject({ name: "TENURE_GROUP_LEASE", given: "orders" });
+    expect(error?.allowed).toContain("file:PATH");
+    expect(errorsOf(`${INSECURE} GROUP_LEASE=`)).toEqual([{ ...error, given: null }]);
     const env = { ...BASE, TENURE_INSECURE_PEERS: "true", TENURE_GROUP_LEASE: "", KUBERNETES_SERVICE_HOST: "::1" };
     expect(readSettings(env, "app-0").kind).toBe("settings");
   });

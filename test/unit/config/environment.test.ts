@@ -1,18 +1,18 @@
-/** The environment: which variables are settings, which are unknown, and which are those of others. */
+/** Classifying environment variables as settings, unknown or unrelated. */
 import { describe, expect, it } from "vitest";
 import { readEnvironment } from "../../../src/config/environment.ts";
 
-describe("the environment", () => {
-  it("ignores the variables of others", () => {
-    const reading = readEnvironment({ PATH: "/bin", tenure_group: "a", TENUREGROUP: "b" });
-    expect(reading).toEqual({ given: new Map(), unknown: [] });
+describe("readEnvironment", () => {
+  it("ignores variables without the TENURE_ prefix", () => {
+    const result = readEnvironment({ PATH: "/bin", tenure_group: "a", TENUREGROUP: "b" });
+    expect(result).toEqual({ given: new Map(), unknown: [] });
   });
 
-  it("ignores those of the application beside it, which may share its variables", () => {
+  it("ignores the application's variables, because both containers may share an environment", () => {
     expect(readEnvironment({ TENURE_URL: "http://127.0.0.1:4041", TENURE_TOKEN: "7" }).unknown).toEqual([]);
   });
 
-  it("ignores a variable that is there without a value", () => {
+  it("ignores a variable without a value", () => {
     expect(readEnvironment({ TENURE_GROUP: undefined, TENURE_NONSENSE: undefined }).unknown).toEqual([]);
   });
 
@@ -32,7 +32,7 @@ describe("the environment", () => {
     ["TENURE_MY_APP_2_PORT_80_TCP_ADDR", "10.96.0.7"],
     ["TENURE_HTTP_PORT", "tcp://10.96.0.7:4040"],
     ["TENURE_PEER_PORT", "tcp://10.96.0.7:7400"],
-  ])("leaves the service link %s=%s alone", (name, text) => {
+  ])("ignores the service link %s=%s", (name, text) => {
     expect(readEnvironment({ [name]: text })).toEqual({ given: new Map(), unknown: [] });
   });
 
@@ -42,11 +42,11 @@ describe("the environment", () => {
     ["TENURE_PORT_HTTP", "4040"],
     ["TENURE_PORT_7400_TCP_NAME", "x"],
     ["TENURE_SERVICE_NAME", "app"],
-  ])("does not take %s=%s for a service link", (name, text) => {
+  ])("does not mistake %s=%s for a service link", (name, text) => {
     expect(readEnvironment({ [name]: text }).unknown).toEqual([name]);
   });
 
-  it("takes a port that is a port, and what is nonsense, for its kind to tell", () => {
+  it("passes port values that are not service links on for validation, even invalid ones", () => {
     const { given } = readEnvironment({ TENURE_HTTP_PORT: "4041", TENURE_PEER_PORT: "tcp" });
     expect(Object.fromEntries(given)).toEqual({ httpPort: "4041", peerPort: "tcp" });
   });

@@ -1,4 +1,4 @@
-/** Any environment gives settings, or faults that say what to do. */
+/** Property tests: any environment yields either valid settings or actionable errors. */
 import { assert, constantFrom, dictionary, oneof, property, string, type Arbitrary } from "fast-check";
 import { describe, expect, it } from "vitest";
 import { renderFaults } from "../../../src/cli/faults.ts";
@@ -6,7 +6,7 @@ import { readSettings } from "../../../src/config/read-settings.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
 const names = constantFrom(...KEYS.map((key) => VARIABLES[key].name));
-const soundTexts = constantFrom("2s", "300ms", "0.1", "3", "0", "app-0", "app.test", "/data", "127.0.0.1", "true");
+const plausibleTexts = constantFrom("2s", "300ms", "0.1", "3", "0", "app-0", "app.test", "/data", "127.0.0.1", "true");
 const anyText = string({ unit: "binary", maxLength: 40 });
 const envs: Arbitrary<Record<string, string>> = dictionary(
   oneof(
@@ -15,31 +15,31 @@ const envs: Arbitrary<Record<string, string>> = dictionary(
     anyText,
     anyText.map((text) => `TENURE_${text}`),
   ),
-  oneof(soundTexts, anyText),
+  oneof(plausibleTexts, anyText),
 );
 
 describe("readSettings", () => {
-  it("never throws, and every fault names something and says what is allowed", () => {
+  it("never throws, and every error has a variable, a problem and the allowed values", () => {
     const seen = new Set<string>();
     assert(
       property(envs, anyText, (env, hostname) => {
-        const reading = readSettings(env, hostname);
-        seen.add(reading.kind);
-        if (reading.kind !== "faults") return;
-        expect(reading.faults.length).toBeGreaterThan(0);
-        for (const fault of reading.faults) {
-          expect(fault.name in env || KEYS.some((key) => VARIABLES[key].name === fault.name)).toBe(true);
-          expect(fault.problem).not.toBe("");
-          expect(fault.allowed).not.toBe("");
+        const result = readSettings(env, hostname);
+        seen.add(result.kind);
+        if (result.kind !== "faults") return;
+        expect(result.faults.length).toBeGreaterThan(0);
+        for (const error of result.faults) {
+          expect(error.name in env || KEYS.some((key) => VARIABLES[key].name === error.name)).toBe(true);
+          expect(error.problem).not.toBe("");
+          expect(error.allowed).not.toBe("");
         }
-        expect(renderFaults(reading.faults).split("\n")).toHaveLength(4 * reading.faults.length + 1);
+        expect(renderFaults(result.faults).split("\n")).toHaveLength(4 * result.faults.length + 1);
       }),
       { numRuns: 1_000 },
     );
     expect(seen).toContain("faults");
   });
 
-  it("gives settings that keep the rules, or faults, for any sound-looking texts", () => {
+  it("returns either errors or settings that satisfy the timing rules for plausible values", () => {
     const base = {
       TENURE_SERVICE: "app.test",
       TENURE_DATA_DIR: "/data",
@@ -52,10 +52,10 @@ describe("readSettings", () => {
     assert(
       property(durations, durations, drifts, (lease, heartbeat, drift) => {
         const own = { TENURE_LEASE_DURATION: lease, TENURE_HEARTBEAT_INTERVAL: heartbeat, TENURE_CLOCK_DRIFT: drift };
-        const reading = readSettings({ ...base, ...own }, "x");
-        counts[reading.kind] += 1;
-        if (reading.kind !== "settings") return;
-        const { leaseDurationMs, heartbeatIntervalMs, clockDrift } = reading.settings;
+        const result = readSettings({ ...base, ...own }, "x");
+        counts[result.kind] += 1;
+        if (result.kind !== "settings") return;
+        const { leaseDurationMs, heartbeatIntervalMs, clockDrift } = result.settings;
         expect(leaseDurationMs).toBeGreaterThanOrEqual(300);
         expect((leaseDurationMs * (1 - clockDrift)) / (1 + clockDrift)).toBeGreaterThan(2 * heartbeatIntervalMs);
       }),

@@ -1,10 +1,10 @@
-/** Settings from the environment: defaults, and all faults at once. */
+/** Reading settings from the environment: defaults and error reporting. */
 import { describe, expect, it } from "vitest";
 import { type ConfigError, readSettings } from "../../../src/config/read-settings.ts";
 import type { Settings } from "../../../src/config/variables.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
-/** The least that starts a sidecar. */
+/** The minimal valid configuration. */
 const BASE = {
   TENURE_SERVICE: "app-peers.default.svc.cluster.local",
   KUBERNETES_SERVICE_HOST: "10.96.0.1",
@@ -13,17 +13,17 @@ const BASE = {
 };
 
 function settingsOf(env: Record<string, string>, hostname = "app-0"): Settings {
-  const reading = readSettings(env, hostname);
-  if (reading.kind !== "settings") throw new Error(`not settings: ${JSON.stringify(reading)}`);
-  return reading.settings;
+  const result = readSettings(env, hostname);
+  if (result.kind !== "settings") throw new Error(`not settings: ${JSON.stringify(result)}`);
+  return result.settings;
 }
-function faultsOf(env: Record<string, string>): readonly ConfigError[] {
-  const reading = readSettings(env, "app-0");
-  return reading.kind === "faults" ? reading.faults : [];
+function errorsOf(env: Record<string, string>): readonly ConfigError[] {
+  const result = readSettings(env, "app-0");
+  return result.kind === "faults" ? result.faults : [];
 }
 
 describe("settings", () => {
-  it("have the defaults of the contract", () => {
+  it("have the documented defaults", () => {
     expect(settingsOf(BASE)).toEqual({
       group: "app-peers",
       name: "app-0",
@@ -54,8 +54,8 @@ describe("settings", () => {
     });
   });
 
-  /** One legal value of each, other than its default. */
-  const OTHERS: { readonly [K in keyof Settings]: readonly [text: string, value: Settings[K]] } = {
+  /** A valid non-default value for each setting. */
+  const NON_DEFAULTS: { readonly [K in keyof Settings]: readonly [text: string, value: Settings[K]] } = {
     group: ["orders", "orders"],
     name: ["db-7d4b9c-x2x4z", "db-7d4b9c-x2x4z"],
     service: ["Db.test.", "db.test"],
@@ -83,73 +83,75 @@ describe("settings", () => {
     dnsServer: ["127.0.0.1:5353", "127.0.0.1:5353"],
     logLevel: ["silent", "silent"],
   };
-  const expected = Object.fromEntries(KEYS.map((key) => [key, OTHERS[key][1]]));
+  const expected = Object.fromEntries(KEYS.map((key) => [key, NON_DEFAULTS[key][1]]));
 
   it("are taken from variables", () => {
-    expect(settingsOf(Object.fromEntries(KEYS.map((key) => [VARIABLES[key].name, OTHERS[key][0]])))).toEqual(expected);
+    expect(settingsOf(Object.fromEntries(KEYS.map((key) => [VARIABLES[key].name, NON_DEFAULTS[key][0]])))).toEqual(
+      expected,
+    );
   });
 
-  it("count as not set when empty", () => {
+  it("are treated as unset when empty", () => {
     const env = { ...BASE, TENURE_GROUP: "", TENURE_LEASE_DURATION: "", TENURE_TLS_DIR: "", TENURE_NONSENSE: "" };
     expect(settingsOf(env)).toEqual(settingsOf(BASE));
-    expect(faultsOf({ ...BASE, TENURE_DATA_DIR: "" })).toMatchObject([{ name: "TENURE_DATA_DIR", given: null }]);
+    expect(errorsOf({ ...BASE, TENURE_DATA_DIR: "" })).toMatchObject([{ name: "TENURE_DATA_DIR", given: null }]);
   });
 
   it("take the name from a hostname that is fully qualified", () => {
     expect(settingsOf(BASE, "app-2.app-peers.default.svc.cluster.local").name).toBe("app-2");
   });
 
-  it("need no service for a group in a directory, which is on one machine", () => {
-    const { TENURE_SERVICE: _, ...trial } = BASE;
-    expect(settingsOf({ ...trial, TENURE_GROUP_LEASE: "file:g" })).toMatchObject({ service: "localhost" });
-    expect(faultsOf(trial)).toMatchObject([{ name: "TENURE_SERVICE" }]);
+  it("do not require a Service when the group lease is a directory", () => {
+    const { TENURE_SERVICE: _, ...withoutService } = BASE;
+    expect(settingsOf({ ...withoutService, TENURE_GROUP_LEASE: "file:g" })).toMatchObject({ service: "localhost" });
+    expect(errorsOf(withoutService)).toMatchObject([{ name: "TENURE_SERVICE" }]);
   });
 
   it("derive the heartbeat interval from the lease duration given", () => {
     expect(settingsOf({ ...BASE, TENURE_LEASE_DURATION: "300ms" }).heartbeatIntervalMs).toBe(60);
-    // Two of them have to fit into what such clocks leave of the lease.
+    // Two intervals must fit into the usable lease, which a high drift shortens.
     expect(settingsOf({ ...BASE, TENURE_CLOCK_DRIFT: "0.49" }).heartbeatIntervalMs).toBe(250);
   });
 });
 
-describe("faults", () => {
-  it("name every required setting when there is nothing", () => {
-    const faults = faultsOf({});
-    expect(faults.map((fault) => fault.name).toSorted()).toEqual([
+describe("configuration errors", () => {
+  it("list every required setting for an empty environment", () => {
+    const errors = errorsOf({});
+    expect(errors.map((error) => error.name).toSorted()).toEqual([
       "TENURE_DATA_DIR",
       "TENURE_SERVICE",
       "TENURE_TLS_DIR",
     ]);
-    for (const fault of faults) expect(fault.given).toBeNull();
+    for (const error of errors) expect(error.given).toBeNull();
   });
 
-  it("are reported together, each with what was given and what is allowed", () => {
+  it("are reported together, each with the given and the allowed values", () => {
     const env = { ...BASE, TENURE_LEASE_DURATION: "2000", TENURE_PRIORITY: "101", TENURE_LOGLEVEL: "debug" };
-    const faults = faultsOf({ ...env, TENURE_CLOCK_DRIFT: "0.5", TENURE_NAME: "Web" });
-    expect(faults.map(({ name, given }) => [name, given])).toEqual([
+    const errors = errorsOf({ ...env, TENURE_CLOCK_DRIFT: "0.5", TENURE_NAME: "Web" });
+    expect(errors.map(({ name, given }) => [name, given])).toEqual([
       ["TENURE_LOGLEVEL", "debug"],
       ["TENURE_NAME", "Web"],
       ["TENURE_LEASE_DURATION", "2000"],
       ["TENURE_CLOCK_DRIFT", "0.5"],
       ["TENURE_PRIORITY", "101"],
     ]);
-    for (const fault of faults) {
-      expect(fault.problem).not.toBe("");
-      expect(fault.allowed).not.toBe("");
+    for (const error of errors) {
+      expect(error.problem).not.toBe("");
+      expect(error.allowed).not.toBe("");
     }
   });
 
-  it("say of a bare number that its unit is missing", () => {
-    const [fault] = faultsOf({ ...BASE, TENURE_LEASE_DURATION: "2000" });
-    expect(fault?.problem).toBe("a number without its unit: add one, as in 2000ms or 2000s");
+  it("point out a missing unit", () => {
+    const [error] = errorsOf({ ...BASE, TENURE_LEASE_DURATION: "2000" });
+    expect(error?.problem).toBe("missing unit; use, for example, 2000ms or 2000s");
   });
 
-  it("say of a public lock API that it is for localhost only", () => {
-    const [fault] = faultsOf({ ...BASE, TENURE_HTTP_HOST: "0.0.0.0" });
-    expect(fault?.allowed).toContain("localhost only");
+  it("state that the lock API must listen on loopback", () => {
+    const [error] = errorsOf({ ...BASE, TENURE_HTTP_HOST: "0.0.0.0" });
+    expect(error?.allowed).toContain("localhost only");
   });
 
   it("do not depend on the prototype of objects", () => {
-    expect(faultsOf({ ...BASE, TENURE___PROTO__: "x" })).toMatchObject([{ name: "TENURE___PROTO__" }]);
+    expect(errorsOf({ ...BASE, TENURE___PROTO__: "x" })).toMatchObject([{ name: "TENURE___PROTO__" }]);
   });
 });

@@ -1,4 +1,4 @@
-/** The log: one JSON line for each event, with the right level. */
+/** The log observer writes one JSON line per event, at the right level. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable } from "node:stream";
@@ -19,14 +19,14 @@ interface Line {
   readonly [field: string]: unknown;
 }
 
-interface Bench {
+interface Fixture {
   readonly log: LogObserver;
   readonly clock: { nowMs: number };
   readonly texts: string[];
   lines(): Line[];
 }
 
-function start(level: LogObserverOptions["level"] = "info"): Bench {
+function start(level: LogObserverOptions["level"] = "info"): Fixture {
   const texts: string[] = [];
   const clock = { nowMs: 0 };
   const log = createLogObserver({
@@ -41,11 +41,11 @@ const fault = (where: string, code: "peer_timeout" | "discovery_failed" = "peer_
   kind: "fault",
   code,
   where,
-  message: `no answer of ${where}`,
+  message: `no response from ${where}`,
 });
 
-describe("lines", () => {
-  it("are JSON with time, level, event, words and the event's fields", () => {
+describe("log lines", () => {
+  it("are JSON with the time, level, event, message and the event's fields", () => {
     const { log, texts, lines } = start();
     log.observe({ kind: "holding", term: T, token: TOKEN });
     expect(texts[0]?.endsWith("}\n")).toBe(true);
@@ -56,7 +56,7 @@ describe("lines", () => {
       event: "holding",
       term: 12,
       token: 251_301_442_093_057,
-      message: "holds the lock",
+      message: "acquired leadership",
     });
     expect(Math.abs(Date.parse(String(line?.["time"])) - Date.now())).toBeLessThan(10_000);
   });
@@ -98,15 +98,15 @@ describe("lines", () => {
     expect(lines()[0]).toMatchObject({ level, event: event.kind });
   });
 
-  it("carry the words of a fault and its code", () => {
+  it("carry the message and code of an error", () => {
     const { log, lines } = start();
     log.observe(fault("app-2"));
     log.observe({ kind: "fatal", code: "storage_corrupt", message: "bad checksum", stack: null });
-    expect(lines()[0]).toMatchObject({ code: "peer_timeout", where: "app-2", message: "no answer of app-2" });
+    expect(lines()[0]).toMatchObject({ code: "peer_timeout", where: "app-2", message: "no response from app-2" });
     expect(lines()[1]).toMatchObject({ code: "storage_corrupt", message: "bad checksum" });
   });
 
-  it("are cut where a text from outside is too long, and stay one line whatever is in it", () => {
+  it("truncate long external text and escape newlines", () => {
     const { log, texts, lines } = start();
     log.observe({ kind: "fault", code: "peer_name", where: `a\n${"b".repeat(1e6)}`, message: "c".repeat(1e6) });
     expect(texts[0]?.indexOf("\n")).toBe((texts[0]?.length ?? 0) - 1);
@@ -123,8 +123,8 @@ describe("lines", () => {
   });
 });
 
-describe("what comes again and again", () => {
-  it("is one line of a group without a majority: PreVotes and their end are debug, a candidacy is not", () => {
+describe("repeated events", () => {
+  it("log failed PreVotes at debug, but a real candidacy at info", () => {
     const { log, lines } = start();
     for (let n = 0; n < 5; n += 1) {
       log.observe({ kind: "roleChanged", role: "preCandidate", term: T });
@@ -138,17 +138,17 @@ describe("what comes again and again", () => {
     expect(lines().map((line) => line["role"])).toEqual(["candidate", "follower"]);
   });
 
-  it("is one line of a pod that waits for a group for the same reason", () => {
+  it("log waitingForGroup once per reason", () => {
     const { log, lines } = start();
     for (const why of ["no answer", "no answer", "asks", "asks"]) log.observe({ kind: "waitingForGroup", why });
     expect(lines().map((line) => line["why"])).toEqual(["no answer", "asks"]);
   });
 
-  it("warns of a fault once, is then debug, and says later how often it was quiet", () => {
+  it("log an error once at warn, then at debug, and later report the suppressed count", () => {
     const { log, clock, lines } = start("debug");
     for (let n = 0; n < 4; n += 1) log.observe(fault("app-2"));
     expect(lines().map((line) => line.level)).toEqual(["warn", "debug", "debug", "debug"]);
-    // Another place and another code are other faults.
+    // A different location or code counts as a different error.
     log.observe(fault("app-0"));
     log.observe(fault("app-2", "discovery_failed"));
     expect(
@@ -170,13 +170,13 @@ describe("what comes again and again", () => {
     expect(lines()[0]).not.toHaveProperty("repeated");
   });
 
-  it("is remembered of a bounded number of faults, the newest", () => {
+  it("are tracked for a bounded number of errors, evicting the oldest", () => {
     const { log, lines } = start("warn");
     for (let n = 0; n <= MAX_REPEATED_FAULTS; n += 1) log.observe(fault(`peer-${n}`));
     log.observe(fault(`peer-${MAX_REPEATED_FAULTS}`));
     log.observe(fault("peer-1"));
     expect(lines()).toHaveLength(MAX_REPEATED_FAULTS + 1);
-    log.observe(fault("peer-0")); // the oldest was forgotten: it warns again
+    log.observe(fault("peer-0")); // The oldest was evicted, so it warns again.
     expect(lines()).toHaveLength(MAX_REPEATED_FAULTS + 2);
   });
 });
@@ -187,7 +187,7 @@ afterEach(() => {
   children.clear();
 });
 
-/** Runs `code`, with `log` as an observer on standard output, in a process of its own. */
+/** Runs `code` in a child process, in which `log` is an observer that writes to standard output. */
 function run(code: string): { readonly child: ChildProcess; readonly stdout: Readable } {
   const module = new URL("../../../src/ops/log-observer.ts", import.meta.url).href;
   const program = `import { createLogObserver } from ${JSON.stringify(module)};
@@ -226,15 +226,15 @@ describe("standard output", () => {
     },
   );
 
-  it("an orderly end keeps the order, however long the kernel takes for the lines before the last", async () => {
+  it("keeps lines in order at a graceful exit, even if earlier writes are slow", async () => {
     const running = run(`
       const { pbkdf2 } = await import("node:crypto");
-      // All threads that write are busy with something else.
+      // Occupy the thread pool, which performs the writes.
       for (let n = 0; n < 8; n += 1) pbkdf2("a", "b", 50_000, 64, "sha512", () => {});
       line("first");
       log.observe({ kind: "fatal", code: "internal", message: "the reason", stack: null });
       await log.end();
-      line("nobody waits for this one");
+      line("dropped");
       process.exit(3);
     `);
     const { lines, status } = await outputOf(running);
@@ -243,7 +243,7 @@ describe("standard output", () => {
     expect(lines.at(-1)).toMatchObject({ event: "fatal", message: "the reason" });
   });
 
-  it("never holds up the node: a reader that stands still costs lines, not time or memory", async () => {
+  it("drops lines instead of blocking or growing when the reader stalls", async () => {
     const running = run(`
       const { setFlagsFromString } = await import("node:v8");
       const { runInNewContext } = await import("node:vm");
@@ -267,10 +267,10 @@ describe("standard output", () => {
         process.exit(0);
       });
     `);
-    // Nothing is read until the process has written all: 20 MB, of which the pipe takes 64 KiB.
-    const [told] = (await once(running.child, "message")) as [{ tookMs: number; grownBytes: number }];
-    expect(told.tookMs).toBeLessThan(5_000);
-    expect(told.grownBytes).toBeLessThan(5e6);
+    // Nothing is read until the process has logged 20 MB, of which the pipe holds 64 KiB.
+    const [report] = (await once(running.child, "message")) as [{ tookMs: number; grownBytes: number }];
+    expect(report.tookMs).toBeLessThan(5_000);
+    expect(report.grownBytes).toBeLessThan(5e6);
     const output = outputOf(running);
     running.child.send("read on");
     const { lines, status } = await output;

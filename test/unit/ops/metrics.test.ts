@@ -1,4 +1,4 @@
-/** The metrics: what is there, and what it counts. */
+/** The set of metrics, and the values that they report. */
 import { describe, expect, it } from "vitest";
 import { ERRORS } from "../../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../../src/base/limits.ts";
@@ -25,7 +25,7 @@ function start(): { metrics: Metrics; set(change: Partial<NodeSample>, ready?: b
   };
 }
 
-/** All samples of a text, by name and labels. */
+/** Returns all samples of a scrape, keyed by name and labels. */
 async function scrape(metrics: Metrics): Promise<Map<string, number>> {
   const body = await metrics.render();
   const lines = body.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
@@ -38,7 +38,7 @@ async function scrape(metrics: Metrics): Promise<Map<string, number>> {
 }
 
 describe("sampled metrics", () => {
-  it("show the node as it is at the scrape", async () => {
+  it("reflect the node's state at the time of the scrape", async () => {
     const { metrics, set } = start();
     const holder = await scrape(metrics);
     expect(Object.fromEntries(holder)).toMatchObject({
@@ -62,7 +62,7 @@ describe("sampled metrics", () => {
       tenure_ready: 1,
       [`tenure_build_info{version="1.2.3",node="${process.versions.node}"}`]: 1,
     });
-    // A token is only shown together with the lock, whatever the sample still knows.
+    // The token is reported only while this pod is the leader, even if the sample still has one.
     set(
       { isLeader: false, role: "learner", leaseRemainingMs: 0, groupLeaseLeftMs: null, leaderlessMs: 4_000, peers: [] },
       false,
@@ -81,7 +81,7 @@ describe("sampled metrics", () => {
     expect([...later.keys()].filter((key) => absent.test(key))).toEqual([]);
   });
 
-  it("rejects a scrape that cannot be sampled", async () => {
+  it("fail the scrape if sampling throws", async () => {
     const metrics = createMetrics({
       sample: () => {
         throw new Error("boom");
@@ -93,7 +93,7 @@ describe("sampled metrics", () => {
     await expect(metrics.render()).rejects.toThrow("boom");
   });
 
-  it("show the process", async () => {
+  it("include the process metrics", async () => {
     const { metrics } = start();
     const values = await scrape(metrics);
     expect(values.get("process_resident_memory_bytes")).toBeGreaterThan(20e6);
@@ -104,7 +104,7 @@ describe("sampled metrics", () => {
   });
 });
 
-describe("counted metrics", () => {
+describe("event metrics", () => {
   it.each<[string, NodeEvent]>([
     ["tenure_tenures_total", { kind: "holding", term: T, token: TOKEN }],
     ["tenure_lease_renewals_total", { kind: "renewed" }],
@@ -120,7 +120,7 @@ describe("counted metrics", () => {
       'tenure_faults_total{code="storage_corrupt"}',
       { kind: "fatal", code: "storage_corrupt", message: "x", stack: null },
     ],
-  ])("%s rises by its event and no other", async (name, event) => {
+  ])("%s is the only metric that its event increments", async (name, event) => {
     const { metrics } = start();
     const before = await scrape(metrics);
     expect(before.get(name)).toBe(0);
@@ -132,7 +132,7 @@ describe("counted metrics", () => {
     expect(changed.map(([key]) => key)).toEqual([name]);
   });
 
-  it("tell failovers from handovers, and count neither at the first sight of a holder", async () => {
+  it("distinguish failovers from handovers, and count neither for the first leader observed", async () => {
     const { metrics } = start();
     const seen = (leaderlessMs: number | null, handover: boolean): void =>
       metrics.observe({ kind: "tenureSeen", holder: "app-2", token: TOKEN, leaderlessMs, handover });
@@ -158,13 +158,13 @@ describe("counted metrics", () => {
     expect(values.get('tenure_peer_round_trip_seconds_sum{peer="app-0"}')).toBe(0.0003);
   });
 
-  it("have every fault code from the start", async () => {
+  it("have a series for every error code from the start", async () => {
     const { metrics } = start();
     const values = await scrape(metrics);
     for (const code of Object.keys(ERRORS)) expect(values.get(`tenure_faults_total{code="${code}"}`), code).toBe(0);
   });
 
-  it("forget peers that left, and never tell more than a bounded number apart", async () => {
+  it("drop departed peers and bound the number of peer labels", async () => {
     const { metrics, set } = start();
     for (let n = 0; n < 10 * MAX_METRIC_PEERS; n += 1) {
       metrics.observe({ kind: "peerRoundTrip", peer: `app-${n}`, durationMs: 1 });
@@ -182,8 +182,8 @@ describe("counted metrics", () => {
   });
 });
 
-describe("names", () => {
-  it("include all that the contract promises, with base units", async () => {
+describe("metric names", () => {
+  it("include every documented metric and use base units", async () => {
     const { metrics } = start();
     const rows = metrics.describe();
     const names = rows.map((row) => row.name);
@@ -203,7 +203,7 @@ describe("names", () => {
     }
     expect(new Set(names).size).toBe(names.length);
     expect(rows.find((row) => row.name === "tenure_build_info")?.labels).toEqual(["version", "node"]);
-    // Every one is in the text, also before anything has happened; only peers are yet to be met.
+    // Every metric is exposed before any event has occurred, although per-peer metrics have no series yet.
     const body = await metrics.render();
     for (const name of names) expect(body).toContain(`# TYPE ${name} `);
   });

@@ -1,8 +1,8 @@
-/** What keeps pods apart is remembered for `status`, as long as it goes on. */
+/** Persistent peer errors are recorded for `status` while they keep occurring. */
 import { expect, it } from "vitest";
 import { createPeerFaults } from "../../../src/ops/peer-faults.ts";
 
-it("the last lasting fault of each peer is known until it connects, or nothing is heard of it for 15 s", () => {
+it("keeps each peer's latest persistent error until the peer connects or 15 s pass", () => {
   let nowMs = 1_000;
   const faults = createPeerFaults(() => nowMs);
   const fault = (where: string, code: "peer_certificate" | "peer_unreachable", message: string): void =>
@@ -19,7 +19,7 @@ it("the last lasting fault of each peer is known until it connects, or nothing i
   expect(faults.recent()).toEqual([]);
 });
 
-it("no more than sixteen are remembered", () => {
+it("keeps errors for at most 16 peers", () => {
   const faults = createPeerFaults(() => 0);
   for (let at = 0; at < 50; at += 1) {
     faults.observe({ kind: "fault", code: "peer_protocol", where: `10.0.0.${at}`, message: "no TLS" });

@@ -1,4 +1,4 @@
-/** The operations port, black-box over real HTTP. */
+/** Black-box tests of the operations port over real HTTP. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
@@ -12,25 +12,25 @@ import { ask as askAt, wire, type Answer, type Ask, type Wire } from "../../supp
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 
-interface Bench {
+interface Fixture {
   readonly server: OpsServer;
   readonly faults: [ErrorCode, string, string][];
-  /** `samples`: how often the metrics were written. */
+  /** `samples` counts how often the metrics were rendered. */
   readonly state: { isReady: boolean; isLive: boolean; isBroken: boolean; samples: number };
-  ask(what: Ask): Promise<Answer>;
+  ask(request: Ask): Promise<Answer>;
 }
 
-/** In /proc/net/tcp. */
+/** The state code in /proc/net/tcp. */
 const ESTABLISHED = "01";
 
-const ends: (() => Promise<void> | void)[] = [];
+const cleanups: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
-  for (const end of ends.splice(0)) await end();
+  for (const end of cleanups.splice(0)) await end();
 });
 
-async function start(): Promise<Bench> {
+async function start(): Promise<Fixture> {
   const state = { isReady: false, isLive: true, isBroken: false, samples: 0 };
-  const faults: Bench["faults"] = [];
+  const faults: Fixture["faults"] = [];
   const metrics = createMetrics({
     sample() {
       state.samples += 1;
@@ -49,26 +49,26 @@ async function start(): Promise<Bench> {
     metrics,
     onFault: (...fault) => faults.push(fault),
   });
-  ends.push(() => server.close());
-  return { server, faults, state, ask: (what) => askAt({ port: server.port, ...what }) };
+  cleanups.push(() => server.close());
+  return { server, faults, state, ask: (request) => askAt({ port: server.port, ...request }) };
 }
 
 describe("probes", () => {
-  it("/healthz is 200 while the node lives, with or without a group", async () => {
+  it("/healthz is 200 while the node is running, with or without a group", async () => {
     const { ask, state } = await start();
     expect(await ask({ path: "/healthz" })).toMatchObject({ status: 200, text: "ok\n" });
     state.isLive = false;
     expect((await ask({ path: "/healthz" })).status).toBe(503);
   });
 
-  it("/readyz follows the node", async () => {
+  it("/readyz reflects the node's readiness", async () => {
     const { ask, state } = await start();
     expect((await ask({ path: "/readyz" })).status).toBe(503);
     state.isReady = true;
     expect(await ask({ path: "/readyz?verbose" })).toMatchObject({ status: 200, text: "ok\n" });
   });
 
-  it("/readyz?wait of a pod that starts answers when it is ready, and of one that waits for long at once", async () => {
+  it("/readyz?wait blocks until ready during startup, and responds immediately afterwards", async () => {
     const { ask, state } = await start();
     const uptime = vi.spyOn(process, "uptime").mockReturnValue(1);
     const waiting = ask({ path: "/readyz?wait" });
@@ -81,7 +81,7 @@ describe("probes", () => {
     uptime.mockRestore();
   });
 
-  it("takes any Host: the kubelet and scrapers come by address", async () => {
+  it("accept any Host, because the kubelet and scrapers connect by IP address", async () => {
     const { ask } = await start();
     expect((await ask({ path: "/healthz", headers: { host: "10.1.2.3:9464" } })).status).toBe(200);
   });
@@ -96,43 +96,43 @@ describe("/metrics", () => {
     expect(plain.text).toContain("\ntenure_is_leader 1\n");
   });
 
-  it("is 500 when the node cannot be sampled; the fault is told, the probes go on", async () => {
+  it("is 500 and reports the error when sampling fails, while the probes keep working", async () => {
     const { ask, state, faults } = await start();
     state.isBroken = true;
-    const answer = await ask({ path: "/metrics" });
-    expect(answer.status).toBe(500);
-    expect(answer.text).not.toContain("boom");
+    const response = await ask({ path: "/metrics" });
+    expect(response.status).toBe(500);
+    expect(response.text).not.toContain("boom");
     expect(faults).toEqual([["internal", "/metrics", "boom"]]);
     expect((await ask({ path: "/healthz" })).status).toBe(200);
   });
 });
 
-describe("strangers that", () => {
-  it("fill the port with requests without their bodies do not keep a probe out", async () => {
+describe("misbehaving clients", () => {
+  it("cannot block a probe by filling the port with incomplete requests", async () => {
     const { server, ask } = await start();
     const request = "GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n";
-    const strangers: Wire[] = [];
-    while (strangers.length < MAX_OPS_CONNECTIONS + 20) strangers.push(await wire(server.port, request));
+    const clients: Wire[] = [];
+    while (clients.length < MAX_OPS_CONNECTIONS + 20) clients.push(await wire(server.port, request));
     const startMs = performance.now();
     expect((await ask({ path: "/healthz" })).status).toBe(200);
     expect(performance.now() - startMs).toBeLessThan(1_000);
-    for (const { socket } of strangers) socket.destroy();
+    for (const { socket } of clients) socket.destroy();
   });
 
-  it("ask again before they were answered get no answer", async () => {
+  it("get no response if they pipeline requests", async () => {
     const { server, state } = await start();
     const scrape = "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
     for (const times of [2, 1_700]) expect(await (await wire(server.port, scrape.repeat(times))).ended()).toBe("");
-    // The second one may still be due: scrapes that come together share one text.
+    // The second rendering may still be pending, because concurrent scrapes are coalesced.
     expect(state.samples).toBeLessThanOrEqual(2);
   });
 
-  it("fill a packet with requests do not stop the event loop: a few of them are read", async () => {
+  it("cannot block the event loop with a packet full of requests", async () => {
     const { server, ask } = await start();
     let read = 0;
     const count = (): void => void (read += 1);
     subscribe("http.server.request.start", count);
-    ends.push(() => void unsubscribe("http.server.request.start", count));
+    cleanups.push(() => void unsubscribe("http.server.request.start", count));
     const request = "GET / HTTP/1.1\r\n\r\n";
     await (await wire(server.port, request.repeat(65_536 / request.length))).ended();
     expect(read).toBeGreaterThan(0);
@@ -140,7 +140,7 @@ describe("strangers that", () => {
     expect((await ask({ path: "/healthz" })).status).toBe(200);
   });
 
-  it("send a body get their answer, and the body is not read", async () => {
+  it("get a response without their request body being read", async () => {
     const { server } = await start();
     const head = "GET /healthz HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
     const client = await wire(server.port, head + "1\r\na\r\n".repeat(10_000));
@@ -148,30 +148,33 @@ describe("strangers that", () => {
     client.socket.destroy();
   });
 
-  it("scrape together share one text", async () => {
+  it("share one rendering when they scrape concurrently", async () => {
     const { ask, state } = await start();
-    const answers = await Promise.all(Array.from({ length: 100 }, () => ask({ path: "/metrics" })));
-    expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]));
+    const responses = await Promise.all(Array.from({ length: 100 }, () => ask({ path: "/metrics" })));
+    expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([200]));
     expect(state.samples).toBeLessThan(10);
   });
 
-  it("do not read their answers are cut", async () => {
+  it("are disconnected if they do not read the response", async () => {
     const { server } = await start();
-    const deaf = await wire(server.port, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+    const stalled = await wire(server.port, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
     const startMs = performance.now();
-    deaf.socket.pause();
-    expect(await isKept(deaf.socket), "else the answer stays in the kernel, out of reach").toBe(true);
+    stalled.socket.pause();
+    expect(
+      await isOwnedByServer(stalled.socket),
+      "the server must keep the socket, or it could not discard the response",
+    ).toBe(true);
     await delay(OPS_EXCHANGE_TIMEOUT_MS + 500);
-    deaf.socket.resume();
-    await deaf.ended();
+    stalled.socket.resume();
+    await stalled.ended();
     expect(performance.now() - startMs).toBeLessThan(OPS_EXCHANGE_TIMEOUT_MS + 1_000);
     await server.close();
     expect(performance.now() - startMs).toBeLessThan(OPS_EXCHANGE_TIMEOUT_MS + 1_500);
   });
 });
 
-describe("everything else", () => {
-  it("HEAD has the headers of GET and no body; other methods and paths are refused", async () => {
+describe("the operations server", () => {
+  it("responds to HEAD like GET without a body, and rejects other methods and paths", async () => {
     const { ask, server } = await start();
     const get = await ask({ path: "/healthz" });
     const client = await wire(server.port, "HEAD /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
@@ -181,9 +184,9 @@ describe("everything else", () => {
     expect(head.endsWith("\r\n\r\n")).toBe(true);
     for (const path of ["/metrics", "/healthz", "/readyz"]) {
       for (const method of ["POST", "PUT", "DELETE", "OPTIONS"]) {
-        const answer = await ask({ path, method });
-        expect(answer.status, `${method} ${path}`).toBe(405);
-        expect(answer.headers.allow).toBe("GET, HEAD");
+        const response = await ask({ path, method });
+        expect(response.status, `${method} ${path}`).toBe(405);
+        expect(response.headers.allow).toBe("GET, HEAD");
       }
     }
     for (const path of ["/", "/leader", "/metrics/", "/healthz/x", "/constructor"]) {
@@ -191,7 +194,7 @@ describe("everything else", () => {
     }
   });
 
-  it("says which port cannot be had", async () => {
+  it("reports the port that is unavailable", async () => {
     const { server } = await start();
     const second = startOpsServer({
       host: "127.0.0.1",
@@ -205,19 +208,19 @@ describe("everything else", () => {
     await expect(second).rejects.toThrow(`cannot listen on 127.0.0.1:${server.port}: `);
   });
 
-  it("closes at once, also with idle and silent connections", async () => {
+  it("closes immediately, even with idle connections", async () => {
     const { server } = await start();
     const idle = await wire(server.port, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n");
     await idle.until(/ok\n$/);
-    const silent = await wire(server.port);
+    const unused = await wire(server.port);
     await server.close();
-    await Promise.all([idle.ended(), silent.ended()]);
+    await Promise.all([idle.ended(), unused.ended()]);
     await expect(askAt({ port: server.port, path: "/healthz" })).rejects.toThrow("ECONNREFUSED");
   });
 });
 
-/** Whether the other end of a connection still has it when it has answered (the inode in its row is not 0). */
-async function isKept({ localPort, remotePort }: Socket): Promise<boolean> {
+/** Whether the server still owns its socket after responding, in which case the socket's inode is not 0. */
+async function isOwnedByServer({ localPort, remotePort }: Socket): Promise<boolean> {
   const end = (port = 0): string => `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
   for (;;) {
     const rows = (await readFile("/proc/net/tcp", "utf8")).split("\n").map((line) => line.trim().split(/\s+/));

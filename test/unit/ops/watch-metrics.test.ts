@@ -1,4 +1,4 @@
-/** What alerts compare with: settings, voters in reach, clocks, the certificate's date, the begin of a tenure. */
+/** The reference metrics for alerts: settings, connected voters, clocks, certificate expiry and tenure start. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { fencingToken, holderMs, monotonicMs, term } from "../../../src/base/types.ts";
 import { createMetrics, type Metrics } from "../../../src/ops/metrics.ts";
@@ -22,16 +22,16 @@ async function read(metrics: Metrics, name: string): Promise<number | null> {
   return line === undefined ? null : Number(line.slice(name.length + 1));
 }
 
-describe("what was set", () => {
-  it("is told in base units", async () => {
+describe("settings metrics", () => {
+  it("use base units", async () => {
     const metrics = start({ leaseDurationMs: 2_500, clockDrift: 0.2 });
     expect(await read(metrics, "tenure_lease_duration_seconds")).toBe(2.5);
     expect(await read(metrics, "tenure_clock_drift_bound_ratio")).toBe(0.2);
   });
 });
 
-describe("voters in reach", () => {
-  it("are voters, and connected, at the moment of the scrape", async () => {
+describe("tenure_voters_connected", () => {
+  it("counts the voters that are connected at the time of the scrape", async () => {
     let connected = true;
     const members = (): ReturnType<WatchOptions["members"]> => [
       { voter: true, connected: true },
@@ -46,16 +46,16 @@ describe("voters in reach", () => {
   });
 });
 
-describe("the event loop", () => {
-  it("is as late as the latest timer, and as 99 of 100", async () => {
-    const metrics = start({ lateMs: (part) => (part === 1 ? 700 : 3) });
+describe("event loop delay", () => {
+  it("reports the maximum and the 99th percentile", async () => {
+    const metrics = start({ lateMs: (quantile) => (quantile === 1 ? 700 : 3) });
     expect(await read(metrics, "tenure_event_loop_delay_max_seconds")).toBe(0.7);
     expect(await read(metrics, "tenure_event_loop_delay_seconds")).toBe(0.003);
   });
 });
 
-describe("the group lease", () => {
-  it("is told as it was when last renewed, to compare what is left with", async () => {
+describe("tenure_group_lease_renewed_seconds", () => {
+  it("reports the validity at the last renewal", async () => {
     const metrics = start({});
     expect(await read(metrics, "tenure_group_lease_renewed_seconds")).toBe(0);
     metrics.observe({ kind: "groupLeaseRenewed", leftMs: 245_454 });
@@ -63,8 +63,8 @@ describe("the group lease", () => {
   });
 });
 
-describe("the certificate", () => {
-  it("has a date in seconds, that of the one in use, and none without TLS", async () => {
+describe("certificate expiry", () => {
+  it("reports the current certificate in seconds, and is absent without TLS", async () => {
     let notAfterMs: number | null = null;
     const metrics = start({ certificateNotAfterMs: () => notAfterMs });
     const name = "tenure_certificate_expiry_timestamp_seconds";
@@ -76,8 +76,8 @@ describe("the certificate", () => {
   });
 });
 
-describe("the clocks", () => {
-  it("are counted from the start of the process, and a suspended machine apart", async () => {
+describe("clock metrics", () => {
+  it("count from the start of the process, with suspended time reported separately", async () => {
     let now = { monotonicMs: monotonicMs(7_000), holderMs: holderMs(60_000) };
     const metrics = start({ now: () => now });
     const both = async (): Promise<readonly (number | null)[]> => [
@@ -92,8 +92,8 @@ describe("the clocks", () => {
   });
 });
 
-describe("the begin of a tenure", () => {
-  it("is a date of the wall clock, while this very tenure holds", async () => {
+describe("tenure_holding_since_timestamp_seconds", () => {
+  it("is the wall-clock start of the current tenure, and 0 otherwise", async () => {
     vi.useFakeTimers({ toFake: ["Date"], now: 1_790_000_000_250 });
     let sample = nodeSample({ isLeader: false });
     const metrics = start({}, () => sample);
@@ -103,7 +103,7 @@ describe("the begin of a tenure", () => {
     sample = nodeSample({ isLeader: true, token: 41 });
     vi.setSystemTime(1_790_000_060_000);
     expect(await read(metrics, name)).toBe(1_790_000_000.25);
-    // The lease is over, then a tenure of which nothing was reported yet.
+    // The lease expires, and then a tenure begins whose event has not arrived yet.
     sample = nodeSample({ isLeader: false, token: 41 });
     expect(await read(metrics, name)).toBe(0);
     sample = nodeSample({ isLeader: true, token: 42 });

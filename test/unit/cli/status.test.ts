@@ -1,6 +1,4 @@
-/**
- * What the commands show, to the letter.
- */
+/** The exact output of `status`. */
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, it } from "vitest";
 import { fencingToken, memberId, term } from "../../../src/base/types.ts";
@@ -48,7 +46,7 @@ interface Changes {
   readonly locks?: Partial<LockListResponse>;
 }
 
-/** With a line break at both ends. */
+/** Renders the status with a leading and a trailing newline. */
 function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: Changes): string {
   const standing = {
     isLeader: holder === "app-1",
@@ -64,7 +62,7 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     client: null,
     ...leader,
   };
-  const answer: ClusterResponse = {
+  const response: ClusterResponse = {
     group: "app",
     groupId: "0123456789abcdef0123456789abcdef",
     self: "app-1",
@@ -83,16 +81,16 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     ...cluster,
   };
   const named = { group: "app", self: "app-1", leader: "app-1", held: [], waiting: [], locks: null, ...locks };
-  return stripVTControlCharacters(`\n${renderStatus(answer, { group: "app", tenures }, named)}\n`);
+  return stripVTControlCharacters(`\n${renderStatus(response, { group: "app", tenures }, named)}\n`);
 }
 
 describe("status", () => {
-  it("of a healthy group, in the holder's pod", () => {
+  it("shows a healthy group from the holder's pod", () => {
     expect(text({})).toBe(`
 group     app, term 12
-          its group lease runs for 4 min 47 s
+          group lease valid for 4 min 47 s
 holder    app-1 (this pod), token 251301442093057, held for 1 h 2 min
-this pod  app-1: holds the lock; 1583 ms of its lease of 2000 ms are left
+this pod  app-1: holds the lock; 1583 ms of the 2000 ms lease remaining
 
 NAME   ROLE            MEMBER  CONTACT    VERSION  MATCH
 app-0  follower        voter   connected  0.1.0       41
@@ -101,18 +99,18 @@ app-2  follower        voter   connected  0.1.0       41
 `);
   });
 
-  it("has the named locks of this pod, and says who knows all", () => {
+  it("lists this pod's named locks and refers to the Raft leader for the rest", () => {
     const held = [{ name: "report", token: TOKEN, client: "a" }];
     const shown = text({ locks: { leader: "app-2", held } });
-    expect(shown).toContain("report  app-1    -\nall named locks: ask the sidecar of app-2, which leads");
+    expect(shown).toContain("report  app-1    -\nfor all named locks, run status on the Raft leader, app-2");
   });
 
-  it("names the process that works", () => {
+  it("shows the client that holds the lock", () => {
     const shown = text({ leader: { client: "gunicorn-17-9f86d081884c7d65" } });
-    expect(shown).toContain("app-1: holds the lock for its process gunicorn-17-9f86d081884c7d65; 1583 ms");
+    expect(shown).toContain("app-1: holds the lock for client gunicorn-17-9f86d081884c7d65; 1583 ms");
   });
 
-  it("in another pod, with a member away, a learner and an older version", () => {
+  it("shows a disconnected member, learners and mixed versions from a follower", () => {
     const members = [
       member(0, { role: "leader", lastContactMs: 90, matchIndex: null }),
       member(1, { self: true, eligible: false }),
@@ -123,14 +121,14 @@ app-2  follower        voter   connected  0.1.0       41
     const shown = text({
       holder: "app-0",
       leader: { reason: "ineligible", remainingMs: 0, token: null },
-      cluster: { members, holderForMs: 59_999, trouble: "not connected from here: app-2" },
+      cluster: { members, holderForMs: 59_999, trouble: "not connected to this pod: app-2" },
       tenures: [tenure("app-0", TOKEN, "current", 59_999, 0)],
     });
     expect(shown).toBe(`
 group     app, term 12
-          its group lease runs for 4 min 47 s
+          group lease valid for 4 min 47 s
 holder    app-0, token 251301442093057, known for 59 s
-this pod  app-1: ineligible: its application does not want the lock
+this pod  app-1: ineligible; its application has opted out of leadership
 
 NAME   ROLE                  MEMBER   CONTACT              VERSION  MATCH
 app-0  leader, holder        voter    connected            0.1.0    -
@@ -139,24 +137,24 @@ app-2  follower              voter    lost, 2 min 5 s ago  -        -
 app-3  learner               learner  connected            0.0.9    -
 app-4  learner               learner  never                0.1.0    -
 
-TOKEN            HOLDER  END      SEEN FROM HERE
+TOKEN            HOLDER  END      OBSERVED
 251301442093057  app-0   current  59 s ago, for 59 s
 
-trouble   not connected from here: app-2
+trouble   not connected to this pod: app-2
 try       kubectl get pod app-2 -o wide
           kubectl logs app-2 -c tenure --tail=20
           kubectl get pod app-4 -o wide
           kubectl logs app-4 -c tenure --tail=20
 
-note      this pod cannot become the holder until its application sends
+note      this pod cannot become the leader until its application sends
           {"eligible":true} with PUT /eligibility
 
-note      more than one version, which is right only during a rollout: 0.1.0 on
-          app-0, app-1, app-4; 0.0.9 on app-3
+note      the pods run different versions, which is expected only during a
+          rollout: 0.1.0 on app-0, app-1, app-4; 0.0.9 on app-3
 `);
   });
 
-  it("without a majority", () => {
+  it("shows a loss of quorum", () => {
     const lost = { role: "unknown" as const, connected: false, lastContactMs: 7_000, matchIndex: null };
     const members = [member(0, lost), member(1, { role: "candidate", self: true }), member(2, lost)];
     const trouble =
@@ -165,9 +163,9 @@ note      more than one version, which is right only during a rollout: 0.1.0 on
     const leader = { isLeader: false, reason: "no-quorum", remainingMs: 0, token: null } as const;
     expect(text({ holder: null, leader, cluster: { members, trouble } })).toBe(`
 group     app, term 12
-          its group lease runs for 4 min 47 s
-holder    nobody is known to hold the lock
-this pod  app-1: hears no leader with a majority
+          group lease valid for 4 min 47 s
+holder    none known
+this pod  app-1: no contact with a Raft leader that has a quorum
 
 NAME   ROLE       MEMBER  CONTACT        VERSION  MATCH
 app-0  unknown    voter   lost, 7 s ago  0.1.0    -
@@ -184,38 +182,38 @@ try       kubectl get pod app-0 -o wide
 `);
   });
 
-  it("before there is a group", () => {
-    const trouble = "waits for the answer of the API server";
+  it("shows a pod that has no group yet", () => {
+    const trouble = "waiting for the API server";
     const leader = { isLeader: false, reason: "starting", remainingMs: 0, token: null } as const;
     const cluster = { members: [], trouble, term: term(0), groupId: null, groupLease: { leftMs: null, trouble: null } };
     expect(text({ holder: null, leader, cluster })).toBe(`
 group     app, term 0
-          has no group lease yet, so it can have no holder
-holder    nobody is known to hold the lock
-this pod  app-1: starting; has not heard of a leader yet
+          no group lease yet, so no pod can hold the lock
+holder    none known
+this pod  app-1: starting; no contact with a Raft leader yet
 
-trouble   waits for the answer of the API server
+trouble   waiting for the API server
 try       kubectl get pods -o wide
           kubectl logs app-1 -c tenure --tail=20
 `);
   });
 
-  it("says that the group lease is not renewed, and why", () => {
-    const groupLease = { leftMs: 123_000, trouble: "the API server does not answer" };
+  it("shows why the group lease is not being renewed", () => {
+    const groupLease = { leftMs: 123_000, trouble: "the API server is not responding" };
     const shown = text({ cluster: { groupLease } });
-    expect(shown).toContain("\n          its group lease runs for 2 min 3 s, and is not renewed\n");
-    expect(shown).toContain("\ntrouble   the group lease is not renewed: the API server does not answer\n");
-    const over = text({ cluster: { groupLease: { ...groupLease, leftMs: 0 } } });
-    expect(over).toContain("its group lease has ended");
+    expect(shown).toContain("\n          group lease valid for 2 min 3 s, but not being renewed\n");
+    expect(shown).toContain("\ntrouble   the group lease is not being renewed: the API server is not responding\n");
+    const expired = text({ cluster: { groupLease: { ...groupLease, leftMs: 0 } } });
+    expect(expired).toContain("group lease expired");
   });
 
-  it("says what to type while the lease is kept for the application", () => {
+  it("suggests resign during a drain", () => {
     const shown = text({ leader: { isLeader: false, reason: "draining", remainingMs: 0, token: null } });
-    expect(shown).toContain("\nthis pod  app-1: drains; holds the lock until its application has stopped\n");
+    expect(shown).toContain("\nthis pod  app-1: draining; holds the lock until its application has stopped\n");
     expect(shown).toContain("\ntry       kubectl exec app-1 -c tenure -- node dist/main.js resign\n");
   });
 
-  it("names what keeps pods apart before what follows from it, and each pod once", () => {
+  it("lists peer errors before their consequences, and each pod once", () => {
     const fault = { code: "peer_certificate", message: "cert has expired", agoMs: 900 } as const;
     const faults = [
       { ...fault, peer: "app-2", message: "10.0.0.7: refused by the other end" },
@@ -224,34 +222,33 @@ try       kubectl get pods -o wide
     ];
     const shown = text({ cluster: { faults, trouble: "no majority" } });
     expect(shown).toContain(`
-trouble   app-2: 10.0.0.7: refused by the other end; the same or the like:
-          10.0.0.8
+trouble   app-2: 10.0.0.7: refused by the other end; similar errors: 10.0.0.8
 try       kubectl get pods -o wide
 
 trouble   no majority
 `);
   });
 
-  it("says that nobody holds though everybody is there, and who knows why", () => {
+  it("explains why a healthy group has no holder, or refers to the Raft leader", () => {
     const leader = { isLeader: false, reason: "ineligible", remainingMs: 0, token: null } as const;
-    const unwilling = [member(0, { eligible: false }), member(1, { self: true, eligible: false })];
+    const ineligible = [member(0, { eligible: false }), member(1, { self: true, eligible: false })];
     const tenures = [tenure("app-0", TOKEN, "current", 9_000, 5_000)];
-    const own = text({ holder: null, leader, cluster: { leader: "app-1", members: unwilling }, tenures });
-    expect(own).toContain("\ntrouble   nobody holds the lock: no application wants it (app-0, app-1)\n");
-    expect(own, "the log does not know that it is over").toContain("app-0   lapsed  9 s ago, for 4 s\n");
+    const own = text({ holder: null, leader, cluster: { leader: "app-1", members: ineligible }, tenures });
+    expect(own).toContain("\ntrouble   no pod holds the lock: all pods are ineligible (app-0, app-1)\n");
+    expect(own, "the Raft log does not record the expiry").toContain("app-0   lapsed  9 s ago, for 4 s\n");
     const members = [member(0, { eligible: null }), member(1, { self: true, eligible: false })];
     const other = text({ holder: null, leader, cluster: { leader: "app-0", members } });
     expect(other).toContain("\ntry       kubectl exec app-0 -c tenure -- node dist/main.js status\n");
   });
 
-  it("keeps to 80 columns, whatever the reason", () => {
+  it("fits in 80 columns for every reason", () => {
     for (const reason of REASONS) {
       const lines = text({ leader: { reason }, cluster: { trouble: "word ".repeat(50) } }).split("\n");
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
     }
   });
 
-  it("obeys no control character of a peer", () => {
+  it("replaces control characters in text from peers", () => {
     const evil = "a\u001b[2J\r\u202e\u2028b";
     const members = [member(1, { name: evil, version: evil })];
     const shown = text({ cluster: { group: evil, trouble: evil, members, self: evil } });
@@ -260,8 +257,8 @@ trouble   no majority
   });
 });
 
-describe("past holders", () => {
-  it("are the last five, newest first", () => {
+describe("the table of past tenures", () => {
+  it("shows the last five, newest first", () => {
     const older = Array.from({ length: 9 }, (_, at) => tenure("app-0", 50 - at, "superseded"));
     const tenures = [
       tenure("app-1", 1_057, "current", 65_000, 100),
@@ -269,7 +266,7 @@ describe("past holders", () => {
       ...older,
     ];
     expect(text({ tenures })).toContain(`
-TOKEN  HOLDER  END         SEEN FROM HERE
+TOKEN  HOLDER  END         OBSERVED
  1057  app-1   current     1 min 5 s ago, for 1 min 4 s
    60  app-2   released    1 h ago, for 58 min 58 s
    50  app-0   superseded  -
@@ -279,7 +276,7 @@ TOKEN  HOLDER  END         SEEN FROM HERE
   });
 });
 
-describe("a span", () => {
+describe("formatElapsed", () => {
   it.each([
     [0, "0 ms"],
     [999.9, "999 ms"],
@@ -291,7 +288,7 @@ describe("a span", () => {
     [3_600_000, "1 h"],
     [3_723_000, "1 h 2 min"],
     [439_200_000, "5 d 2 h"],
-  ])("of %d ms is %s", (durationMs, words) => {
-    expect(formatElapsed(durationMs)).toBe(words);
+  ])("formats %d ms as %s", (durationMs, expected) => {
+    expect(formatElapsed(durationMs)).toBe(expected);
   });
 });

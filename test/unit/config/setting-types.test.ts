@@ -1,6 +1,4 @@
-/**
- * Truth tables of the kinds of values: text in, value or problem out.
- */
+/** Table-driven tests of the setting types: each input maps to a value or an error. */
 import { describe, expect, it } from "vitest";
 import { duration, formatDuration } from "../../../src/config/duration.ts";
 import {
@@ -22,7 +20,7 @@ import {
 
 const LABEL_63 = "a".repeat(63);
 
-/** `null` stands for a problem. */
+/** `null` marks an input that must be rejected. */
 function check<T>(title: string, kind: SettingType<T>, table: Readonly<Record<string, T | null>>): void {
   describe(title, () => {
     it.each(Object.entries(table))("%j is %j", (text, value) => {
@@ -82,8 +80,8 @@ check("a duration in whole seconds", duration(2_000, 3_600_000, 1_000), {
 });
 
 describe("a duration without a unit", () => {
-  it("is told to add one", () => {
-    expect(() => duration(0, 9).parse("5")).toThrow("a number without its unit: add one, as in 5ms or 5s");
+  it("is rejected with a suggestion", () => {
+    expect(() => duration(0, 9).parse("5")).toThrow("missing unit; use, for example, 5ms or 5s");
   });
 });
 
@@ -137,7 +135,7 @@ check("a choice", choice(["drain", "handover"]), {
   "drain ": null,
   x: null,
 });
-check("a truth", booleanType, { true: true, false: false, yes: null, "1": null, TRUE: null });
+check("a boolean", booleanType, { true: true, false: false, yes: null, "1": null, TRUE: null });
 check("a port", port, { "0": 0, "7400": 7400, "65535": 65_535, "65536": null, "-1": null, http: null });
 
 check("a path of at most 5 bytes", path("a path", 5), {
@@ -170,7 +168,7 @@ check("a pod's UID", uid, {
   [`a${LABEL_63}`]: null,
 });
 
-check("the place of the group lease", groupLeasePlace, {
+check("the location of the group lease", groupLeasePlace, {
   "app-tenure": { kind: "object", name: "app-tenure" },
   "file:/run/tenure/group": { kind: "file", path: "/run/tenure/group" },
   "file:group": { kind: "file", path: "group" },
