@@ -32,7 +32,7 @@ export function parseResignation(body: unknown): { readonly to: string | null; r
 
 /** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. Throws `body_invalid`. */
 export function parseLockResignation(body: unknown): { readonly token: FencingToken | null; readonly keepMs: number } {
-  const expected = `an object with the optional fields "token" (positive integer) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
+  const expected = `an object with the optional fields "token" (1 or more) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
   return parse(LockResignation, body, expected);
 }
 

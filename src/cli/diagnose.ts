@@ -85,7 +85,7 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
 function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
   if (reason === "draining") {
     const text =
-      "this pod is draining, and its application has not confirmed that it has stopped. The pod keeps the lease until " +
+      "this pod is draining, and its application has not confirmed that it has stopped. The lease is kept until " +
       "the confirmation or the drain timeout. If the application has stopped, run:";
     return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- ${PROGRAM} resign`] };
   }

@@ -86,12 +86,12 @@ describe("the bundle", () => {
       import express from "express";
       import pino from "pino";
       import { Summary } from "prom-client";
-      const fields = { secret: 1, parser: express.json().name, summary: typeof Summary.prototype.observe };
+      const fields = { secret: 1, parser: typeof express.json(), summary: typeof Summary.prototype.observe };
       pino({ base: null, timestamp: false, redact: ["secret"] }).info(fields);
     `);
     const { stdout, stderr } = start();
     expect(stderr).toBe("");
-    expect(JSON.parse(stdout)).toEqual({ level: 30, secret: "[Redacted]", parser: "jsonParser", summary: "function" });
+    expect(JSON.parse(stdout)).toEqual({ level: 30, secret: "[Redacted]", parser: "function", summary: "function" });
   });
 
   it("includes only KubeConfig from the Kubernetes client, and loads it lazily", async () => {

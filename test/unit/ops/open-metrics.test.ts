@@ -19,7 +19,8 @@ describe("OpenMetrics", () => {
     [`${OPEN_METRICS};q=0.5,text/plain;q=0.6`, false],
     // What Prometheus 3 sends.
     [
-      `${OPEN_METRICS};version=1.0.0;escaping=allow-utf-8;q=0.6,${OPEN_METRICS};version=0.0.1;q=0.5,text/plain;q=0.4,*/*;q=0.2`,
+      `${OPEN_METRICS};version=1.0.0;escaping=allow-utf-8;q=0.6,` +
+        `${OPEN_METRICS};version=0.0.1;q=0.5,text/plain;q=0.4,*/*;q=0.2`,
       true,
     ],
   ])("is selected for Accept %j: %s", (accept, isSelected) => {
