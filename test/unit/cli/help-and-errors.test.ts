@@ -46,7 +46,7 @@ describe("configuration errors", () => {
 
   it("escape control characters and truncate long values", () => {
     const error = { name: "TENURE_\u001b[2J\n", given: `a\n${"b".repeat(500)}` };
-    const text = renderFaults([{ ...error, problem: "no such variable", allowed: "others" }]);
+    const text = renderFaults([{ ...error, problem: "unknown variable", allowed: "others" }]);
     expect(text.split("\n")).toHaveLength(5);
     expect(text).not.toContain("\u001b");
     expect(text).toContain(`"a\\n${"b".repeat(118)}…"`);
