@@ -1,20 +1,20 @@
 # syntax=docker/dockerfile:1
 
-# The sidecar's image: Node, the bundle and two small programs, nothing else. No shell, no package manager, no root. Its
-# bill of materials is /app/dist/sbom.cdx.json.
+# The sidecar image contains only Node.js, the bundle and two small Go programs. It has no shell or package manager, and
+# does not run as root. Its software bill of materials is /app/dist/sbom.cdx.json.
 #
 #   docker build --build-arg VERSION=0.6.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.6.0 .
 #
-# RUNTIME_IMAGE may be any image with Node 24 on its PATH or in /nodejs/bin, where distroless images keep it. BUILD_IMAGE
-# needs Node 24 with npm, GO_IMAGE Go 1.21 or later. For a release, pin all by digest.
+# RUNTIME_IMAGE can be any image with Node 24 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
+# Node 24 with npm, and GO_IMAGE needs Go 1.21 or later. For a release, pin all three by digest.
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG GO_IMAGE=golang:1.26-bookworm
 ARG RUNTIME_IMAGE=gcr.io/distroless/nodejs24-debian13:nonroot
 
-# Both run on the machine that builds, whatever the image is for.
+# Both build stages run on the build platform, regardless of the target platform.
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /src
-# The packages first: this layer stays until the lock file changes.
+# Install the dependencies first, so that this layer is cached until the lock file changes.
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY tsconfig.json LICENSE ./
@@ -22,7 +22,8 @@ COPY scripts ./scripts
 COPY src ./src
 RUN npm run build
 
-# tenure-run is for other containers of the pod: `copy-run` puts it onto a volume. tenure runs a command of the sidecar.
+# Builds two programs: `tenure-run`, which `copy-run` copies to a volume for the pod's other containers, and `tenure`,
+# which runs the sidecar's commands.
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS run
 ARG TARGETARCH
 WORKDIR /src
@@ -37,24 +38,26 @@ LABEL org.opencontainers.image.title="tenure" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
-# So that `kubectl exec <pod> -c tenure -- tenure status` finds both that program and Node.
+# This PATH lets `kubectl exec <pod> -c tenure -- tenure status` find both `tenure` and Node.js.
 ENV NODE_ENV=production PATH=/nodejs/bin:/app/dist:$PATH
-# Memory that was needed at the start only goes back to the kernel: 1.5 MiB in every pod.
+# Return memory that is needed only during startup to the kernel, which saves 1.5 MiB per pod.
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
 WORKDIR /app
-# Owned by root and not writable by the user below: the process cannot change its own code.
+# The files are owned by root, so that the process cannot modify its own code.
 COPY --from=build /src/dist ./dist
 COPY --from=run /programs ./dist
-# By number, so that Kubernetes can check runAsNonRoot.
+# Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 65532:65532
-# Peers; the lock API (on loopback, so of use inside the pod only); metrics and probes.
+# The peer port, the lock API (loopback only, so reachable only within the pod), and the port for metrics and probes.
 EXPOSE 7400 4040 9464
-# For plain container engines; Kubernetes uses its own probes. Follows TENURE_OPS_PORT.
+# For container engines other than Kubernetes, which uses its own probes. The check honors TENURE_OPS_PORT.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=5s --retries=3 \
   CMD ["node", "-e", "fetch(`http://localhost:${process.env.TENURE_OPS_PORT||9464}/healthz`).then((r)=>process.exit(r.ok?0:1),()=>process.exit(1))"]
-# Of V8's optimizing compilers only the quick one. With it, a pod moves half as many locks a second again. It takes 6 MiB
-# in every pod; with threads of its own, it would take 14, and without --optimize-for-size 40 after hard work. Not the 140
-# public CAs that Node has within it (2 MiB): peers and the API server have CAs of their own. And a young generation of
-# 1 MiB: after a thousand connections it would take 40 MiB, and give none back. The program collects its garbage once, a
-# minute after the start.
+# The flags reduce memory usage:
+# - --no-turbofan leaves only V8's fast optimizing compiler, which raises named-lock throughput by 50% and costs 6 MiB.
+# - --no-concurrent-recompilation: with background threads, that compiler would cost 14 MiB.
+# - --optimize-for-size: without it, that cost would reach 40 MiB after heavy load.
+# - --max-semi-space-size=1: otherwise the young generation grows to 40 MiB after 1,000 connections and never shrinks.
+# - --use-openssl-ca skips Node's 140 bundled public CAs (2 MiB). Peers and the API server have their own CAs.
+# - --expose-gc lets the sidecar force one garbage collection, a minute after startup.
 ENTRYPOINT ["node", "--no-turbofan", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "--expose-gc", "/app/dist/main.js"]

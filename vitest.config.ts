@@ -1,5 +1,5 @@
 /**
- * How the tests run: `npm test`, or `npx vitest run <part of a path>` for some of them.
+ * The vitest projects. Run them with `npm test`, or select files with `npx vitest run FILTER`.
  *
  * Do not use vitest's `retry` option: it would retry safety assertions too. scripts/test/retry.ts has the retry policy.
  */
@@ -8,18 +8,18 @@ import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { COMPUTING, LONGEST } from "./test/short-run.ts";
 
-/** The last one waits for certificates to end. */
+/** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
-/** Those that break nodes or close them. */
+/** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "singleton", "strict"].map((name) => `test/cluster/${name}.test.ts`);
 
-/** A contract is a test of its own, or a suite that the `.test.ts` of the same name calls with its implementations. */
+/** A contract file runs as a test unless a `.test.ts` file of the same name runs it against its implementations. */
 const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.dirname }).filter(
   (path) => !existsSync(`${import.meta.dirname}/${path.replace(/\.contract\.ts$/u, ".test.ts")}`),
 );
 
-/** Vitest begins with the largest files, as long as it has measured none. */
+/** Starts the slowest files first. Without cached timings, vitest would order files by size. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const isShort = ({ moduleId }: TestSpecification): number =>
@@ -30,9 +30,9 @@ class LongestFirst extends BaseSequencer {
 
 const SETTINGS = {
   pool: "forks",
-  // Many tests wait; by default one core stays idle.
+  // By default vitest leaves one core idle, although many tests mostly wait.
   maxWorkers: "100%",
-  // Only a test that hangs meets it, however busy the machine is.
+  // Generous enough that only a hung test reaches it, even on a busy machine.
   testTimeout: 60_000,
   hookTimeout: 60_000,
   sequence: { groupOrder: 0 },
@@ -58,14 +58,14 @@ export default defineConfig({
           name: "process",
           include: PROCESS_TESTS,
           pool: "forks",
-          // They wait most of the time, and measure it: three keep each other waiting for moments only.
+          // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
           maxWorkers: 3,
           testTimeout: 90_000,
           hookTimeout: 60_000,
           sequence: { groupOrder: 1 },
         },
       },
-      // They mostly wait, so that two cores run several.
+      // These tests mostly wait, so two can run concurrently even on two cores.
       { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 2, ...CLUSTER } },
       {
         test: {

@@ -1,4 +1,4 @@
-# Three nodes for pods, so that one can be drained.
+# Three worker nodes, so that the tests can drain one.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes: [{ role: control-plane }, { role: worker }, { role: worker }, { role: worker }]

@@ -1,7 +1,4 @@
-/**
- * What each client takes to say whether the lock is still held while its answers are fresh, and what it adds to a step
- * of work.
- */
+/** Measures each client library's overhead for checking a valid hold, and for running an empty step. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,8 +22,8 @@ export async function measureClients(): Promise<readonly Row[]> {
     const { looksNs = [], stepsNs = [] } = (await driver.next()) ?? {};
     driver.kill("SIGKILL");
     await sidecar.close();
-    rows.push(rowOf(`${name}: a look at the lock`, looksNs, "ns", "1000 ns"));
-    rows.push(rowOf(`${name}: a step that does nothing`, stepsNs, "ns", "1000 ns"));
+    rows.push(rowOf(`${name}: check the hold`, looksNs, "ns", "1000 ns"));
+    rows.push(rowOf(`${name}: empty step`, stepsNs, "ns", "1000 ns"));
   }
   rmSync(directory, { recursive: true });
   return rows;

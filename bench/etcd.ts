@@ -1,6 +1,6 @@
 /**
- * The same with etcd, so that there is something to hold our figures against: three etcd processes with real fsync on
- * this machine. Its own election is asked over HTTP by two candidates, each at a member of its own.
+ * Runs a local three-member etcd cluster with real fsync, as a baseline. The handover benchmark uses etcd's election
+ * API over HTTP, with two candidates that connect to different members.
  */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathOf } from "../scripts/tools.ts";
-import { type Answer, callTo, pauseMs } from "./call.ts";
+import { type HttpResponse, prepareRequest, pauseMs } from "./http-client.ts";
 import { pidOf } from "./footprint.ts";
 
 const MEMBERS = [0, 1, 2];
@@ -29,43 +29,43 @@ export function hasEtcd(): boolean {
   return existsSync(pathOf("etcd"));
 }
 
-/** While three members of etcd run; `use` gets their process ids. */
-export async function withEtcd<T>(use: (pids: readonly number[]) => Promise<T>): Promise<T> {
+/** Starts the cluster, calls `run` with the process IDs of its members, and stops the cluster. */
+export async function withEtcd<T>(run: (pids: readonly number[]) => Promise<T>): Promise<T> {
   const directory = await mkdtemp(join(tmpdir(), "etcd-"));
   const members = MEMBERS.map((member) => startMember(member, directory));
   try {
-    return await use(members.map(({ pid }) => pid));
+    return await run(members.map(({ pid }) => pid));
   } finally {
     await Promise.all(members.map((member) => member.stop()));
     await rm(directory, { recursive: true });
   }
 }
 
-/** Ms from the order to resign until the other candidate is told that it leads. */
+/** Measures the milliseconds from a resign request until the other candidate learns that it is the leader. */
 export function measureEtcdHandovers(runs: number): Promise<readonly number[]> {
   return withEtcd(async () => {
     const leases = await Promise.all([0, 1].map(grantLease));
-    const campaign = (member: number): Promise<Answer> =>
-      askEtcd(member, "/v3/election/campaign", { name: ELECTION, lease: leases[member], value: "" });
-    const spans: number[] = [];
+    const campaign = (member: number): Promise<HttpResponse> =>
+      requestEtcd(member, "/v3/election/campaign", { name: ELECTION, lease: leases[member], value: "" });
+    const durations: number[] = [];
     let leader = leaderOf(await campaign(0));
     for (let run = 0; run < runs; run += 1) {
       const holder = run % 2;
       const next = campaign(1 - holder);
-      const resign = await callTo(portOf(holder), "POST", "/v3/election/resign", { leader });
+      const resign = await prepareRequest(portOf(holder), "POST", "/v3/election/resign", { leader });
       await delay(pauseMs());
       const sentAt = performance.now();
       const resigned = resign();
       const elected = await next;
-      spans.push(elected.atMs - sentAt);
+      durations.push(elected.atMs - sentAt);
       leader = leaderOf(elected);
       await resigned;
     }
-    return spans;
+    return durations;
   });
 }
 
-function leaderOf({ text }: Answer): Leader {
+function leaderOf({ text }: HttpResponse): Leader {
   return (JSON.parse(text) as { readonly leader: Leader }).leader;
 }
 
@@ -91,11 +91,11 @@ function startMember(member: number, directory: string): { readonly pid: number;
   };
 }
 
-/** The first request succeeds once the members have elected a leader. */
+/** Retries until the members have elected a leader. */
 export async function grantLease(member: number): Promise<string> {
   for (;;) {
     try {
-      const { text } = await askEtcd(member, "/v3/lease/grant", { TTL: LEASE_SECONDS });
+      const { text } = await requestEtcd(member, "/v3/lease/grant", { TTL: LEASE_SECONDS });
       return (JSON.parse(text) as { readonly ID: string }).ID;
     } catch {
       await delay(100);
@@ -103,7 +103,7 @@ export async function grantLease(member: number): Promise<string> {
   }
 }
 
-/** Where clients reach that member. */
+/** The client port of a member. Indexes wrap around. */
 export function portOf(member: number): number {
   return CLIENT_PORT + (member % MEMBERS.length);
 }
@@ -112,8 +112,8 @@ function urlOf(firstPort: number, member: number): string {
   return `http://127.0.0.1:${firstPort + member}`;
 }
 
-export async function askEtcd(member: number, path: string, body: unknown): Promise<Answer> {
-  const answer = await (await callTo(portOf(member), "POST", path, body))();
-  if (answer.status !== 200) throw new Error(`etcd: ${answer.status} ${answer.text}`);
-  return answer;
+export async function requestEtcd(member: number, path: string, body: unknown): Promise<HttpResponse> {
+  const response = await (await prepareRequest(portOf(member), "POST", path, body))();
+  if (response.status !== 200) throw new Error(`etcd: ${response.status} ${response.text}`);
+  return response;
 }

@@ -1,6 +1,6 @@
 /**
- * What one sidecar costs beside a bare node:http process: memory, CPU and start time, read from /proc. The sidecar is a
- * member of a real group of three. It is polled, probed and scraped before it is measured, as it is in every pod.
+ * Measures a sidecar's memory, CPU usage and startup time against a bare node:http process, using /proc. The sidecar
+ * belongs to a real group of three, and is polled, probed and scraped beforehand, as it would be in a pod.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,7 +16,9 @@ const POLL_MS = 100;
 const BARE = "require('http').createServer((q, r) => r.end('x')).listen(0, () => console.log('up'))";
 
 export interface Footprint {
-  /** MiB more than the bare process: of the holder when nobody has asked it yet, of it later, and of a follower. */
+  /**
+   * Memory above the bare process, in MiB: the leader before any request, the leader after the load, and a follower.
+   */
   readonly freshMiB: number;
   readonly holderMiB: number;
   readonly followerMiB: number;
@@ -24,7 +26,7 @@ export interface Footprint {
   /** Percent of one core. */
   readonly holderCpu: number;
   readonly followerCpu: number;
-  /** Of the busiest of `others`; null without them. */
+  /** The highest CPU usage among the comparison processes, or null if there are none. */
   readonly othersCpu: number | null;
 }
 
@@ -38,13 +40,13 @@ export function residentMiB(pid: number): number {
   return Number(found?.[1] ?? Number.NaN) / KIB_PER_MIB;
 }
 
-/** Time on a CPU, of all its threads. The sum in /proc/PID/stat has steps of 10 ms. */
+/** The CPU time of all threads. This reads schedstat, because /proc/PID/stat has a resolution of only 10 ms. */
 export function cpuMs(pid: number): number {
-  const spans = readdirSync(`/proc/${pid}/task`).map((thread) => {
+  const durations = readdirSync(`/proc/${pid}/task`).map((thread) => {
     const [ns] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ");
     return Number(ns) / NS_PER_MS;
   });
-  return spans.reduce((sum, span) => sum + span, 0);
+  return durations.reduce((sum, duration) => sum + duration, 0);
 }
 
 async function startBare(): Promise<{ readonly child: ChildProcess; readonly startMs: number }> {
@@ -54,7 +56,7 @@ async function startBare(): Promise<{ readonly child: ChildProcess; readonly sta
   return { child, startMs: performance.now() - startedAt };
 }
 
-async function use(members: readonly Sidecar[], durationMs: number): Promise<void> {
+async function applyLoad(members: readonly Sidecar[], durationMs: number): Promise<void> {
   const end = performance.now() + durationMs;
   while (performance.now() < end) {
     await Promise.all(
@@ -68,9 +70,9 @@ async function use(members: readonly Sidecar[], durationMs: number): Promise<voi
 }
 
 /**
- * Uses the group for `durationMs`, then leaves it alone for as long and looks at what it costs.
+ * Applies load for `durationMs`, then measures the idle group for the same duration.
  *
- * @param others processes that are idle all the time, to compare with
+ * @param others The IDs of idle processes to compare with.
  */
 export async function measureFootprint(
   group: LocalGroup,
@@ -84,10 +86,10 @@ export async function measureFootprint(
     const members = [holder, ...group.othersThan(holder)];
     const all = [...members.map((member) => pidOf(member.child)), pidOf(child)];
     const freshMiB = residentMiB(pidOf(holder.child));
-    await use(members, durationMs);
+    await applyLoad(members, durationMs);
     const before = [...all, ...others].map(cpuMs);
     await delay(durationMs);
-    const cpu = [...all, ...others].map((pid, at) => ((cpuMs(pid) - (before[at] ?? 0)) / durationMs) * 100);
+    const cpu = [...all, ...others].map((pid, index) => ((cpuMs(pid) - (before[index] ?? 0)) / durationMs) * 100);
     const memory = all.map(residentMiB);
     const bareMiB = memory.at(-1) ?? Number.NaN;
     return {
@@ -104,7 +106,7 @@ export async function measureFootprint(
   }
 }
 
-/** Ms from the start of the process until it listens: a sidecar, and the bare server. */
+/** Measures the milliseconds from process start to listening, for a sidecar and for the bare server. */
 export async function measureStarts(
   group: LocalGroup,
   runs: number,

@@ -1,10 +1,10 @@
 /**
- * What `GET /leader` costs compared with a bare node:http server that answers a fixed JSON of the same size.
+ * Compares the throughput of `GET /leader` with a bare node:http server that returns fixed JSON of the same size.
  *
  *     node bench/leader-throughput.ts [rounds]
  *
- * One client asks both in turns, so that both see the same machine. The result is the median of the rounds' ratios. The
- * node behind the API is a fake; bench/main.ts measures a real one.
+ * One client alternates between the servers, so that both run under the same machine load. The result is the median
+ * of the per-round ratios. This script uses a fake node behind the API; bench/main.ts also measures a real one.
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -26,11 +26,11 @@ export interface LeaderThroughput {
   /** Requests per second, medians over the rounds. */
   readonly tenure: number;
   readonly bare: number;
-  /** Median over the rounds of tenure's requests per second as a part of the bare server's. */
+  /** The median of the per-round ratios of tenure's throughput to the bare server's. */
   readonly ratio: number;
 }
 
-/** The lock API over a fake application. Takes about `rounds` * 1.5 s. */
+/** Measures the lock API with a fake application. Each round takes about 1.5 s. */
 export async function measureLeaderThroughput(rounds: number): Promise<LeaderThroughput> {
   const tenure = await startServer("tenure");
   try {
@@ -40,7 +40,7 @@ export async function measureLeaderThroughput(rounds: number): Promise<LeaderThr
   }
 }
 
-/** The server on `port`, such as a real sidecar, in turns with a bare server. Takes about `rounds` * 1.5 s. */
+/** Compares the server on `port`, such as a real sidecar, with a bare server. Each round takes about 1.5 s. */
 export async function measureServers(port: number, rounds: number): Promise<LeaderThroughput> {
   const bare = await startServer("bare");
   try {
@@ -69,32 +69,32 @@ async function startServer(kind: "tenure" | "bare"): Promise<{ child: ChildProce
   return { child, port };
 }
 
-/** Requests per second that the server on `port` answered. */
+/** Returns the number of responses per second. */
 async function load(port: number, durationMs: number): Promise<number> {
   const sockets = Array.from({ length: CONNECTIONS }, () => createConnection(port, "127.0.0.1"));
   await Promise.all(sockets.map((socket) => once(socket, "connect")));
-  let answers = 0;
+  let responses = 0;
   const startMs = performance.now();
   for (const socket of sockets) {
-    askAgainAndAgain(socket, port, () => {
-      answers += 1;
+    requestInLoop(socket, port, () => {
+      responses += 1;
     });
   }
   await new Promise((resolve) => {
     setTimeout(resolve, durationMs);
   });
-  const rate = (answers * 1_000) / (performance.now() - startMs);
+  const rate = (responses * 1_000) / (performance.now() - startMs);
   for (const socket of sockets) socket.destroy();
   return rate;
 }
 
-/** The answers are small, so each comes in one piece. */
-function askAgainAndAgain(socket: Socket, port: number, answered: () => void): void {
+/** Responses are small, so a chunk that ends with "}" completes one response. */
+function requestInLoop(socket: Socket, port: number, onResponse: () => void): void {
   const request = Buffer.from(`GET /leader HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n\r\n`);
   socket.setNoDelay(true);
   socket.on("data", (bytes) => {
     if (bytes[bytes.length - 1] !== 0x7d) return;
-    answered();
+    onResponse();
     socket.write(request);
   });
   socket.write(request);

@@ -1,6 +1,6 @@
 /**
- * What a rolling restart without volumes costs the lock, how soon a new pod votes, and what a leader of fifty replicas
- * costs. Scheduling and starting pods is not included.
+ * Measures membership changes: the leadership gap during a rolling restart without volumes, the time until a new pod
+ * becomes a voter, and the cost of leading 50 replicas. Pod scheduling and container startup are not included.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,22 +12,22 @@ import { cpuMs, pidOf } from "./footprint.ts";
 const SETTINGS = { leaseDuration: "2s", heartbeatInterval: "250ms" } as const;
 const MIB = 1_048_576;
 
-export interface Rolled {
-  /** Time without a holder while this pod was replaced; 0 when it did not hold. */
+export interface PodReplacement {
+  /** The longest time without a leader while this pod was replaced. */
   readonly gapMs: number;
   readonly held: boolean;
-  /** Its application confirmed that it had stopped. */
+  /** Whether the application resigned before the sidecar received SIGTERM. */
   readonly confirmed: boolean;
-  /** From the start of the reborn pod's process to its vote. */
+  /** The time from the start of the replacement process until it became a voter. */
   readonly voterAfterMs: number;
 }
 
-/** Asks all members in turn, without a pause, and keeps the longest time without a 200. */
-class GapWatch {
+/** Polls all members continuously, and records the longest interval in which none reported leadership. */
+class GapMonitor {
   readonly #group: LocalGroup;
   #lastMs = performance.now();
   #longestMs = 0;
-  #isOver = false;
+  #isStopped = false;
   readonly #polls: Promise<void>;
 
   constructor(group: LocalGroup) {
@@ -43,14 +43,14 @@ class GapWatch {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#polls;
   }
 
   async #poll(): Promise<void> {
-    while (!this.#isOver) {
-      const answers = await Promise.all(this.#group.members.map((member) => this.#ask(member)));
-      if (answers.includes(true)) {
+    while (!this.#isStopped) {
+      const results = await Promise.all(this.#group.members.map((member) => this.#isLeader(member)));
+      if (results.includes(true)) {
         this.#longestMs = Math.max(this.#longestMs, performance.now() - this.#lastMs);
         this.#lastMs = performance.now();
       }
@@ -58,7 +58,7 @@ class GapWatch {
     }
   }
 
-  async #ask(member: Sidecar): Promise<boolean> {
+  async #isLeader(member: Sidecar): Promise<boolean> {
     try {
       const { text } = await member.ask("GET", "/leader");
       return (JSON.parse(text) as Leader).isLeader;
@@ -73,10 +73,10 @@ async function membersOf(group: LocalGroup): Promise<ClusterResponse["members"]>
 }
 
 /** Restarts the members one by one with empty directories, `rounds` times. */
-export async function measureRolling(rounds: number): Promise<readonly Rolled[]> {
+export async function measureRollingRestart(rounds: number): Promise<readonly PodReplacement[]> {
   const group = await LocalGroup.start({ size: 3, ...SETTINGS, env: { TENURE_SIGTERM: "handover" } });
-  const watch = new GapWatch(group);
-  const results: Rolled[] = [];
+  const monitor = new GapMonitor(group);
+  const results: PodReplacement[] = [];
   let confirms = false;
   try {
     await group.agreed();
@@ -84,13 +84,13 @@ export async function measureRolling(rounds: number): Promise<readonly Rolled[]>
       const name = group.names[2 - (run % 3)] ?? "";
       const old = group.member(name);
       const held = (await group.agreed()) === old;
-      watch.take();
+      monitor.take();
       if (held) confirms = !confirms;
       const confirmed = held && confirms;
       if (confirmed) await old.ask("POST", "/resign", { body: { token: (await old.leader()).token } });
       old.kill("SIGTERM");
       if (held && !confirmed) {
-        // Its application has stopped, and says so.
+        // The application confirms the drain.
         await old.logged(({ event }) => event === "draining");
         await old.ask("POST", "/resign");
       }
@@ -100,19 +100,19 @@ export async function measureRolling(rounds: number): Promise<readonly Rolled[]>
       const pod = await group.startMember(name);
       const { incarnation } = await pod.logged(({ event }) => event === "started");
       await group.until(`${name} to vote`, async () => {
-        const isIn = (await membersOf(group)).some(({ id, voter }) => id === incarnation && voter);
-        return isIn ? true : null;
+        const isVoter = (await membersOf(group)).some(({ id, voter }) => id === incarnation && voter);
+        return isVoter ? true : null;
       });
-      results.push({ gapMs: watch.take(), held, confirmed, voterAfterMs: performance.now() - startedAt });
+      results.push({ gapMs: monitor.take(), held, confirmed, voterAfterMs: performance.now() - startedAt });
     }
     return results;
   } finally {
-    await watch.stop();
+    await monitor.stop();
     await group.stop();
   }
 }
 
-export interface Crowd {
+export interface LargeGroupCost {
   readonly replicas: number;
   readonly formedMs: number;
   readonly leaderMiB: number;
@@ -121,13 +121,13 @@ export interface Crowd {
   readonly learnerMiB: number;
 }
 
-/** A group of that many replicas at rest, five of which vote; what its leader costs over `quietMs`. */
-export async function measureCrowd(replicas: number, quietMs: number): Promise<Crowd> {
+/** Measures the leader of an idle group over `quietMs`. Five of the replicas are voters. */
+export async function measureLargeGroup(replicas: number, quietMs: number): Promise<LargeGroupCost> {
   const group = await LocalGroup.create({ size: replicas, ...SETTINGS });
   try {
     const startedAt = performance.now();
     for (const name of group.names) await group.startMember(name);
-    await group.until("everyone to be a member", async () => {
+    await group.until("all replicas to join", async () => {
       const members = await membersOf(group);
       return members.length === replicas && members.every(({ connected }) => connected) ? true : null;
     });
@@ -151,7 +151,7 @@ export async function measureCrowd(replicas: number, quietMs: number): Promise<C
   }
 }
 
-/** Bytes that the process has written, as the kernel counts them: mostly to sockets. */
+/** The kernel's count of bytes that the process has written, which go mostly to sockets. */
 async function sentBytes({ child: { pid } }: Sidecar): Promise<number> {
   return Number(/^wchar: (\d+)$/mu.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
 }

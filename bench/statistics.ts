@@ -1,6 +1,6 @@
-/** Medians, percentiles, and the table that prints them. */
+/** Percentiles, and the formatting of the results table. */
 
-/** The smallest value that at least `part` (0 to 1) of the values do not exceed; NaN of none. */
+/** The nearest-rank percentile, for `part` from 0 to 1. Returns NaN if there are no values. */
 export function percentile(values: readonly number[], part: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(sorted.length * part) - 1)] ?? Number.NaN;
@@ -11,7 +11,7 @@ export function median(values: readonly number[]): number {
 }
 
 export interface Row {
-  readonly what: string;
+  readonly label: string;
   readonly runs: number;
   readonly p50: string;
   readonly p99: string;
@@ -19,10 +19,10 @@ export interface Row {
   readonly goal: string;
 }
 
-export function rowOf(what: string, values: readonly number[], unit: string, goal: string): Row {
+export function rowOf(label: string, values: readonly number[], unit: string, goal: string): Row {
   const show = (value: number): string => `${value.toFixed(1)} ${unit}`;
   return {
-    what,
+    label,
     runs: values.length,
     p50: show(percentile(values, 0.5)),
     p99: show(percentile(values, 0.99)),
@@ -31,14 +31,21 @@ export function rowOf(what: string, values: readonly number[], unit: string, goa
   };
 }
 
-/** A figure that is no list of spans. */
-export function single(what: string, p50: string, goal: string, runs = 1): Row {
-  return { what, runs, p50, p99: "", max: "", goal };
+/** A row for a single value instead of a distribution. */
+export function scalarRow(label: string, p50: string, goal: string, runs = 1): Row {
+  return { label, runs, p50, p99: "", max: "", goal };
 }
 
 export function renderTable(rows: readonly Row[]): string {
-  const head: Record<keyof Row, string> = { what: "", runs: "runs", p50: "p50", p99: "p99", max: "max", goal: "goal" };
-  const keys = ["what", "runs", "p50", "p99", "max", "goal"] as const;
+  const head: Record<keyof Row, string> = {
+    label: "benchmark",
+    runs: "runs",
+    p50: "p50",
+    p99: "p99",
+    max: "max",
+    goal: "goal",
+  };
+  const keys = ["label", "runs", "p50", "p99", "max", "goal"] as const;
   const cells = [head, ...rows].map((row) => keys.map((key) => String(row[key])));
   const widths = keys.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
   const lines = cells.map((row) => `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(" | ")} |`);

@@ -1,28 +1,28 @@
-/** The command line of the demo. */
+/** Parses the demo's command line. */
 import { messageOf } from "../src/base/errors.ts";
 import { parseArgs } from "node:util";
 
 export const HELP = `npm run demo [-- options]
 
-Starts three tenure sidecars that find each other through a DNS server, three workers that write to a shared ledger
-while they hold the lock, and the ledger itself, which refuses stale tokens. All of it runs on loopback and is stopped
-and removed at the end.
+Starts three tenure sidecars that discover each other through DNS, three workers, and a shared ledger. The leader's
+worker writes to the ledger, which rejects stale fencing tokens. Everything runs on the loopback interface, and is
+stopped and removed on exit.
 
-On a terminal it draws the group, with keys to kill, pause, cut off and restart members. Anywhere else it plays a script
-of faults for about 30 s.
+In a terminal, the demo shows the live state of the group and lets you kill, pause, partition and restart pods.
+Otherwise, it runs a fixed sequence of faults for about 30 s.
 
-  --script   play the script on a terminal, too
-  --keep     keep the data directories and the ledger's file, and print where they are
-  --help     print this
+  --script   run the fixed sequence of faults even in a terminal
+  --keep     keep the data directories and the ledger file, and print their location
+  --help     print this help
 
-Exit status: 0 when no two workers were ever valid at the same time and tokens only rose (and, for the script, when
-every step went as it must), 1 when not, 2 for an unknown option.
+Exit status: 0 if no two workers held a valid lease at the same time, tokens only increased and every scripted step
+succeeded; 1 otherwise; 2 for an unknown option.
 `;
 
-export type Request =
+export type Invocation =
   | { readonly kind: "run"; readonly script: boolean; readonly keep: boolean }
   | { readonly kind: "help" }
-  | { readonly kind: "fault"; readonly message: string };
+  | { readonly kind: "error"; readonly message: string };
 
 const OPTIONS = {
   script: { type: "boolean" },
@@ -30,12 +30,12 @@ const OPTIONS = {
   help: { type: "boolean", short: "h" },
 } as const;
 
-export function readArguments(args: readonly string[]): Request {
+export function readArguments(args: readonly string[]): Invocation {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS, strict: true, allowPositionals: false });
     if (values.help === true) return { kind: "help" };
     return { kind: "run", script: values.script === true, keep: values.keep === true };
   } catch (error) {
-    return { kind: "fault", message: messageOf(error) };
+    return { kind: "error", message: messageOf(error) };
   }
 }

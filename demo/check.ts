@@ -1,25 +1,33 @@
 /**
- * The verdict: was there ever more than one holder, and did tokens only rise? It compares the times in which workers
- * *might* have written, so an overlap is a fault even if no two writes collided.
+ * The demo's safety check: at most one holder at a time, and increasing fencing tokens. The check compares the
+ * intervals in which workers were allowed to write, so an overlap is a violation even if no two writes collided.
  */
 import { violationsOf } from "../test/chaos/oracle.ts";
-import type { Tenure } from "./evidence.ts";
+import type { Tenure } from "./history.ts";
 
-/** What is wrong with these tenures; empty when nothing is. */
-export function faultsOf(tenures: readonly Tenure[]): readonly string[] {
+/** Returns one message for each violation in the history. */
+export function findViolations(tenures: readonly Tenure[]): readonly string[] {
   const hasWritten = tenures.some(({ writes }) => writes > 0);
   return [
-    ...(hasWritten ? [] : ["nobody ever wrote: nothing was shown"]),
+    ...(hasWritten ? [] : ["no write was accepted, so the run verified nothing"]),
     ...violationsOf(tenures.map(({ worker, ...claim }) => ({ name: worker, ...claim }))),
-    ...tenures.flatMap(faultsOfEach),
+    ...tenures.flatMap(violationsOfTenure),
   ];
 }
 
-function faultsOfEach({ worker, token, overdue, wronged, fell }: Tenure): readonly string[] {
+function violationsOfTenure({
+  worker,
+  token,
+  lateWrites,
+  wrongRejections,
+  wrongAcceptances,
+}: Tenure): readonly string[] {
   const counts = [
-    [overdue, "write(s) decided after the deadline or after the stop"],
-    [wronged, "write(s) refused as stale although the lease still ran"],
-    [fell, "write(s) accepted with a token lower than one accepted before"],
+    [lateWrites, "write(s) started after the deadline or after the worker stopped"],
+    [wrongRejections, "write(s) rejected as stale while the lease was still valid"],
+    [wrongAcceptances, "write(s) accepted with a lower token than an earlier write"],
   ] as const;
-  return counts.flatMap(([count, what]) => (count > 0 ? [`${worker} with token ${token}: ${count} ${what}`] : []));
+  return counts.flatMap(([count, description]) =>
+    count > 0 ? [`${worker} with token ${token}: ${count} ${description}`] : [],
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * The network of the demo: a TCP proxy in each direction between two members. Cutting a member off closes its
- * connections and refuses new ones, both ways.
+ * The demo's network: one TCP proxy for each ordered pair of members. Isolating a member closes its connections and
+ * refuses new ones, in both directions.
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,76 +9,76 @@ import { Link } from "../test/support/link.ts";
 
 const HOST = "127.0.0.1";
 
-interface Cable {
+interface Route {
   readonly from: string;
   readonly to: string;
   readonly link: Link;
 }
 
 export class Links {
-  readonly #cables: readonly Cable[];
+  readonly #routes: readonly Route[];
   readonly #directory: string;
-  readonly #cutOff = new Set<string>();
-  /** Where the sidecars listen, by name. */
+  readonly #isolated = new Set<string>();
+  /** The peer port of each sidecar, by pod name. */
   readonly #ports = new Map<string, number>();
 
-  private constructor(cables: readonly Cable[], directory: string) {
-    this.#cables = cables;
+  private constructor(routes: readonly Route[], directory: string) {
+    this.#routes = routes;
     this.#directory = directory;
-    this.#plug();
+    this.#applyRoutes();
   }
 
-  /** Links between all of these members. `directory` has the files that tell the sidecars. */
+  /** Creates proxies between all members. The sidecars read their routes from files in `directory`. */
   static async create(names: readonly string[], directory: string): Promise<Links> {
     const pairs = names.flatMap((from) => names.filter((to) => to !== from).map((to) => ({ from, to })));
     return new Links(await Promise.all(pairs.map(async (pair) => ({ ...pair, link: await Link.open() }))), directory);
   }
 
-  /** Environment with which a sidecar of this name dials its proxies. */
+  /** The environment variables that make a sidecar connect through its proxies. */
   environment(name: string): Record<string, string> {
     return cablesFrom(this.#fileOf(name));
   }
 
-  /** The sidecar of `name` listens at `port` now. */
+  /** Records the peer port of a sidecar, which changes with each restart. */
   listens(name: string, port: number): void {
     this.#ports.set(name, port);
-    this.#plug();
+    this.#applyRoutes();
   }
 
   isCutOff(name: string): boolean {
-    return this.#cutOff.has(name);
+    return this.#isolated.has(name);
   }
 
   cutOff(name: string): void {
-    this.#cutOff.add(name);
-    this.#plug();
+    this.#isolated.add(name);
+    this.#applyRoutes();
   }
 
   heal(name: string): void {
-    this.#cutOff.delete(name);
-    this.#plug();
+    this.#isolated.delete(name);
+    this.#applyRoutes();
   }
 
   close(): void {
-    for (const { link } of this.#cables) link.close();
+    for (const { link } of this.#routes) link.close();
   }
 
   #fileOf(name: string): string {
     return join(this.#directory, `${name}.cables.json`);
   }
 
-  #plug(): void {
-    for (const [name, cables] of Map.groupBy(this.#cables, ({ from }) => from)) {
-      const led = cables.map(({ to, link }) => [`${HOST}:${this.#ports.get(to)}`, link.port] as const);
+  #applyRoutes(): void {
+    for (const [name, routes] of Map.groupBy(this.#routes, ({ from }) => from)) {
+      const proxyPorts = routes.map(({ to, link }) => [`${HOST}:${this.#ports.get(to)}`, link.port] as const);
       const file = this.#fileOf(name);
-      writeFileSync(`${file}.new`, JSON.stringify({ ...NOWHERE, ...Object.fromEntries(led) }));
+      writeFileSync(`${file}.new`, JSON.stringify({ ...NOWHERE, ...Object.fromEntries(proxyPorts) }));
       renameSync(`${file}.new`, file);
     }
-    for (const { from, to, link } of this.#cables) {
+    for (const { from, to, link } of this.#routes) {
       const port = this.#ports.get(to);
-      const isCut = this.#cutOff.has(from) || this.#cutOff.has(to);
-      link.target = isCut || port === undefined ? null : { host: HOST, port };
-      if (isCut) link.drop();
+      const isPartitioned = this.#isolated.has(from) || this.#isolated.has(to);
+      link.target = isPartitioned || port === undefined ? null : { host: HOST, port };
+      if (isPartitioned) link.drop();
     }
   }
 }

@@ -1,16 +1,15 @@
 /**
- * What happened, with times. All parts of the demo report here; the script prints the lines, the screen draws the last
- * ones.
+ * The demo's timestamped event log. Scripted mode prints every line, and interactive mode shows the most recent ones.
  */
 import { machineMs } from "./machine-clock.ts";
 
-/** `deed`: what the demo did. `refusal`: a stale write that the ledger refused. */
-export type Tone = "deed" | "event" | "refusal" | "trouble";
+/** An `action` is a fault or command that the demo issued. A `rejection` is a stale write that the ledger rejected. */
+export type LineKind = "action" | "event" | "rejection" | "error";
 
 export interface Line {
-  /** Since the demo began, in ms. */
+  /** Milliseconds since the demo started. */
   readonly atMs: number;
-  readonly tone: Tone;
+  readonly kind: LineKind;
   readonly text: string;
 }
 
@@ -21,11 +20,11 @@ export class Journal {
   readonly lines: Line[] = [];
   readonly #listeners: ((line: Line) => void)[] = [];
 
-  say(text: string, tone: Tone = "event"): void {
-    const line = { atMs: machineMs() - this.startedMs, tone, text };
+  log(text: string, kind: LineKind = "event"): void {
+    const line = { atMs: machineMs() - this.startedMs, kind, text };
     this.lines.push(line);
     if (this.lines.length > MAX_LINES) this.lines.shift();
-    for (const listen of this.#listeners) listen(line);
+    for (const listener of this.#listeners) listener(line);
   }
 
   onLine(listener: (line: Line) => void): void {
@@ -33,7 +32,7 @@ export class Journal {
   }
 }
 
-/** "  12.34": seconds since the beginning. */
-export function clockText(atMs: number): string {
+/** Formats an elapsed time as right-aligned seconds, such as "  12.34". */
+export function formatTime(atMs: number): string {
   return (atMs / 1_000).toFixed(2).padStart(7);
 }

@@ -1,8 +1,8 @@
-/** What can be done to a pod of the demo: keys on the terminal, buttons on the page. */
+/** The actions on a pod, shown as keys in the terminal and as buttons in the browser. */
 export const POD_KEYS = [
   ["h", "hand over"],
-  ["p", "pause/continue"],
-  ["c", "cut off/join"],
+  ["p", "pause/resume"],
+  ["c", "partition/heal"],
   ["z", "freeze/thaw"],
   ["k", "kill -9"],
   ["w", "kill worker"],

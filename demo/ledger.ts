@@ -1,12 +1,12 @@
 /**
- * The shared resource: an append-only ledger over HTTP. It refuses a write whose token is lower than the highest it has
- * seen, and knows nothing else of leases.
+ * The resource that the lock protects: an append-only ledger served over HTTP. The ledger implements fencing by
+ * rejecting any write whose token is lower than the highest token it has accepted. It knows nothing about leases.
  */
 import { createWriteStream, type WriteStream } from "node:fs";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { json } from "node:stream/consumers";
 import * as v from "valibot";
-import type { Attempt, Entry, Refusal, Stop } from "./evidence.ts";
+import type { WriteAttempt, Entry, Rejection, Stop } from "./history.ts";
 import { machineMs } from "./machine-clock.ts";
 
 const instant = v.pipe(v.number(), v.finite());
@@ -26,7 +26,7 @@ export class Ledger {
   readonly #events: LedgerEvents;
   readonly #file: WriteStream;
   readonly #server: Server;
-  readonly refusals = new Map<Refusal, number>();
+  readonly rejections = new Map<Rejection, number>();
   #highest = 0;
   #length = 0;
 
@@ -36,7 +36,7 @@ export class Ledger {
     this.#server = createServer((req, res) => void this.#serve(req, res));
   }
 
-  /** Listens at a free port of 127.0.0.1 and appends to the file at `path`. */
+  /** Listens on a free loopback port, and appends accepted writes to the file at `path`. */
   static async open(path: string, events: LedgerEvents): Promise<Ledger> {
     const ledger = new Ledger(path, events);
     await new Promise<void>((resolve, reject) => {
@@ -49,7 +49,7 @@ export class Ledger {
 
   get url(): string {
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the ledger does not listen");
+    if (address === null || typeof address === "string") throw new Error("the ledger is not listening");
     return `http://127.0.0.1:${address.port}`;
   }
 
@@ -57,7 +57,7 @@ export class Ledger {
     return this.#highest;
   }
 
-  /** Writes accepted so far. */
+  /** The number of accepted writes. */
   get length(): number {
     return this.#length;
   }
@@ -74,43 +74,43 @@ export class Ledger {
         if (!(error instanceof SyntaxError)) throw error;
       });
       const { url } = req;
-      if (req.method !== "POST" || (url !== "/entries" && url !== "/stops")) return answer(res, 404, {});
+      if (req.method !== "POST" || (url !== "/entries" && url !== "/stops")) return respond(res, 404, {});
       if (url === "/entries") this.#append(body, res);
       else this.#stop(body, res);
     } catch {
-      // The worker is gone in the middle of its request: there is nobody to answer.
+      // The worker disconnected in the middle of its request.
       res.destroy();
     }
   }
 
   #append(body: unknown, res: ServerResponse): void {
     const parsed = v.safeParse(attemptSchema, body);
-    if (!parsed.success) return this.#refuse("not a write", null, res);
+    if (!parsed.success) return this.#reject("invalid request", null, res);
     const attempt = parsed.output;
-    if (attempt.token < this.#highest) return this.#refuse("stale token", attempt, res);
+    if (attempt.token < this.#highest) return this.#reject("stale token", attempt, res);
     this.#highest = attempt.token;
     this.#length += 1;
-    const entry: Entry = { ...attempt, atMs: machineMs(), refusal: null };
+    const entry: Entry = { ...attempt, atMs: machineMs(), rejection: null };
     this.#file.write(`${JSON.stringify({ position: this.#length, ...entry })}\n`);
     this.#events.written(entry);
-    answer(res, 201, { position: this.#length });
+    respond(res, 201, { position: this.#length });
   }
 
-  #refuse(refusal: Refusal, attempt: Attempt | null, res: ServerResponse): void {
-    this.refusals.set(refusal, (this.refusals.get(refusal) ?? 0) + 1);
-    if (attempt !== null) this.#events.written({ ...attempt, atMs: machineMs(), refusal });
-    answer(res, attempt === null ? 400 : 409, { refusal, highestToken: this.#highest });
+  #reject(rejection: Rejection, attempt: WriteAttempt | null, res: ServerResponse): void {
+    this.rejections.set(rejection, (this.rejections.get(rejection) ?? 0) + 1);
+    if (attempt !== null) this.#events.written({ ...attempt, atMs: machineMs(), rejection });
+    respond(res, attempt === null ? 400 : 409, { rejection, highestToken: this.#highest });
   }
 
   #stop(body: unknown, res: ServerResponse): void {
     const parsed = v.safeParse(stopSchema, body);
-    if (!parsed.success) return answer(res, 400, {});
+    if (!parsed.success) return respond(res, 400, {});
     this.#events.stopped(parsed.output);
-    answer(res, 200, {});
+    respond(res, 200, {});
   }
 }
 
-function answer(res: ServerResponse, status: number, body: object): void {
+function respond(res: ServerResponse, status: number, body: object): void {
   res.writeHead(status, { "Content-Type": "application/json" });
   res.end(JSON.stringify(body));
 }

@@ -1,14 +1,14 @@
 /**
- * CLOCK_MONOTONIC, which `process.hrtime` reads. It is the same in all processes of a machine, so the demo can compare
- * their times; `performance.now` begins at zero in each.
+ * A clock that all processes on a machine share, so that their timestamps are comparable. `process.hrtime` reads
+ * CLOCK_MONOTONIC, whereas `performance.now` starts at zero in each process.
  */
 
-/** In ms, in steps of a microsecond. */
+/** The current time in milliseconds, with microsecond resolution. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint() / 1_000n) / 1_000;
 }
 
-/** `deadlineMonotonicNs` of the lock API, on the same clock; null stays null. */
+/** Converts the lock API's `deadlineMonotonicNs` to the scale of `machineMs`. */
 export function machineMsOf(monotonicNs: string | null): number | null {
   return monotonicNs === null ? null : Number(BigInt(monotonicNs) / 1_000n) / 1_000;
 }

@@ -1,24 +1,24 @@
 /**
- * `npm run demo`: a group of three on this machine, to look at and to break. However it ends, no process and no
- * directory of it stays.
+ * The entry point of `npm run demo`, which runs a group of three sidecars on this machine and injects faults. The demo
+ * stops its processes and removes its directory on every exit path.
  */
 import { rmSync } from "node:fs";
 import { constants } from "node:os";
 import { messageOf } from "../src/base/errors.ts";
 import { HELP, readArguments } from "./arguments.ts";
 import { Journal } from "./journal.ts";
-import { runLive } from "./live.ts";
+import { runInteractive } from "./interactive.ts";
 import { printJournal, printVerdict, runScript } from "./run-script.ts";
-import { Stage, type Timing } from "./stage.ts";
+import { DemoCluster, type Timing } from "./cluster.ts";
 
-const EXIT_FAULT = 1;
+const EXIT_FAILURE = 1;
 const EXIT_USAGE = 2;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Short, to keep the script short. */
+/** A short lease keeps the scripted run short. */
 const SCRIPT_TIMING: Timing = { leaseDurationMs: 1_000, heartbeatIntervalMs: 100 };
-/** The sidecar's defaults: slow enough to watch a lease run down. */
-const LIVE_TIMING: Timing = { leaseDurationMs: 2_000, heartbeatIntervalMs: 250 };
+/** The default lease duration is long enough to watch a lease expire. */
+const INTERACTIVE_TIMING: Timing = { leaseDurationMs: 2_000, heartbeatIntervalMs: 250 };
 
 class Interrupted extends Error {
   override readonly name = "Interrupted";
@@ -32,7 +32,7 @@ class Interrupted extends Error {
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** Aborts at the first signal; the second one exits at once. */
+/** Aborts on the first signal, and exits immediately on the second. */
 function abortOnSignals(): AbortSignal {
   const controller = new AbortController();
   for (const signal of SIGNALS) {
@@ -41,7 +41,7 @@ function abortOnSignals(): AbortSignal {
       controller.abort(new Interrupted(signal));
     });
   }
-  // The reader has gone, as with `| head`: stop.
+  // Stop when the output pipe is closed, as with `| head`.
   process.stdout.on("error", () => controller.abort(new Interrupted("SIGHUP")));
   return controller.signal;
 }
@@ -51,16 +51,16 @@ function statusOf(signal: NodeJS.Signals): number {
 }
 
 async function main(): Promise<number> {
-  const request = readArguments(process.argv.slice(2));
-  switch (request.kind) {
+  const invocation = readArguments(process.argv.slice(2));
+  switch (invocation.kind) {
     case "help":
       process.stdout.write(HELP);
       return 0;
-    case "fault":
-      process.stderr.write(`demo: ${request.message}\n\n${HELP}`);
+    case "error":
+      process.stderr.write(`demo: ${invocation.message}\n\n${HELP}`);
       return EXIT_USAGE;
     case "run":
-      return run(request.script || !isTerminal(), request.keep);
+      return run(invocation.script || !isTerminal(), invocation.keep);
   }
 }
 
@@ -69,28 +69,28 @@ function isTerminal(): boolean {
 }
 
 async function run(scripted: boolean, keepDirectory: boolean): Promise<number> {
-  const timing = scripted ? SCRIPT_TIMING : LIVE_TIMING;
+  const timing = scripted ? SCRIPT_TIMING : INTERACTIVE_TIMING;
   const journal = new Journal();
   const signal = abortOnSignals();
   if (scripted) printJournal(journal, print);
   print(`starting three sidecars, their workers, a ledger and DNS (lease ${timing.leaseDurationMs} ms) …`);
-  const stage = await Stage.create({ ...timing, journal, keepDirectory, isScripted: scripted, signal });
-  // For an exit at any moment. Child processes are ended where they are started.
+  const cluster = await DemoCluster.create({ ...timing, journal, keepDirectory, isScripted: scripted, signal });
+  // This also covers a forced exit. The modules that spawn child processes have their own exit handlers.
   process.on("exit", () => {
-    if (!keepDirectory) rmSync(stage.group.directory, { recursive: true, force: true });
+    if (!keepDirectory) rmSync(cluster.group.directory, { recursive: true, force: true });
   });
   try {
-    if (scripted) return (await runScript(stage, print)) ? 0 : EXIT_FAULT;
-    const problems = await runLive(stage);
-    return printVerdict(stage, [], problems, print) ? 0 : EXIT_FAULT;
+    if (scripted) return (await runScript(cluster, print)) ? 0 : EXIT_FAILURE;
+    const problems = await runInteractive(cluster);
+    return printVerdict(cluster, [], problems, print) ? 0 : EXIT_FAILURE;
   } catch (error) {
     process.stderr.write(`demo: ${messageOf(error)}\n`);
-    return error instanceof Interrupted ? statusOf(error.signal) : EXIT_FAULT;
+    return error instanceof Interrupted ? statusOf(error.signal) : EXIT_FAILURE;
   } finally {
-    await stage.close();
-    if (keepDirectory) print(`kept: ${stage.group.directory}`);
+    await cluster.close();
+    if (keepDirectory) print(`kept: ${cluster.group.directory}`);
   }
 }
 
-// Keep-alive sockets would delay a natural end.
+// Exit explicitly, because keep-alive sockets would keep the event loop running.
 process.exit(await main());

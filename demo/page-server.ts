@@ -1,4 +1,4 @@
-/** The demo in a browser: the status page of a sidecar, and the keys of the terminal as buttons. */
+/** Serves the demo's browser page: a sidecar's status page, plus a button for each terminal key. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
@@ -6,22 +6,22 @@ import { buildPage } from "../scripts/page.ts";
 import { isLoopbackAuthority, isSameOrigin } from "../src/api/host.ts";
 import type { Line } from "./journal.ts";
 
-const ASK_TIMEOUT_MS = 500;
+const PROXY_TIMEOUT_MS = 500;
 
 export interface DemoState {
   readonly pods: readonly { readonly name: string; readonly state: string }[];
   readonly lines: readonly Line[];
 }
 
-export interface Press {
+export interface KeyPress {
   readonly pod: string;
   readonly key: string;
 }
 
 export interface PageOptions {
-  readonly look: () => DemoState;
-  readonly press: (press: Press) => void;
-  /** The lock API of a sidecar that answers; null: there is none now. */
+  readonly state: () => DemoState;
+  readonly press: (press: KeyPress) => void;
+  /** The lock API port of a responsive sidecar, or null if there is none. */
   readonly apiPort: () => number | null;
 }
 
@@ -33,15 +33,16 @@ export class PageServer {
   constructor(options: PageOptions) {
     this.#options = options;
     this.#server = createServer((request, response) => {
-      this.#answer(request, response).catch(() => {
-        // No sidecar answers now. The page says so; an error would also fill the browser's console.
+      this.#handle(request, response).catch(() => {
+        // No sidecar is responding. The page reports that on a 204, and an error status would flood the browser
+        // console.
         response.writeHead(204);
         response.end();
       });
     });
   }
 
-  /** Resolves to its address. */
+  /** Starts listening, and resolves to the URL of the page. */
   async open(): Promise<string> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
@@ -56,9 +57,9 @@ export class PageServer {
     this.#server.closeAllConnections();
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { host = "", origin } = request.headers;
-    // Any page that is open in the browser could ask.
+    // Reject cross-origin and DNS-rebinding requests, which any other page in the browser could send.
     if (!isLoopbackAuthority(host) || (origin !== undefined && !isSameOrigin(origin, host))) {
       response.writeHead(403);
       response.end();
@@ -74,22 +75,22 @@ export class PageServer {
         this.#page ??= buildPage("src/page/status.html", "demo/page/page.css", "demo/page/buttons.ts");
         return send("text/html; charset=utf-8", await this.#page);
       case "GET /demo":
-        return send("application/json", JSON.stringify(this.#options.look()));
+        return send("application/json", JSON.stringify(this.#options.state()));
       case "POST /press":
-        this.#options.press((await json(request)) as Press);
+        this.#options.press((await json(request)) as KeyPress);
         return send("application/json", "{}");
       case "GET /cluster":
       case "GET /history":
       case "GET /locks":
-        return send("application/json", await this.#ask(request.url ?? ""));
+        return send("application/json", await this.#proxy(request.url ?? ""));
       default:
         response.writeHead(404);
         response.end();
     }
   }
 
-  async #ask(path: string): Promise<string> {
+  async #proxy(path: string): Promise<string> {
     const url = `http://127.0.0.1:${this.#options.apiPort() ?? 0}${path}`;
-    return (await fetch(url, { signal: AbortSignal.timeout(ASK_TIMEOUT_MS) })).text();
+    return (await fetch(url, { signal: AbortSignal.timeout(PROXY_TIMEOUT_MS) })).text();
   }
 }

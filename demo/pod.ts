@@ -1,93 +1,93 @@
 /**
- * One pod: a sidecar and a worker, as two containers would be. A worker that crashes is started again; a killed pod
- * stays dead until it is started by hand.
+ * Models a pod with two containers: a sidecar and a worker. A worker that exits is restarted automatically, but a
+ * killed pod stays dead until it is explicitly restarted.
  */
 import type { Sidecar } from "../test/support/sidecar.ts";
 import type { Journal } from "./journal.ts";
-import { newsOf } from "./news.ts";
-import { type Report, STOP_REASONS } from "./worker-talk.ts";
+import { describeLogLine } from "./log-messages.ts";
+import { type WorkerReport, STOP_REASONS } from "./worker-protocol.ts";
 import { WorkerProcess } from "./worker-process.ts";
 
-export type Life = "starting" | "running" | "stopping" | "dead";
+export type PodPhase = "starting" | "running" | "stopping" | "dead";
 
 export interface PodOptions {
   readonly name: string;
   readonly ledgerUrl: () => string;
   readonly journal: Journal;
-  /** Starts the sidecar in its own data directory; resolves once it listens. */
+  /** Starts the sidecar with its own data directory, and resolves once it is listening. */
   readonly startSidecar: () => Promise<Sidecar>;
-  /** The sidecar has ended, and the demo did not end it. */
-  readonly broke: (how: string, isFault: boolean) => void;
+  /** Called when the sidecar exits although the demo did not stop it. An exit by signal is not a failure. */
+  readonly onUnexpectedExit: (cause: string, isFailure: boolean) => void;
 }
 
 export class Pod {
   readonly name: string;
   readonly #options: PodOptions;
-  life: Life = "dead";
-  /** Its sidecar is stopped by SIGSTOP. */
+  phase: PodPhase = "dead";
+  /** Whether the sidecar is stopped by SIGSTOP. */
   paused = false;
-  /** Its worker sleeps between its look at the deadline and its write. */
-  asleep = false;
+  /** Whether the worker is frozen between its deadline check and its write. */
+  frozen = false;
   sidecar: Sidecar | null = null;
   worker: WorkerProcess | null = null;
-  /** The last token that its sidecar has released: older answers about it no longer count. */
+  /** The last token that the sidecar released. A cached status with this token is obsolete. */
   releasedToken: number | null = null;
-  /** How the worker says its last tenure ended. */
-  lastReport: Report | null = null;
+  /** The worker's most recent report. */
+  lastReport: WorkerReport | null = null;
 
   constructor(options: PodOptions) {
     this.name = options.name;
     this.#options = options;
   }
 
-  /** Whether its sidecar can be asked. */
-  get answers(): boolean {
-    return (this.life === "running" || this.life === "stopping") && !this.paused;
+  /** Whether the sidecar can respond to requests. */
+  get isResponsive(): boolean {
+    return (this.phase === "running" || this.phase === "stopping") && !this.paused;
   }
 
   get running(): boolean {
-    return this.life === "running";
+    return this.phase === "running";
   }
 
-  /** Its sidecar, which must be there. */
+  /** The sidecar. Throws if the pod is dead. */
   get liveSidecar(): Sidecar {
-    if (this.sidecar === null || this.life === "dead") throw new Error(`${this.name} is dead`);
+    if (this.sidecar === null || this.phase === "dead") throw new Error(`${this.name} is dead`);
     return this.sidecar;
   }
 
   async start(): Promise<void> {
-    if (this.life !== "dead") throw new Error(`${this.name} is ${this.life}`);
-    this.life = "starting";
+    if (this.phase !== "dead") throw new Error(`${this.name} is ${this.phase}`);
+    this.phase = "starting";
     const sidecar = await this.#options.startSidecar();
-    // The demo may have ended meanwhile; nothing new begins then.
-    if (this.life !== "starting") return sidecar.stop();
+    // The demo may have killed the pod while the sidecar was starting.
+    if (this.phase !== "starting") return sidecar.stop();
     this.sidecar = sidecar;
     sidecar.follow((line) => {
       if (line.event === "released") this.releasedToken = Number(line["token"]);
-      const news = newsOf(this.name, line);
-      if (news !== null) this.#options.journal.say(news, line.event === "fatal" ? "trouble" : "event");
+      const message = describeLogLine(this.name, line);
+      if (message !== null) this.#options.journal.log(message, line.event === "fatal" ? "error" : "event");
     });
     void sidecar.exited.then(({ code, signal }) => {
-      if (this.sidecar !== sidecar || this.life !== "running") return;
+      if (this.sidecar !== sidecar || this.phase !== "running") return;
       void this.kill();
-      this.#options.broke(signal ?? `status ${code}`, signal === null);
+      this.#options.onUnexpectedExit(signal ?? `status ${code}`, signal === null);
     });
-    this.life = "running";
+    this.phase = "running";
     this.#startWorker(sidecar);
   }
 
-  /** kill -9 of both processes, or after an orderly end of the sidecar, of the worker alone. */
+  /** Sends SIGKILL to each of the two processes that is still running. */
   async kill(): Promise<void> {
-    this.life = "dead";
+    this.phase = "dead";
     this.paused = false;
-    this.asleep = false;
+    this.frozen = false;
     await Promise.all([this.sidecar?.stop(), this.worker?.stop()]);
   }
 
-  /** SIGTERM, as kubelet sends it. Resolves to the sidecar's exit status once both containers have ended. */
+  /** Sends SIGTERM, as the kubelet does. Resolves to the sidecar's exit status once both processes have exited. */
   async terminate(): Promise<number | null> {
     const sidecar = this.liveSidecar;
-    this.life = "stopping";
+    this.phase = "stopping";
     sidecar.kill("SIGTERM");
     const { code } = await sidecar.exited;
     await this.kill();
@@ -99,12 +99,12 @@ export class Pod {
     this.paused = true;
   }
 
-  /** Continues both processes; one that was not stopped ignores it. */
+  /** Sends SIGCONT to both processes. The signal has no effect on a process that is not stopped. */
   resume(): void {
     this.worker?.kill("SIGCONT");
     this.liveSidecar.kill("SIGCONT");
     this.paused = false;
-    this.asleep = false;
+    this.frozen = false;
   }
 
   #startWorker(sidecar: Sidecar): void {
@@ -113,33 +113,33 @@ export class Pod {
       name,
       apiPort: sidecar.ports.api,
       ledgerUrl: ledgerUrl(),
-      reported: (report) => this.#reported(report),
+      reported: (report) => this.#onReport(report),
       ended: (worker) => {
         if (this.worker !== worker || !this.running) return;
-        if (worker.stderr !== "") journal.say(`${name}'s worker ended: ${worker.stderr.split("\n")[0]}`, "trouble");
-        journal.say(`${name}'s worker is started again`);
-        this.asleep = false;
+        if (worker.stderr !== "") journal.log(`${name}'s worker failed: ${worker.stderr.split("\n")[0]}`, "error");
+        journal.log(`restarting ${name}'s worker`);
+        this.frozen = false;
         this.#startWorker(sidecar);
       },
     });
   }
 
-  #reported(report: Report): void {
+  #onReport(report: WorkerReport): void {
     const { name, journal } = this.#options;
     this.lastReport = report;
     switch (report.report) {
-      case "began":
-        return journal.say(`${name}'s worker begins to write, token ${report.token}`);
+      case "started":
+        return journal.log(`${name}'s worker started writing, token ${report.token}`);
       case "stopped":
-        return journal.say(
-          `${name}'s worker stops: ${STOP_REASONS[report.reason]}`,
-          report.reason === "refused" ? "refusal" : "event",
+        return journal.log(
+          `${name}'s worker stopped: ${STOP_REASONS[report.reason]}`,
+          report.reason === "rejected" ? "rejection" : "event",
         );
-      case "asleep":
-        this.asleep = true;
-        return journal.say(`${name}'s worker looked at its deadline, and sleeps before its write`);
+      case "frozen":
+        this.frozen = true;
+        return journal.log(`${name}'s worker froze between its deadline check and its write`);
       case "handedOver":
-        if (report.status !== 200) journal.say(`${name}'s POST /resign: ${report.status}`);
+        if (report.status !== 200) journal.log(`${name}'s POST /resign returned ${report.status}`);
     }
   }
 }

@@ -1,34 +1,34 @@
-/** The summary at the end: who held the lock and when, how long changes took, what was refused, and the verdict. */
+/** Formats the final report: the tenures, the handover and failover times, the rejected writes and the verdict. */
 import { renderTable } from "../src/cli/format.ts";
-import type { Tenure } from "./evidence.ts";
+import type { Tenure } from "./history.ts";
 import type { Measurement } from "./script.ts";
 
 export interface Outcome {
-  /** In the order of their beginning. */
+  /** Ordered by start time. */
   readonly tenures: readonly Tenure[];
-  readonly endings: ReadonlyMap<number, string>;
+  readonly endReasons: ReadonlyMap<number, string>;
   readonly measurements: readonly Measurement[];
-  readonly refusals: ReadonlyMap<string, number>;
-  readonly faults: readonly string[];
-  /** When the demo began, on the machine's clock. */
+  readonly rejections: ReadonlyMap<string, number>;
+  readonly violations: readonly string[];
+  /** When the demo started, on the machine's monotonic clock. */
   readonly startedMs: number;
 }
 
 export function reportLines(outcome: Outcome): readonly string[] {
-  const { tenures, measurements, faults } = outcome;
+  const { tenures, measurements, violations } = outcome;
   const writes = tenures.reduce((sum, tenure) => sum + tenure.writes, 0);
   return [
     "",
     ...tenureTable(outcome),
     "",
     ...durations(measurements),
-    `writes     ${writes} accepted; refused: ${refusalText(outcome.refusals)}`,
+    `writes     ${writes} accepted; rejected: ${formatRejections(outcome.rejections)}`,
     "",
-    ...verdict(tenures.length, faults),
+    ...verdict(tenures.length, violations),
   ];
 }
 
-function tenureTable({ tenures, endings, startedMs }: Outcome): readonly string[] {
+function tenureTable({ tenures, endReasons, startedMs }: Outcome): readonly string[] {
   const seconds = (instantMs: number): string => ((instantMs - startedMs) / 1_000).toFixed(2);
   const rows = tenures.map((tenure, position) => [
     String(position + 1),
@@ -37,10 +37,10 @@ function tenureTable({ tenures, endings, startedMs }: Outcome): readonly string[
     seconds(tenure.fromMs),
     seconds(tenure.untilMs),
     String(tenure.writes),
-    String(tenure.refused),
-    endings.get(tenure.token) ?? (position === tenures.length - 1 ? "demo ended" : "-"),
+    String(tenure.rejected),
+    endReasons.get(tenure.token) ?? (position === tenures.length - 1 ? "demo ended" : "-"),
   ]);
-  const titles = ["#", "holder", "token", "from s", "until s", "writes", "refused", "ended by"];
+  const titles = ["#", "holder", "token", "start (s)", "end (s)", "writes", "rejected", "ended by"];
   return renderTable([titles, ...rows]);
 }
 
@@ -52,17 +52,17 @@ function durations(measurements: readonly Measurement[]): readonly string[] {
     const list = found.map(({ durationMs }) => Math.round(durationMs)).join(", ");
     return [`${kind}s  ${list} ms; limit ${first.limitMs} ms`];
   });
-  return lines.length === 0 ? [] : ["from the fault to the next holder's first write:", ...lines];
+  return lines.length === 0 ? [] : ["time from the fault to the next holder's first write:", ...lines];
 }
 
-function refusalText(refusals: ReadonlyMap<string, number>): string {
-  if (refusals.size === 0) return "none";
-  return [...refusals].map(([reason, count]) => `${count} (${reason})`).join(", ");
+function formatRejections(rejections: ReadonlyMap<string, number>): string {
+  if (rejections.size === 0) return "none";
+  return [...rejections].map(([reason, count]) => `${count} (${reason})`).join(", ");
 }
 
-function verdict(tenures: number, faults: readonly string[]): readonly string[] {
-  if (faults.length === 0) {
-    return [`PASSED: ${tenures} tenures, never two valid at once, each with a token above the last.`];
+function verdict(tenures: number, violations: readonly string[]): readonly string[] {
+  if (violations.length === 0) {
+    return [`PASSED: ${tenures} tenures, with no overlap and with strictly increasing tokens.`];
   }
-  return ["FAILED:", ...faults.map((fault) => `  - ${fault}`)];
+  return ["FAILED:", ...violations.map((violation) => `  - ${violation}`)];
 }

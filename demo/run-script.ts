@@ -1,26 +1,26 @@
-/** The demo without a terminal: plays the script, prints plain lines with times, and exits with the verdict. */
+/** The demo's scripted mode: runs the script, prints timestamped lines and ends with the verdict. */
 import { messageOf } from "../src/base/errors.ts";
-import { faultsOf } from "./check.ts";
-import { clockText, type Journal } from "./journal.ts";
+import { findViolations } from "./check.ts";
+import { formatTime, type Journal } from "./journal.ts";
 import { machineMs } from "./machine-clock.ts";
 import { reportLines } from "./report.ts";
 import { type Measurement, Script } from "./script.ts";
-import type { Stage } from "./stage.ts";
+import type { DemoCluster } from "./cluster.ts";
 
-/** The last lines of each sidecar's log that a failed step shows. */
+/** How many lines of each sidecar's log are printed after a failed step. */
 const SHOWN_LOG_LINES = 12;
 
 export type Print = (line: string) => void;
 
 export function printJournal(journal: Journal, print: Print): void {
-  journal.onLine(({ atMs, tone, text }) => print(`${clockText(atMs)}  ${tone === "deed" ? ">" : " "} ${text}`));
+  journal.onLine(({ atMs, kind, text }) => print(`${formatTime(atMs)}  ${kind === "action" ? ">" : " "} ${text}`));
 }
 
-/** Resolves to whether everything went as it must. Rejects when the demo is aborted. */
-export async function runScript(stage: Stage, print: Print): Promise<boolean> {
-  const { journal, signal } = stage.options;
-  const since = (): string => clockText(machineMs() - journal.startedMs);
-  const script = new Script(stage, {
+/** Resolves to whether every step and the safety check passed. Rejects if the demo is aborted. */
+export async function runScript(cluster: DemoCluster, print: Print): Promise<boolean> {
+  const { journal, signal } = cluster.options;
+  const since = (): string => formatTime(machineMs() - journal.startedMs);
+  const script = new Script(cluster, {
     step: (number, title) => print(`\n${since()}  ${number}. ${title}`),
     done: (text) => print(`${since()}  = ${text}`),
   });
@@ -31,30 +31,30 @@ export async function runScript(stage: Stage, print: Print): Promise<boolean> {
     signal.throwIfAborted();
     problems.push(messageOf(error));
     print(`\n${since()}  FAILED  ${messageOf(error)}`);
-    printLogs(stage, print);
+    printLogs(cluster, print);
   }
-  return printVerdict(stage, script.measurements, problems, print);
+  return printVerdict(cluster, script.measurements, problems, print);
 }
 
-/** Resolves to whether there was no fault. `problems` are faults already known. */
+/** Prints the final report and returns whether the run passed. `problems` lists the failures found so far. */
 export function printVerdict(
-  stage: Stage,
+  cluster: DemoCluster,
   measurements: readonly Measurement[],
   problems: readonly string[],
   print: Print,
 ): boolean {
-  const { tenures } = stage.evidence;
-  const faults = [...problems, ...faultsOf(tenures)];
-  const { endings, ledger, options } = stage;
-  const { refusals } = ledger;
+  const { tenures } = cluster.history;
+  const violations = [...problems, ...findViolations(tenures)];
+  const { endReasons, ledger, options } = cluster;
+  const { rejections } = ledger;
   const { startedMs } = options.journal;
-  for (const line of reportLines({ tenures, endings, measurements, refusals, faults, startedMs })) print(line);
-  return faults.length === 0;
+  for (const line of reportLines({ tenures, endReasons, measurements, rejections, violations, startedMs })) print(line);
+  return violations.length === 0;
 }
 
-function printLogs(stage: Stage, print: Print): void {
-  for (const { name, sidecar } of stage.pods) {
-    print(`--- the last lines of ${name}'s sidecar`);
+function printLogs(cluster: DemoCluster, print: Print): void {
+  for (const { name, sidecar } of cluster.pods) {
+    print(`--- last log lines of ${name}'s sidecar`);
     for (const line of sidecar?.log.slice(-SHOWN_LOG_LINES) ?? []) print(JSON.stringify(line));
     if (sidecar !== null && sidecar.stderr !== "") print(sidecar.stderr);
   }

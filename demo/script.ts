@@ -1,19 +1,19 @@
 /**
- * The scripted faults. Each waits until the next holder writes and the group is whole again, and fails the demo if that
- * takes too long.
+ * The scripted sequence of faults. Each step waits until the next holder writes and the group has recovered, and fails
+ * the demo if that exceeds a time limit.
  */
 import { unreachable } from "../src/base/assert.ts";
-import type { Entry } from "./evidence.ts";
+import type { Entry } from "./history.ts";
 import { machineMs } from "./machine-clock.ts";
 import type { Pod } from "./pod.ts";
-import { GROUP_LEASE_MS, type Stage } from "./stage.ts";
+import { GROUP_LEASE_MS, type DemoCluster } from "./cluster.ts";
 
-export type Kind = "first start" | "handover" | "failover" | "new group" | "worker restart";
+export type MeasurementKind = "first start" | "handover" | "failover" | "new group" | "worker restart";
 
-/** From the fault to the first write of the next holder. */
+/** The time from a fault to the first write of the next holder. */
 export interface Measurement {
-  readonly kind: Kind;
-  readonly what: string;
+  readonly kind: MeasurementKind;
+  readonly description: string;
   readonly durationMs: number;
   readonly limitMs: number;
 }
@@ -23,35 +23,35 @@ export interface ScriptEvents {
   readonly done: (text: string) => void;
 }
 
-/** Three processes that start on a busy machine. */
-const START_LIMIT_MS = 20_000;
-const SETTLE_LIMIT_MS = 20_000;
-const WORKER_START_LIMIT_MS = 5_000;
+/** Long enough to start three processes on a busy machine. */
+const START_TIMEOUT_MS = 20_000;
+const SETTLE_TIMEOUT_MS = 20_000;
+const WORKER_START_TIMEOUT_MS = 5_000;
 /** How many writes a holder makes before the next fault. */
-const PEACEFUL_WRITES = 40;
+const WRITES_BETWEEN_FAULTS = 40;
 
 export class Script {
   readonly measurements: Measurement[] = [];
-  readonly #stage: Stage;
+  readonly #cluster: DemoCluster;
   readonly #events: ScriptEvents;
   #steps = 0;
 
-  constructor(stage: Stage, events: ScriptEvents) {
-    this.#stage = stage;
+  constructor(cluster: DemoCluster, events: ScriptEvents) {
+    this.#cluster = cluster;
     this.#events = events;
   }
 
-  /** Rejects at the first step that does not go as it must. */
+  /** Runs all steps, and rejects at the first one that fails. */
   async play(): Promise<void> {
-    await this.#step("three sidecars start, and one holds", () => this.#firstStart());
-    await this.#step("the worker hands over with POST /resign", () => this.#handOver());
-    await this.#step("kill -9 of the holder's pod", () => this.#killPod());
-    await this.#step("SIGSTOP of the holder's sidecar for 2 leases; its worker runs on", () => this.#pause());
-    await this.#step("the holder is cut off from its peers", () => this.#cutOff());
-    await this.#step("the holder's pod freezes after its look at the deadline", () => this.#freeze());
-    await this.#step("kill -9 of the holder's worker alone", () => this.#killWorker());
-    await this.#step("SIGTERM of the holder: it drains, its worker confirms", () => this.#terminate());
-    await this.#step("two of three pods are lost with their data", () => this.#loseMajority());
+    await this.#step("start three sidecars and elect a leader", () => this.#firstStart());
+    await this.#step("hand over leadership with POST /resign", () => this.#handOver());
+    await this.#step("kill the leader's pod with SIGKILL", () => this.#killPod());
+    await this.#step("pause the leader's sidecar for two leases while its worker keeps running", () => this.#pause());
+    await this.#step("partition the leader from its peers", () => this.#isolate());
+    await this.#step("freeze the leader's pod between a deadline check and a write", () => this.#freeze());
+    await this.#step("kill only the leader's worker with SIGKILL", () => this.#killWorker());
+    await this.#step("send SIGTERM to the leader, which drains its worker", () => this.#terminate());
+    await this.#step("lose two of the three pods and their data", () => this.#loseQuorum());
   }
 
   async #step(title: string, run: () => Promise<void>): Promise<void> {
@@ -61,191 +61,200 @@ export class Script {
   }
 
   async #firstStart(): Promise<void> {
-    const begunMs = machineMs();
-    await this.#stage.start();
-    await this.#successor("first start", 0, begunMs);
-    await this.#settled();
+    const startedMs = machineMs();
+    await this.#cluster.start();
+    await this.#waitForSuccessor("first start", 0, startedMs);
+    await this.#waitUntilStable();
   }
 
   async #handOver(): Promise<void> {
     const { worker, token } = this.#holder();
-    const begunMs = machineMs();
-    this.#stage.handOver(worker, null);
-    await this.#successor("handover", token, begunMs);
-    await this.#settled();
+    const startedMs = machineMs();
+    this.#cluster.handOver(worker, null);
+    await this.#waitForSuccessor("handover", token, startedMs);
+    await this.#waitUntilStable();
   }
 
   async #killPod(): Promise<void> {
     const { worker, token } = this.#holder();
-    const begunMs = machineMs();
-    await this.#stage.kill(worker);
-    await this.#successor("failover", token, begunMs);
-    await this.#stage.restart(worker);
-    await this.#settled();
+    const startedMs = machineMs();
+    await this.#cluster.kill(worker);
+    await this.#waitForSuccessor("failover", token, startedMs);
+    await this.#cluster.restart(worker);
+    await this.#waitUntilStable();
   }
 
   async #pause(): Promise<void> {
-    const stage = this.#stage;
+    const cluster = this.#cluster;
     const { worker, token } = this.#holder();
-    const { leaseDurationMs } = stage.options;
-    const pod = stage.pod(worker);
-    const refused = stage.tally(worker).refused;
-    const begunMs = machineMs();
-    stage.pause(worker);
-    const stopped = this.#workerStops(pod, begunMs, "deadline");
-    await Promise.all([stopped, this.#successor("failover", token, begunMs)]);
-    const pausedFor = (): true | null => (machineMs() - begunMs >= 2 * leaseDurationMs ? true : null);
-    await stage.until("two leases have passed", 3 * leaseDurationMs, pausedFor);
-    stage.resume(worker);
-    await this.#settled();
-    this.#expect(stage.tally(worker).refused === refused, `${worker} does not write again with its old token`);
+    const { leaseDurationMs } = cluster.options;
+    const pod = cluster.pod(worker);
+    const rejected = cluster.writeCounts(worker).rejected;
+    const startedMs = machineMs();
+    cluster.pause(worker);
+    const stopped = this.#waitForWorkerStop(pod, startedMs, "deadline");
+    await Promise.all([stopped, this.#waitForSuccessor("failover", token, startedMs)]);
+    const pausedFor = (): true | null => (machineMs() - startedMs >= 2 * leaseDurationMs ? true : null);
+    await cluster.until("two lease durations have elapsed", 3 * leaseDurationMs, pausedFor);
+    cluster.resume(worker);
+    await this.#waitUntilStable();
+    this.#expect(
+      cluster.writeCounts(worker).rejected === rejected,
+      `${worker} does not write again with its old token`,
+    );
   }
 
-  async #cutOff(): Promise<void> {
-    const stage = this.#stage;
+  async #isolate(): Promise<void> {
+    const cluster = this.#cluster;
     const { worker, token } = this.#holder();
-    const refused = stage.tally(worker).refused;
-    const begunMs = machineMs();
-    stage.cutOff(worker);
-    const stopped = this.#workerStops(stage.pod(worker), begunMs, null);
-    await Promise.all([stopped, this.#successor("failover", token, begunMs)]);
-    stage.heal(worker);
-    await this.#settled();
-    this.#expect(stage.tally(worker).refused === refused, `${worker} never writes while somebody else holds the lock`);
+    const rejected = cluster.writeCounts(worker).rejected;
+    const startedMs = machineMs();
+    cluster.isolate(worker);
+    const stopped = this.#waitForWorkerStop(cluster.pod(worker), startedMs, null);
+    await Promise.all([stopped, this.#waitForSuccessor("failover", token, startedMs)]);
+    cluster.heal(worker);
+    await this.#waitUntilStable();
+    this.#expect(
+      cluster.writeCounts(worker).rejected === rejected,
+      `${worker} never writes while another pod holds the lock`,
+    );
   }
 
   async #freeze(): Promise<void> {
-    const stage = this.#stage;
-    const { leaseDurationMs } = stage.options;
+    const cluster = this.#cluster;
+    const { leaseDurationMs } = cluster.options;
     const { worker, token } = this.#holder();
-    const refused = stage.tally(worker).refused;
-    await stage.sleep(worker, leaseDurationMs);
-    await this.#successor("failover", token, machineMs());
-    stage.resume(worker);
-    await stage.until(`the ledger refuses the write that ${worker} decided before it froze`, leaseDurationMs, () =>
-      stage.tally(worker).refused > refused ? true : null,
+    const rejected = cluster.writeCounts(worker).rejected;
+    await cluster.freeze(worker, leaseDurationMs);
+    await this.#waitForSuccessor("failover", token, machineMs());
+    cluster.resume(worker);
+    await cluster.until(`the ledger rejects the write that ${worker} started before it froze`, leaseDurationMs, () =>
+      cluster.writeCounts(worker).rejected > rejected ? true : null,
     );
-    this.#events.done(`the late write came with token ${token} and was refused`);
-    await this.#settled();
+    this.#events.done(`the ledger rejected the late write with token ${token}`);
+    await this.#waitUntilStable();
   }
 
   async #killWorker(): Promise<void> {
-    const stage = this.#stage;
+    const cluster = this.#cluster;
     const { worker, token } = this.#holder();
-    const begunMs = machineMs();
-    stage.killWorker(worker);
-    const again = await stage.until(`a new worker of ${worker} writes`, WORKER_START_LIMIT_MS, () => {
-      const { newest } = stage;
-      return newest !== null && (newest.token !== token || newest.fromMs > begunMs) ? newest : null;
+    const startedMs = machineMs();
+    cluster.killWorker(worker);
+    const again = await cluster.until(`the restarted worker of ${worker} writes`, WORKER_START_TIMEOUT_MS, () => {
+      const { lastWrite } = cluster;
+      return lastWrite !== null && (lastWrite.token !== token || lastWrite.fromMs > startedMs) ? lastWrite : null;
     });
     this.#expect(again.worker === worker && again.token === token, `${worker} keeps its lease and token ${token}`);
-    this.#measure("worker restart", again, begunMs, WORKER_START_LIMIT_MS);
-    await this.#settled();
+    this.#measure("worker restart", again, startedMs, WORKER_START_TIMEOUT_MS);
+    await this.#waitUntilStable();
   }
 
   async #terminate(): Promise<void> {
-    const stage = this.#stage;
+    const cluster = this.#cluster;
     const { worker, token } = this.#holder();
-    const begunMs = machineMs();
-    const [status] = await Promise.all([stage.terminate(worker), this.#successor("handover", token, begunMs)]);
+    const startedMs = machineMs();
+    const [status] = await Promise.all([
+      cluster.terminate(worker),
+      this.#waitForSuccessor("handover", token, startedMs),
+    ]);
     this.#expect(status === 0, `${worker}'s sidecar exits with status 0, not ${status}`);
-    const { lastReport } = stage.pod(worker);
+    const { lastReport } = cluster.pod(worker);
     const confirmed = lastReport?.report === "handedOver" && lastReport.status === 200;
     this.#expect(confirmed, `${worker}'s worker confirms with POST /resign`);
-    await stage.restart(worker);
-    await this.#settled();
+    await cluster.restart(worker);
+    await this.#waitUntilStable();
   }
 
-  /** The one that is left founds a new group, and the pods that take the place of the lost ones join it. */
-  async #loseMajority(): Promise<void> {
-    const stage = this.#stage;
+  /** The surviving pod bootstraps a new group, and the replacement pods join it. */
+  async #loseQuorum(): Promise<void> {
+    const cluster = this.#cluster;
     const { worker, token } = this.#holder();
-    const begunMs = machineMs();
-    await stage.loseOthersThan(worker);
-    await this.#successor("new group", token, begunMs);
-    await Promise.all(stage.pods.filter(({ name }) => name !== worker).map(({ name }) => stage.restart(name)));
-    await this.#settled();
+    const startedMs = machineMs();
+    await cluster.destroyAllExcept(worker);
+    await this.#waitForSuccessor("new group", token, startedMs);
+    await Promise.all(cluster.pods.filter(({ name }) => name !== worker).map(({ name }) => cluster.restart(name)));
+    await this.#waitUntilStable();
   }
 
   #holder(): Entry {
-    const { newest } = this.#stage;
-    if (newest === null) throw new Error("expected: somebody has written");
-    return newest;
+    const { lastWrite } = this.#cluster;
+    if (lastWrite === null) throw new Error("expected at least one accepted write");
+    return lastWrite;
   }
 
-  /** The first write with a token above `token`. */
-  async #successor(kind: Kind, token: number, begunMs: number): Promise<void> {
+  /** Waits for the first write with a token above `token`, and records how long that took. */
+  async #waitForSuccessor(kind: MeasurementKind, token: number, startedMs: number): Promise<void> {
     const limitMs = this.#limitMs(kind);
-    const write = await this.#stage.until(`a next holder writes, with a token above ${token}`, limitMs, () => {
-      const { newest } = this.#stage;
-      return newest !== null && newest.token > token ? newest : null;
+    const write = await this.#cluster.until(`the next holder writes with a token above ${token}`, limitMs, () => {
+      const { lastWrite } = this.#cluster;
+      return lastWrite !== null && lastWrite.token > token ? lastWrite : null;
     });
-    this.#measure(kind, write, begunMs, limitMs);
+    this.#measure(kind, write, startedMs, limitMs);
   }
 
-  #measure(kind: Kind, write: Entry, begunMs: number, limitMs: number): void {
-    const durationMs = write.atMs - begunMs;
-    const what = `${write.worker}'s worker wrote`;
-    this.measurements.push({ kind, what, durationMs, limitMs });
-    this.#events.done(`${what} ${Math.round(durationMs)} ms later (limit ${limitMs} ms)`);
+  #measure(kind: MeasurementKind, write: Entry, startedMs: number, limitMs: number): void {
+    const durationMs = write.atMs - startedMs;
+    const description = `${write.worker}'s worker wrote`;
+    this.measurements.push({ kind, description, durationMs, limitMs });
+    this.#events.done(`${description} ${Math.round(durationMs)} ms later (limit ${limitMs} ms)`);
   }
 
-  #limitMs(kind: Kind): number {
-    const { leaseDurationMs } = this.#stage.options;
+  #limitMs(kind: MeasurementKind): number {
+    const { leaseDurationMs } = this.#cluster.options;
     switch (kind) {
       case "first start":
-        return START_LIMIT_MS;
+        return START_TIMEOUT_MS;
       case "new group":
         return 3 * GROUP_LEASE_MS;
       case "handover":
-        // A handover usually takes a twentieth of a lease.
+        // A handover usually takes about 5% of the lease duration.
         return leaseDurationMs;
       case "failover":
-        // What is left of the lease, one election that may have to be repeated, and a commit.
+        // This covers the remaining lease, an election that may have to be repeated, and a commit.
         return 2 * leaseDurationMs;
       case "worker restart":
-        return WORKER_START_LIMIT_MS;
+        return WORKER_START_TIMEOUT_MS;
       default:
         return unreachable(kind);
     }
   }
 
-  /** @param reason null: whichever comes first, the sidecar's word or the deadline */
-  async #workerStops(pod: Pod, begunMs: number, reason: "deadline" | null): Promise<void> {
-    const stage = this.#stage;
-    const limitMs = stage.options.leaseDurationMs;
+  /** @param reason The expected stop reason. Null accepts either a response from the sidecar or the deadline. */
+  async #waitForWorkerStop(pod: Pod, startedMs: number, reason: "deadline" | null): Promise<void> {
+    const cluster = this.#cluster;
+    const limitMs = cluster.options.leaseDurationMs;
     const before = pod.lastReport;
-    const report = await stage.until(`${pod.name}'s worker stops by itself`, limitMs, () => {
+    const report = await cluster.until(`${pod.name}'s worker stops writing`, limitMs, () => {
       const { lastReport } = pod;
       return lastReport !== before && lastReport?.report === "stopped" ? lastReport : null;
     });
-    const fits = reason === null || report.reason === reason;
-    this.#expect(fits, `${pod.name}'s worker stops because of its ${reason ?? "lease"}, not: ${report.reason}`);
-    const durationMs = Math.round(machineMs() - begunMs);
-    this.#events.done(`${pod.name}'s worker had stopped after ${durationMs} ms (limit ${limitMs} ms)`);
+    const matches = reason === null || report.reason === reason;
+    this.#expect(matches, `${pod.name}'s worker stops because of its ${reason ?? "lease"} (got ${report.reason})`);
+    const durationMs = Math.round(machineMs() - startedMs);
+    this.#events.done(`${pod.name}'s worker stopped after ${durationMs} ms (limit ${limitMs} ms)`);
   }
 
-  /** All three are connected, know one holder, and it has written in peace for a while. */
-  async #settled(): Promise<void> {
-    const stage = this.#stage;
-    const agreed = "all three are connected and name one holder";
-    const holder = await stage.until(agreed, SETTLE_LIMIT_MS, () => commonHolder(stage));
-    const goal = stage.tally(holder).writes + PEACEFUL_WRITES;
-    const done = (): true | null => (stage.tally(holder).writes >= goal ? true : null);
-    await stage.until(`${holder}'s worker writes in peace`, SETTLE_LIMIT_MS, done);
+  /** Waits until all pods are connected and agree on the holder, and the holder has made some more writes. */
+  async #waitUntilStable(): Promise<void> {
+    const cluster = this.#cluster;
+    const agreed = "all three pods are connected and agree on the holder";
+    const holder = await cluster.until(agreed, SETTLE_TIMEOUT_MS, () => commonHolder(cluster));
+    const goal = cluster.writeCounts(holder).writes + WRITES_BETWEEN_FAULTS;
+    const done = (): true | null => (cluster.writeCounts(holder).writes >= goal ? true : null);
+    await cluster.until(`${holder}'s worker keeps writing`, SETTLE_TIMEOUT_MS, done);
   }
 
-  #expect(condition: boolean, what: string): void {
-    if (!condition) throw new Error(`expected: ${what}`);
+  #expect(condition: boolean, description: string): void {
+    if (!condition) throw new Error(`expected: ${description}`);
   }
 }
 
-/** The holder that every member names, once each is connected to every other; null before. */
-async function commonHolder({ pods }: Stage): Promise<string | null> {
-  const answers = await Promise.all(pods.map(({ liveSidecar }) => liveSidecar.cluster()));
-  const [first] = answers;
+/** The holder that all members agree on, or null until they agree and are fully connected. */
+async function commonHolder({ pods }: DemoCluster): Promise<string | null> {
+  const views = await Promise.all(pods.map(({ liveSidecar }) => liveSidecar.cluster()));
+  const [first] = views;
   if (first === undefined || first.holder === null) return null;
-  const agreed = answers.every(
+  const agreed = views.every(
     ({ holder, members }) =>
       holder === first.holder && members.length === pods.length && members.every(({ connected }) => connected),
   );

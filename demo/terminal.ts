@@ -1,9 +1,9 @@
 /**
- * The terminal as a canvas: alternate screen and raw keys. Cursor, screen and line editing are restored however the
- * process ends, short of kill -9.
+ * Switches the terminal to the alternate screen and raw input. The cursor, screen and line editing are restored on
+ * every exit except SIGKILL.
  */
 import { emitKeypressEvents, type Key } from "node:readline";
-import type { Paper } from "./paint.ts";
+import type { Display } from "./ansi.ts";
 
 const ENTER = "\u001B[?1049h\u001B[?25l\u001B[2J";
 const LEAVE = "\u001B[0m\u001B[?25h\u001B[?1049l";
@@ -11,7 +11,7 @@ const HOME = "\u001B[H";
 const CLEAR_LINE = "\u001B[K";
 const CLEAR_SCREEN = "\u001B[2J";
 
-/** Such as `up`, `tab` or a letter; `quit` for Ctrl-C and Ctrl-D, `other` for what means nothing here. */
+/** Returns a key name such as `up`, `tab` or a letter. Ctrl-C and Ctrl-D are `quit`; other chords are `other`. */
 export function keyOf({ name = "other", ctrl = false, meta = false }: Key): string {
   if (ctrl && (name === "c" || name === "d")) return "quit";
   return ctrl || meta ? "other" : name;
@@ -36,15 +36,15 @@ export class Terminal {
     process.stdout.write(ENTER);
   }
 
-  get paper(): Paper {
+  get display(): Display {
     const { columns, rows } = process.stdout;
     const { NO_COLOR = "", LC_ALL = "", LC_CTYPE = "", LANG = "" } = process.env;
-    // The order of setlocale(3). https://no-color.org: any value but the empty one.
+    // The precedence follows setlocale(3). Any non-empty NO_COLOR disables colors (https://no-color.org).
     const locale = [LC_ALL, LC_CTYPE, LANG].find((value) => value !== "") ?? "";
-    return { columns, rows, colours: NO_COLOR === "", unicode: /utf-?8/iu.test(locale) };
+    return { columns, rows, colors: NO_COLOR === "", unicode: /utf-?8/iu.test(locale) };
   }
 
-  /** One write, line over line, so that nothing flickers. */
+  /** Overwrites the screen line by line in a single write, to avoid flicker. */
   show(lines: readonly string[]): void {
     if (this.#isOpen) process.stdout.write(HOME + lines.map((line) => CLEAR_LINE + line).join("\r\n"));
   }

@@ -1,7 +1,7 @@
-/** A worker as a child process that can be ordered, stopped and killed. It never outlives the demo. */
+/** Runs a worker as a child process that receives commands over IPC. The child never outlives the demo. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import type { Order, Report } from "./worker-talk.ts";
+import type { WorkerCommand, WorkerReport } from "./worker-protocol.ts";
 
 const SCRIPT = join(import.meta.dirname, "worker.ts");
 
@@ -12,10 +12,10 @@ process.on("exit", () => {
 
 export interface WorkerOptions {
   readonly name: string;
-  /** The lock API of the pod's sidecar. */
+  /** The lock API port of the pod's sidecar. */
   readonly apiPort: number;
   readonly ledgerUrl: string;
-  readonly reported: (report: Report) => void;
+  readonly reported: (report: WorkerReport) => void;
   readonly ended: (worker: WorkerProcess) => void;
 }
 
@@ -29,10 +29,10 @@ export class WorkerProcess {
     const child = spawn(process.execPath, [SCRIPT], { env, stdio: ["ignore", "ignore", "pipe", "ipc"] });
     this.#child = child;
     children.add(child);
-    // The other end is worker.ts, which sends nothing but reports.
-    child.on("message", (report) => reported(report as Report));
+    // The cast is safe because worker.ts sends only reports.
+    child.on("message", (report) => reported(report as WorkerReport));
     child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.stderr += text));
-    // An order to a worker that has just ended is lost, which is no fault.
+    // Sending a command to a worker that has just exited fails, which is harmless.
     child.on("error", () => undefined);
     this.ended = new Promise((resolve) => {
       child.once("exit", () => {
@@ -47,15 +47,15 @@ export class WorkerProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  order(order: Order): void {
-    if (this.#child.connected) this.#child.send(order, () => undefined);
+  command(command: WorkerCommand): void {
+    if (this.#child.connected) this.#child.send(command, () => undefined);
   }
 
   kill(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
 
-  /** Closes the channel, as the end of the demo does. */
+  /** Closes the IPC channel, as happens when the demo exits. */
   disconnect(): void {
     this.#child.disconnect();
   }

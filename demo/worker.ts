@@ -1,20 +1,18 @@
 /**
- * The application of the demo, as a user would write it; it imports nothing of the sidecar. One such process runs in
- * each pod.
+ * The demo's application, which runs once in each pod. Like a user's program, it imports no sidecar code.
  *
- * It asks `/leader` every 20 ms and writes to the ledger while it holds the lock and its deadline has not passed.
- * Before each write it looks at the clock again. After it has said "I hand over", it ignores answers to older
- * questions.
+ * The worker polls `/leader` every 20 ms and writes to the ledger while it holds the lock. It checks its deadline
+ * before each write. After it resigns, it ignores responses to requests that it sent earlier.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Attempt } from "./evidence.ts";
+import type { WriteAttempt } from "./history.ts";
 import { machineMs } from "./machine-clock.ts";
-import type { Order, Report, StopReason } from "./worker-talk.ts";
+import type { WorkerCommand, WorkerReport, StopReason } from "./worker-protocol.ts";
 
 const POLL_INTERVAL_MS = 20;
 const WRITE_INTERVAL_MS = 20;
-/** Longer than any lease here: a sidecar that is paused says nothing, and the deadline is what stops the worker. */
-const ANSWER_TIMEOUT_MS = 30_000;
+/** Longer than any lease in the demo, so that the deadline, not this timeout, stops the worker of a paused sidecar. */
+const RESPONSE_TIMEOUT_MS = 30_000;
 
 interface Lease {
   readonly token: number;
@@ -22,8 +20,8 @@ interface Lease {
   readonly untilMs: number;
 }
 
-/** The fields of `/leader` that matter here. */
-interface LeaderAnswer {
+/** The fields of the `/leader` response that the worker uses. */
+interface LeaderResponse {
   readonly isLeader: boolean;
   readonly token: number | null;
   readonly remainingMs: number;
@@ -33,14 +31,14 @@ interface LeaderAnswer {
 const { NAME: name = "", LOCK_API: lockApi = "", LEDGER: ledger = "" } = process.env;
 
 let lease: Lease | null = null;
-/** Answers to questions asked before this instant are out of date. */
+/** Responses to requests sent before this instant are obsolete. */
 let ignoreBeforeMs = 0;
-/** Whether this drain has been confirmed. */
-let confirmed = false;
+/** Whether the worker has confirmed the current drain. */
+let isDrainConfirmed = false;
 let write: Promise<void> = Promise.resolve();
-let sleepBeforeNextWrite = false;
+let freezeBeforeNextWrite = false;
 
-function tell(report: Report): Promise<void> {
+function sendReport(report: WorkerReport): Promise<void> {
   return new Promise((resolve) => {
     if (process.send === undefined) resolve();
     else process.send(report, () => resolve());
@@ -59,43 +57,43 @@ async function post(url: string, body: object): Promise<number> {
 
 function stop(reason: StopReason): void {
   if (lease === null) return;
-  void tell({ report: "stopped", token: lease.token, reason });
+  void sendReport({ report: "stopped", token: lease.token, reason });
   lease = null;
 }
 
-async function poll(): Promise<void> {
+async function pollLoop(): Promise<void> {
   for (;;) {
-    const askedAtMs = machineMs();
+    const requestedAtMs = machineMs();
     try {
-      const response = await fetch(`${lockApi}/leader`, { signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) });
-      // The lock API's contract; a field that is missing compares as "not the leader".
-      obey((await response.json()) as LeaderAnswer, askedAtMs);
+      const response = await fetch(`${lockApi}/leader`, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
+      // The response is not validated, because a missing field is treated as "not the leader".
+      applyResponse((await response.json()) as LeaderResponse, requestedAtMs);
     } catch {
-      stop("unanswered");
+      stop("unreachable");
     }
     await delay(POLL_INTERVAL_MS);
   }
 }
 
-function obey(answer: LeaderAnswer, askedAtMs: number): void {
-  if (askedAtMs < ignoreBeforeMs) return;
-  if (answer.isLeader && answer.token !== null) {
-    const isNews = lease?.token !== answer.token;
-    // A late answer never shortens the deadline of an earlier one.
-    const givenMs = lease === null || isNews ? 0 : lease.untilMs;
-    const untilMs = Math.max(givenMs, askedAtMs + answer.remainingMs);
-    lease = { token: answer.token, fromMs: machineMs(), untilMs };
-    confirmed = false;
-    if (isNews) void tell({ report: "began", token: answer.token });
-  } else if (answer.reason === "draining" && !confirmed) {
-    confirmed = true;
+function applyResponse(response: LeaderResponse, requestedAtMs: number): void {
+  if (requestedAtMs < ignoreBeforeMs) return;
+  if (response.isLeader && response.token !== null) {
+    const isNewToken = lease?.token !== response.token;
+    // A slow response must not shorten the deadline that an earlier response granted.
+    const previousDeadlineMs = lease === null || isNewToken ? 0 : lease.untilMs;
+    const untilMs = Math.max(previousDeadlineMs, requestedAtMs + response.remainingMs);
+    lease = { token: response.token, fromMs: machineMs(), untilMs };
+    isDrainConfirmed = false;
+    if (isNewToken) void sendReport({ report: "started", token: response.token });
+  } else if (response.reason === "draining" && !isDrainConfirmed) {
+    isDrainConfirmed = true;
     void handOver(null, "draining");
   } else {
-    stop("told");
+    stop("notLeader");
   }
 }
 
-async function act(): Promise<void> {
+async function writeLoop(): Promise<void> {
   for (;;) {
     const decidedAtMs = machineMs();
     if (lease !== null && decidedAtMs >= lease.untilMs) stop("deadline");
@@ -107,22 +105,22 @@ async function act(): Promise<void> {
   }
 }
 
-/** The caller has checked the deadline. If the write is delayed from here on, only the ledger can refuse it. */
-async function append(attempt: Attempt): Promise<void> {
-  if (sleepBeforeNextWrite) {
-    sleepBeforeNextWrite = false;
-    await tell({ report: "asleep", token: attempt.token });
+/** The caller has checked the deadline. If the write is delayed after that check, only fencing can reject it. */
+async function append(attempt: WriteAttempt): Promise<void> {
+  if (freezeBeforeNextWrite) {
+    freezeBeforeNextWrite = false;
+    await sendReport({ report: "frozen", token: attempt.token });
     process.kill(process.pid, "SIGSTOP");
   }
   try {
     const status = await post(`${ledger}/entries`, attempt);
-    if (status === 409 && lease?.token === attempt.token) stop("refused");
+    if (status === 409 && lease?.token === attempt.token) stop("rejected");
   } catch {
-    // Without the ledger the demo ends; the lease does not matter.
+    // The ledger is unreachable only when the demo is exiting.
   }
 }
 
-/** In this order: no new write, the last write done, the stop reported, the resignation. */
+/** The order matters: stop starting writes, wait for the write in flight, report the stop, and only then resign. */
 async function handOver(to: string | null, reason: "handover" | "draining"): Promise<void> {
   const token = lease?.token;
   stop(reason);
@@ -133,17 +131,17 @@ async function handOver(to: string | null, reason: "handover" | "draining"): Pro
     if (token !== undefined) await post(`${ledger}/stops`, { worker: name, token, atMs: machineMs() });
     status = await post(`${lockApi}/resign`, { token, to });
   } catch {
-    // Status 0 says it: the sidecar is gone, and with it the lock.
+    // The status stays 0, which reports that the sidecar is unreachable and the lock is lost.
   }
   ignoreBeforeMs = machineMs();
-  await tell({ report: "handedOver", status });
+  await sendReport({ report: "handedOver", status });
 }
 
-process.on("message", (order: Order) => {
-  if (order.order === "sleep") sleepBeforeNextWrite = true;
-  else void handOver(order.to, "handover");
+process.on("message", (command: WorkerCommand) => {
+  if (command.command === "freeze") freezeBeforeNextWrite = true;
+  else void handOver(command.to, "handover");
 });
-// Without the demo there is nobody to write for.
+// Exit together with the demo.
 process.on("disconnect", () => process.exit(0));
 
-await Promise.all([poll(), act()]);
+await Promise.all([pollLoop(), writeLoop()]);

@@ -1,8 +1,8 @@
 /**
- * `npm run playground`: writes docs/playground.html, one file that needs no server, and says where it is.
+ * `npm run playground`: builds docs/playground.html, a single file that needs no server.
  *
- * It is built in two steps. The first turns `async` functions into plain ones that use `Promise`; the second puts the
- * promises of promises.ts in the place of the browser's.
+ * The script is bundled in two passes. The first transpiles `async` functions to plain functions that use `Promise`.
+ * The second replaces the global `Promise` with the deterministic implementation in promises.ts.
  */
 import { build, type Plugin } from "esbuild";
 import { readFile, writeFile } from "node:fs/promises";
@@ -14,8 +14,8 @@ import type { Rule } from "./rules.ts";
 const ROOT = dirname(import.meta.dirname);
 const PROMISES = join(import.meta.dirname, "promises.ts");
 
-const ownPromises: Plugin = {
-  name: "own promises",
+const deterministicPromises: Plugin = {
+  name: "deterministic promises",
   setup({ onResolve }) {
     onResolve({ filter: /\/microtasks\.ts$/ }, () => ({ path: PROMISES, external: true }));
   },
@@ -23,8 +23,8 @@ const ownPromises: Plugin = {
 
 const read = (path: string): Promise<string> => readFile(join(ROOT, path), "utf8");
 
-/** Markdown as plain text. */
-function plain(markdown: string): string {
+/** Converts Markdown to plain text. */
+function toPlainText(markdown: string): string {
   return markdown
     .replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, "$1")
     .replaceAll(/(?<=^|[^\w*])[*_]{1,2}(\S[^*_]*)[*_]{1,2}/gmu, "$1")
@@ -38,12 +38,16 @@ async function readRules(): Promise<Record<string, Rule>> {
   const lease = await read("docs/internals/lease.md");
   const groupLease = await read("docs/internals/group-lease.md");
   const rules: Record<string, Rule> = {};
-  for (const [, name = "", about = "", text = ""] of lease.matchAll(
+  for (const [, name = "", title = "", text = ""] of lease.matchAll(
     /^- \*\*(L\d), ([^.]+)\.\*\* ([^]*?)(?=\n- |\n\n)/gmu,
   ))
-    rules[name] = { title: `Rule ${name}, ${about}`, text: plain(text), page: "internals/lease.md#rules" };
+    rules[name] = { title: `Rule ${name}, ${title}`, text: toPlainText(text), page: "internals/lease.md#rules" };
   for (const [, name = "", text = ""] of groupLease.matchAll(/^### (G\d)\n\n([^]*?)(?=\n##)/gmu))
-    rules[name] = { title: `Rule ${name}`, text: plain(text), page: `internals/group-lease.md#${name.toLowerCase()}` };
+    rules[name] = {
+      title: `Rule ${name}`,
+      text: toPlainText(text),
+      page: `internals/group-lease.md#${name.toLowerCase()}`,
+    };
   for (const [name, title, page] of [
     ["fence", "Fencing tokens", "guides/fencing-tokens.md"],
     ["clocks", "Clocks", "internals/lease.md#clocks"],
@@ -52,35 +56,37 @@ async function readRules(): Promise<Record<string, Rule>> {
     const [file = "", section = ""] = page.split("#");
     const parts = (await read(`docs/${file}`)).split("\n\n");
     const text = parts[parts.findIndex((part) => part.toLowerCase() === `## ${section}`) + 1 || 1] ?? "";
-    rules[name] = { title, text: plain(text), page };
+    rules[name] = { title, text: toPlainText(text), page };
   }
   return rules;
 }
 
 async function buildScript(docs: string): Promise<string> {
   const common = { bundle: true, write: false, target: BROWSERS, logLevel: "warning" } as const;
-  const plainFunctions = await build({
+  const transpiled = await build({
     ...common,
     entryPoints: [join(import.meta.dirname, "main.ts")],
     format: "esm",
     supported: { "async-await": false },
     define: { RULES: JSON.stringify(await readRules()), DOCS: JSON.stringify(docs) },
-    plugins: [ownPromises],
+    plugins: [deterministicPromises],
   });
-  const whole = await build({
+  const bundled = await build({
     ...common,
-    stdin: { contents: plainFunctions.outputFiles[0]?.text ?? "", resolveDir: ROOT },
+    stdin: { contents: transpiled.outputFiles[0]?.text ?? "", resolveDir: ROOT },
     format: "iife",
     inject: [PROMISES],
     minify: true,
   });
-  return whole.outputFiles[0]?.text ?? "";
+  return bundled.outputFiles[0]?.text ?? "";
 }
 
-/** Where links in the documentation find it. */
+/** The path that the documentation links to. */
 export const PLAYGROUND = join(ROOT, "docs", "playground.html");
 
-/** @param run packed by replay.ts; empty: scenes, and a group to break */
+/**
+ * @param run A simulation run packed by replay.ts. If it is empty, the page is interactive and offers the scenarios.
+ */
 export async function buildPlayground(path: string, run = ""): Promise<string> {
   const script = await buildScript(relative(dirname(resolve(path)), join(ROOT, "docs")) || ".");
   const page = await assemble("playground/index.html", "playground/style.css", script);
@@ -93,5 +99,5 @@ export async function writePlayground(path: string, run = ""): Promise<void> {
 
 if (import.meta.main) {
   await writePlayground(PLAYGROUND);
-  console.log(`Open it in a browser: ${pathToFileURL(PLAYGROUND).href}`);
+  console.log(`Open this URL in a browser: ${pathToFileURL(PLAYGROUND).href}`);
 }

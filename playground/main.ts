@@ -1,119 +1,120 @@
-/** The playground: a group of pods to watch and to break, or a run of the simulation to look at. */
+/** The playground's entry point. It shows either an interactive simulation or the replay of a finished run. */
 import { byId, createButton, element, setAttributes, setText } from "../src/page/dom.ts";
 import { Ring } from "../src/page/ring.ts";
-import { Deeds } from "./deeds.ts";
+import { FaultControls } from "./fault-controls.ts";
 import { dialOfGroupLease, dialOfPod } from "./dials.ts";
-import { Flights } from "./flights.ts";
+import { MessageLayer } from "./message-layer.ts";
 import { Lanes } from "./lanes.ts";
 import { Player, SPEEDS } from "./player.ts";
 import { Recording } from "./recording.ts";
-import { type Run, unpack } from "./run.ts";
-import { isSceneName, OPENING_MS, SCENES } from "./scenes.ts";
-import { type Showing, Stage, TIMING } from "./stage.ts";
-import { Telling } from "./telling.ts";
+import { type FinishedRun, unpack } from "./run.ts";
+import { isScenarioName, WARM_UP_MS, SCENARIOS } from "./scenarios.ts";
+import { type PlaybackSource, LiveSimulation, TIMING } from "./live-simulation.ts";
+import { Narration } from "./narration.ts";
 
 const PODS = 3;
-/** Of the world behind the scenes. */
+/** The seed of the interactive simulation. */
 const SEED = 3;
-/** How often a page without motion is drawn. */
-const CALM_FRAME_MS = 300;
-/** A run that broke a promise is shown from so long before its end. */
-const LAST_MS = 4_000;
+/** The frame interval if the user prefers reduced motion. */
+const REDUCED_MOTION_FRAME_MS = 300;
+/** The replay of a run with a violation starts this long before the violation. */
+const VIOLATION_LEAD_MS = 4_000;
 
-const wantsNoMotion = matchMedia("(prefers-reduced-motion: reduce)");
+const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 class Page {
   readonly #player: Player;
-  readonly #stage: Stage | null;
+  readonly #simulation: LiveSimulation | null;
   readonly #names: readonly string[];
   readonly #leaseMs: number;
   readonly #zeroMs: number;
   readonly #ring: Ring;
-  readonly #flights: Flights;
+  readonly #messages: MessageLayer;
   readonly #lanes = new Lanes(byId("lanes") as HTMLCanvasElement);
-  readonly #telling: Telling;
-  readonly #deeds: Deeds | null;
+  readonly #narration: Narration;
+  readonly #controls: FaultControls | null;
   #frameAtMs = 0;
 
-  /** @param run null: a group to break */
-  constructor(run: Run | null) {
-    const stage = run === null ? new Stage(PODS, SEED) : null;
-    const showing = stage ?? over(run as Run);
-    const pods = showing.recording.pods.length;
-    this.#stage = stage;
+  /** @param run The run to replay, or null for an interactive simulation. */
+  constructor(run: FinishedRun | null) {
+    const simulation = run === null ? new LiveSimulation(PODS, SEED) : null;
+    const source = simulation ?? sourceOf(run as FinishedRun);
+    const pods = source.recording.pods.length;
+    this.#simulation = simulation;
     this.#names = Array.from({ length: pods }, (_, position) => `app-${position}`);
     this.#leaseMs = run?.leaseMs ?? TIMING.leaseDurationMs;
-    this.#zeroMs = run === null ? OPENING_MS : 0;
-    this.#player = new Player(showing, this.#zeroMs);
+    this.#zeroMs = run === null ? WARM_UP_MS : 0;
+    this.#player = new Player(source, this.#zeroMs);
     this.#ring = new Ring(byId("ring"), pods);
-    this.#flights = new Flights(this.#ring);
+    this.#messages = new MessageLayer(this.#ring);
     const draw = (): void => this.draw();
-    this.#telling = new Telling(this.#player, this.#zeroMs, draw);
-    this.#deeds = stage === null ? null : new Deeds(this.#ring, this.#names, stage, this.#player, draw);
-    this.#listen();
-    if (run === null) this.#offerScenes();
-    else this.#offerMoments(run);
+    this.#narration = new Narration(this.#player, this.#zeroMs, draw);
+    this.#controls =
+      simulation === null ? null : new FaultControls(this.#ring, this.#names, simulation, this.#player, draw);
+    this.#addListeners();
+    if (run === null) this.#addScenarioLinks();
+    else this.#addSeekBar(run);
   }
 
-  openScene(): void {
+  openScenario(): void {
     const name = location.hash.slice(1);
-    const scene = isSceneName(name) ? SCENES[name] : null;
-    for (const link of byId("scenes").children)
+    const scenario = isScenarioName(name) ? SCENARIOS[name] : null;
+    for (const link of byId("scenarios").children)
       setAttributes(link, {
-        "aria-current": String(link.getAttribute("href") === (scene === null ? "#" : `#${name}`)),
+        "aria-current": String(link.getAttribute("href") === (scenario === null ? "#" : `#${name}`)),
       });
     this.#player.isPlaying = true;
-    if (this.#stage === null) return;
-    this.#stage.goBackTo(0);
-    this.#stage.runUntil(OPENING_MS);
-    if (scene !== null) this.#stage.play(scene);
-    this.#player.goTo(OPENING_MS);
+    if (this.#simulation === null) return;
+    this.#simulation.rewindTo(0);
+    this.#simulation.runUntil(WARM_UP_MS);
+    if (scenario !== null) this.#simulation.play(scenario);
+    this.#player.goTo(WARM_UP_MS);
     this.#player.isPlaying = true;
-    this.#deeds?.select(this.#player.holder);
+    this.#controls?.select(this.#player.holder);
     this.draw();
   }
 
   frame(nowMs: number): void {
     requestAnimationFrame((next) => this.frame(next));
-    const passedMs = nowMs - this.#frameAtMs;
-    if (wantsNoMotion.matches && passedMs < CALM_FRAME_MS) return;
+    const elapsedMs = nowMs - this.#frameAtMs;
+    if (reducedMotion.matches && elapsedMs < REDUCED_MOTION_FRAME_MS) return;
     this.#frameAtMs = nowMs;
     if (!this.#player.isPlaying) return;
-    this.#player.advance(passedMs);
+    this.#player.advance(elapsedMs);
     this.draw();
   }
 
   draw(): void {
-    const { showing, atMs, isPlaying, rate } = this.#player;
-    const { recording } = showing;
+    const { source, atMs, isPlaying, rate } = this.#player;
+    const { recording } = source;
     const pods = recording.pods.map((track, position) =>
       dialOfPod(this.#names[position] ?? "", track.at(atMs), atMs, this.#leaseMs),
     );
     this.#ring.draw(pods, dialOfGroupLease(recording.groupLease.at(atMs), atMs));
-    this.#flights.draw(recording, atMs, wantsNoMotion.matches);
+    this.#messages.draw(recording, atMs, reducedMotion.matches);
     this.#lanes.draw(recording, this.#names, atMs, this.#zeroMs);
-    this.#telling.draw();
-    this.#deeds?.draw();
+    this.#narration.draw();
+    this.#controls?.draw();
     (byId("seek") as HTMLInputElement).valueAsNumber = atMs;
     setText(byId("play"), isPlaying ? "Pause" : "Play");
     for (const [position, button] of [...byId("speeds").children].entries())
       setAttributes(button, { "aria-pressed": String(SPEEDS[position]?.rate === rate) });
   }
 
-  #offerScenes(): void {
-    const links = [["#", "Calm"], ...Object.entries(SCENES).map(([name, { title }]) => [`#${name}`, title])];
+  #addScenarioLinks(): void {
+    const links = [["#", "No faults"], ...Object.entries(SCENARIOS).map(([name, { title }]) => [`#${name}`, title])];
     for (const [href = "", title = ""] of links) {
       const link = element("a", "", title);
       link.href = href;
-      // The scene that is open already begins again.
-      link.addEventListener("click", () => location.hash === href && this.openScene());
-      byId("scenes").append(link);
+      // Clicking the current scenario restarts it, although the hash does not change.
+      link.addEventListener("click", () => location.hash === href && this.openScenario());
+      byId("scenarios").append(link);
     }
-    addEventListener("hashchange", () => this.openScene());
+    addEventListener("hashchange", () => this.openScenario());
   }
 
-  /** A run is over, so any moment of it can be chosen. */
-  #offerMoments({ seed, ending, nowMs }: Run): void {
+  /** A finished run is fully recorded, so the user can seek to any time. */
+  #addSeekBar({ seed, violation, nowMs }: FinishedRun): void {
     const player = this.#player;
     const seek = byId("seek") as HTMLInputElement;
     seek.hidden = false;
@@ -123,11 +124,11 @@ class Page {
       this.draw();
     });
     player.rate = 1;
-    if (ending !== null) player.goTo(nowMs - LAST_MS);
-    setText(byId("about"), `Seed ${seed} of the simulation: the real code, and every fault that it met.`);
+    if (violation !== null) player.goTo(nowMs - VIOLATION_LEAD_MS);
+    setText(byId("about"), `Seed ${seed}: a replay of the real code in the simulator, with all injected faults.`);
   }
 
-  #listen(): void {
+  #addListeners(): void {
     const player = this.#player;
     const on = (id: string, action: () => void): void =>
       byId(id).addEventListener("click", () => {
@@ -159,19 +160,25 @@ class Page {
     const button = { " ": "play", ArrowLeft: "back", ArrowRight: "step" }[event.key];
     const isOnButton = event.target instanceof HTMLElement && event.target.matches("button, a, summary");
     if (button !== undefined && !(event.key === " " && isOnButton)) byId(button).click();
-    else if (this.#deeds?.onKey(event.key) !== true) return;
+    else if (this.#controls?.onKey(event.key) !== true) return;
     event.preventDefault();
   }
 }
 
-/** A run as something to watch: nothing is left to play. */
-function over({ recorded, nowMs, ending }: Run): Showing {
-  return { recording: new Recording(recorded), nowMs, ending, runUntil: () => undefined, runOn: () => undefined };
+/** Adapts a finished run for playback. There is nothing left to simulate. */
+function sourceOf({ recorded, nowMs, violation }: FinishedRun): PlaybackSource {
+  return {
+    recording: new Recording(recorded),
+    nowMs,
+    violation,
+    runUntil: () => undefined,
+    runToNextChange: () => undefined,
+  };
 }
 
-function start(run: Run | null): void {
+function start(run: FinishedRun | null): void {
   const page = new Page(run);
-  page.openScene();
+  page.openScenario();
   page.draw();
   page.frame(0);
 }

@@ -1,60 +1,60 @@
-/** Which moment is shown: it moves on by itself, step by step, or back. */
+/** Controls the playback position: play, pause, step and rewind. */
 import { firstAfter } from "./track.ts";
-import type { Showing } from "./stage.ts";
+import type { PlaybackSource } from "./live-simulation.ts";
 
-/** How fast time goes: as it is, and slow enough to follow one message. */
+/** The playback speeds, from real time to slow enough to follow a single message. */
 export const SPEEDS = [
   { name: "1×", rate: 1 },
   { name: "¼", rate: 0.25 },
   { name: "1⁄20", rate: 0.05 },
 ] as const;
 
-/** A page that was not looked at goes on where it was. */
-const LONGEST_FRAME_MS = 500;
+/** Limits the time that one frame advances, so that a background tab resumes where it stopped. */
+const MAX_FRAME_MS = 500;
 
 export class Player {
-  showing: Showing;
+  source: PlaybackSource;
   atMs: number;
   isPlaying = false;
   rate: number = SPEEDS[1].rate;
   readonly #fromMs: number;
 
-  /** @param fromMs what was before is not shown */
-  constructor(showing: Showing, fromMs: number) {
-    this.showing = showing;
+  /** @param fromMs The earliest time that can be shown. */
+  constructor(source: PlaybackSource, fromMs: number) {
+    this.source = source;
     this.#fromMs = fromMs;
     this.atMs = fromMs;
   }
 
-  /** Whether there is nothing left to play. */
+  /** Whether playback has reached a violation, which ends the run. */
   get isOver(): boolean {
-    return this.atMs >= this.showing.nowMs && this.showing.ending !== null;
+    return this.atMs >= this.source.nowMs && this.source.violation !== null;
   }
 
-  /** Whose application may act; -1: nobody's. */
+  /** The index of the pod whose application may act, or -1 if there is none. */
   get holder(): number {
-    return this.showing.recording.pods.findIndex((track) => (track.at(this.atMs)?.actsUntilMs ?? 0) > this.atMs);
+    return this.source.recording.pods.findIndex((track) => (track.at(this.atMs)?.actsUntilMs ?? 0) > this.atMs);
   }
 
-  /** @param passedMs on the clock of the reader */
-  advance(passedMs: number): void {
+  /** @param elapsedMs The real time since the previous frame. */
+  advance(elapsedMs: number): void {
     if (!this.isPlaying) return;
-    const toMs = this.atMs + Math.min(passedMs, LONGEST_FRAME_MS) * this.rate;
-    this.showing.runUntil(toMs);
-    this.atMs = Math.min(toMs, this.showing.nowMs);
+    const toMs = this.atMs + Math.min(elapsedMs, MAX_FRAME_MS) * this.rate;
+    this.source.runUntil(toMs);
+    this.atMs = Math.min(toMs, this.source.nowMs);
     if (this.atMs < toMs) this.isPlaying = false;
   }
 
   step(): void {
     this.isPlaying = false;
-    const { moments } = this.showing.recording;
+    const { moments } = this.source.recording;
     const next = moments[firstAfter(moments, this.atMs)];
-    if (next === undefined) this.showing.runOn();
-    this.atMs = next?.atMs ?? this.showing.nowMs;
+    if (next === undefined) this.source.runToNextChange();
+    this.atMs = next?.atMs ?? this.source.nowMs;
   }
 
   back(): void {
-    const { moments } = this.showing.recording;
+    const { moments } = this.source.recording;
     let last = firstAfter(moments, this.atMs) - 1;
     if ((moments[last]?.atMs ?? 0) >= this.atMs) last -= 1;
     this.goTo(moments[last]?.atMs ?? 0);
@@ -62,6 +62,6 @@ export class Player {
 
   goTo(atMs: number): void {
     this.isPlaying = false;
-    this.atMs = Math.max(this.#fromMs, Math.min(atMs, this.showing.nowMs));
+    this.atMs = Math.max(this.#fromMs, Math.min(atMs, this.source.nowMs));
   }
 }

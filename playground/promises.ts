@@ -1,38 +1,38 @@
 /**
- * Promises whose callbacks run when `settle` is called, not when the browser gets to it. The build puts this file in
- * the place of the global `Promise` and of test/simulation/microtasks.ts, so that a browser runs a simulated world as
- * Node does, event by event. Callbacks keep the order of ECMAScript.
+ * A Promise implementation whose callbacks run only when `settle` is called. The build substitutes this module for the
+ * global `Promise` and for test/simulation/microtasks.ts, so that a browser runs the simulation one event at a time, as
+ * Node.js does. Callbacks run in the order that ECMAScript specifies.
  */
 type Job = () => void;
 type Settle = (value: unknown) => void;
 type Callback = ((value: unknown) => unknown) | null | undefined;
 
 interface Reaction {
-  readonly kept: Callback;
-  readonly broken: Callback;
+  readonly onFulfilled: Callback;
+  readonly onRejected: Callback;
   readonly resolve: Settle;
   readonly reject: Settle;
 }
 
 const jobs: Job[] = [];
 
-/** Runs every callback that is due, and what follows from it. */
+/** Runs all queued callbacks, including those that they enqueue. */
 export function settle(): void {
-  // Callbacks add to the list while it is read.
+  // The iterator also visits the jobs that are appended during the loop.
   for (const job of jobs) job();
   jobs.length = 0;
 }
 
 export function assertSettles(): void {
-  // Nothing here depends on where it is called from.
+  // Unlike the Node.js version, this implementation can settle promises from any calling context.
 }
 
 function addJob(job: Job): void {
   jobs.push(job);
 }
 
-class OwnPromise {
-  #state: "pending" | "kept" | "broken" = "pending";
+class DeterministicPromise {
+  #state: "pending" | "fulfilled" | "rejected" = "pending";
   #value: unknown;
   #reactions: Reaction[] = [];
 
@@ -45,47 +45,47 @@ class OwnPromise {
     }
   }
 
-  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
-  then(kept?: Callback, broken?: Callback): OwnPromise {
-    return new OwnPromise((resolve, reject) => {
-      const reaction = { kept, broken, resolve, reject };
+  // oxlint-disable-next-line unicorn/no-thenable -- this class implements a promise
+  then(onFulfilled?: Callback, onRejected?: Callback): DeterministicPromise {
+    return new DeterministicPromise((resolve, reject) => {
+      const reaction = { onFulfilled, onRejected, resolve, reject };
       if (this.#state === "pending") this.#reactions.push(reaction);
       else this.#react(reaction);
     });
   }
 
-  catch(broken: Callback): OwnPromise {
-    return this.then(undefined, broken);
+  catch(onRejected: Callback): DeterministicPromise {
+    return this.then(undefined, onRejected);
   }
 
-  finally(action: () => unknown): OwnPromise {
+  finally(action: () => unknown): DeterministicPromise {
     return this.then(
-      (value) => OwnPromise.resolve(action()).then(() => value),
-      (error) => OwnPromise.resolve(action()).then(() => OwnPromise.reject(error)),
+      (value) => DeterministicPromise.resolve(action()).then(() => value),
+      (error) => DeterministicPromise.resolve(action()).then(() => DeterministicPromise.reject(error)),
     );
   }
 
-  static resolve(value?: unknown): OwnPromise {
-    return value instanceof OwnPromise ? value : new OwnPromise((resolve) => resolve(value));
+  static resolve(value?: unknown): DeterministicPromise {
+    return value instanceof DeterministicPromise ? value : new DeterministicPromise((resolve) => resolve(value));
   }
 
-  static reject(error: unknown): OwnPromise {
-    return new OwnPromise((_resolve, reject) => reject(error));
+  static reject(error: unknown): DeterministicPromise {
+    return new DeterministicPromise((_resolve, reject) => reject(error));
   }
 
-  static withResolvers(): { promise: OwnPromise; resolve: Settle; reject: Settle } {
+  static withResolvers(): { promise: DeterministicPromise; resolve: Settle; reject: Settle } {
     let settlers: { resolve: Settle; reject: Settle } = { resolve: () => undefined, reject: () => undefined };
-    const promise = new OwnPromise((resolve, reject) => (settlers = { resolve, reject }));
+    const promise = new DeterministicPromise((resolve, reject) => (settlers = { resolve, reject }));
     return { promise, ...settlers };
   }
 
-  static all(values: readonly unknown[]): OwnPromise {
-    return new OwnPromise((resolve, reject) => {
+  static all(values: readonly unknown[]): DeterministicPromise {
+    return new DeterministicPromise((resolve, reject) => {
       const results: unknown[] = [];
       let missing = values.length;
       if (missing === 0) resolve(results);
       for (const [position, value] of values.entries()) {
-        OwnPromise.resolve(value).then((result) => {
+        DeterministicPromise.resolve(value).then((result) => {
           results[position] = result;
           missing -= 1;
           if (missing === 0) resolve(results);
@@ -94,10 +94,10 @@ class OwnPromise {
     });
   }
 
-  static allSettled(values: readonly unknown[]): OwnPromise {
-    return OwnPromise.all(
+  static allSettled(values: readonly unknown[]): DeterministicPromise {
+    return DeterministicPromise.all(
       values.map((each) =>
-        OwnPromise.resolve(each).then(
+        DeterministicPromise.resolve(each).then(
           (value) => ({ status: "fulfilled", value }),
           (reason) => ({ status: "rejected", reason }),
         ),
@@ -105,7 +105,7 @@ class OwnPromise {
     );
   }
 
-  /** The first call counts. */
+  /** Returns resolving functions of which only the first call has an effect. */
   #settlers(): { resolve: Settle; reject: Settle } {
     let isDone = false;
     const once = (action: Settle): Settle => {
@@ -115,25 +115,25 @@ class OwnPromise {
         action(value);
       };
     };
-    const reject = (error: unknown): void => this.#settle("broken", error);
+    const reject = (error: unknown): void => this.#settle("rejected", error);
     const resolve = (value: unknown): void => {
-      if (!isThenable(value)) return this.#settle("kept", value);
-      // A promise that is given a promise takes one turn to ask it, and one to hear from it.
+      if (!isThenable(value)) return this.#settle("fulfilled", value);
+      // Resolving with a thenable takes two jobs: one to call its `then`, and one to receive its result.
       const next = this.#settlers();
       addJob(() => value.then(next.resolve, next.reject));
     };
     return { resolve: once(resolve), reject: once(reject) };
   }
 
-  #settle(state: "kept" | "broken", value: unknown): void {
+  #settle(state: "fulfilled" | "rejected", value: unknown): void {
     this.#state = state;
     this.#value = value;
     for (const reaction of this.#reactions) this.#react(reaction);
     this.#reactions = [];
   }
 
-  #react({ kept, broken, resolve, reject }: Reaction): void {
-    const [callback, otherwise] = this.#state === "kept" ? [kept, resolve] : [broken, reject];
+  #react({ onFulfilled, onRejected, resolve, reject }: Reaction): void {
+    const [callback, otherwise] = this.#state === "fulfilled" ? [onFulfilled, resolve] : [onRejected, reject];
     addJob(() => {
       if (typeof callback !== "function") return otherwise(this.#value);
       try {
@@ -149,4 +149,4 @@ function isThenable(value: unknown): value is { then(resolve: Settle, reject: Se
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
 }
 
-export { OwnPromise as Promise, addJob as queueMicrotask };
+export { DeterministicPromise as Promise, addJob as queueMicrotask };

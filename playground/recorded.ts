@@ -1,19 +1,19 @@
-/** What is kept of a simulated world, as plain data. All times are true time in ms, whatever the clocks of pods say. */
+/** The serializable form of a recorded simulation. All times are in milliseconds of true time, not of a pod's clock. */
 import type { Role } from "../src/raft/effect.ts";
 import type { Entry } from "./track.ts";
 
 export interface PodState {
-  readonly life: "running" | "stopping" | "paused" | "dead";
-  /** Null while it is in no group. */
+  readonly phase: "running" | "stopping" | "paused" | "dead";
+  /** Null while the pod is not in a group. */
   readonly role: Role | null;
   readonly term: number;
-  /** The last one that its application was given. */
+  /** The last token that the application received. */
   readonly token: number | null;
   readonly actsUntilMs: number;
-  /** For so long it stands by a leader. */
+  /** When the pod's promise to the leader expires. */
   readonly promiseUntilMs: number;
-  readonly isCutOff: boolean;
-  /** Of its clocks: 1 is exact. */
+  readonly isIsolated: boolean;
+  /** The rate of the pod's clocks, where 1 is exact. */
   readonly rate: number;
 }
 
@@ -24,45 +24,44 @@ export interface GroupLeaseState {
   readonly durationMs: number;
 }
 
-export type Topic = "heartbeat" | "reply" | "election" | "order" | "join" | "api";
+export type MessageCategory = "heartbeat" | "reply" | "election" | "handover" | "join" | "api";
 
-export interface Flight {
+export interface SentMessage {
   readonly from: number;
   readonly to: number;
-  readonly topic: Topic;
+  readonly category: MessageCategory;
   readonly atMs: number;
   readonly arrivalMs: number;
   readonly isLost: boolean;
 }
 
-export interface Sentence {
+export interface Caption {
   readonly text: string;
-  /** Its name in rules.ts. */
+  /** The name of the applicable rule, as rules.ts looks it up. */
   readonly rule: string;
 }
 
-export interface Told extends Sentence {
+export interface TimedCaption extends Caption {
   readonly atMs: number;
 }
 
 export interface LateWrite {
   readonly atMs: number;
   readonly pod: number;
-  readonly isRefused: boolean;
+  readonly isRejected: boolean;
 }
 
-/** All of it as plain data. */
 export interface Recorded {
   readonly pods: readonly (readonly Entry<PodState>[])[];
   readonly groupLease: readonly Entry<GroupLeaseState>[];
-  readonly flights: readonly Flight[];
-  readonly story: readonly Told[];
+  readonly messages: readonly SentMessage[];
+  readonly timeline: readonly TimedCaption[];
   readonly lateWrites: readonly LateWrite[];
   readonly moments: readonly { readonly atMs: number }[];
 }
 
-/** Of so many pods, before anything has happened. */
-export function nothingOf(pods: number): Recorded {
+/** The recording of a group in which nothing has happened yet. */
+export function emptyRecording(pods: number): Recorded {
   const entries = Array.from({ length: pods }, () => []);
-  return { pods: entries, groupLease: [], flights: [], story: [], lateWrites: [], moments: [] };
+  return { pods: entries, groupLease: [], messages: [], timeline: [], lateWrites: [], moments: [] };
 }

@@ -1,6 +1,6 @@
 /**
- * What happened in a simulated world, moment by moment. The page draws from it alone, so it can go back, and a run that
- * is over is shown like one that goes on.
+ * Observes a simulation and records each visible change. The page renders only from the recording, which makes
+ * rewinding possible and lets a finished run be displayed like a live one.
  */
 import type { NodeEvent } from "../src/ports/observer.ts";
 import type { PeerMessage } from "../src/ports/transport.ts";
@@ -8,46 +8,55 @@ import type { Machine } from "../test/simulation/machine.ts";
 import type { Spectator } from "../test/simulation/spectator.ts";
 import type { World } from "../test/simulation/world.ts";
 import type { Journey } from "../test/simulation/ports/memory-group-lease.ts";
-import type { Flight, GroupLeaseState, LateWrite, PodState, Recorded, Sentence, Told, Topic } from "./recorded.ts";
-import { API_AWAY, API_BACK, sentenceOfChange, sentenceOfEvent, TWO_HOLDERS } from "./sentences.ts";
+import type {
+  SentMessage,
+  GroupLeaseState,
+  LateWrite,
+  PodState,
+  Recorded,
+  Caption,
+  TimedCaption,
+  MessageCategory,
+} from "./recorded.ts";
+import { API_DOWN, API_RESTORED, captionOfChange, captionOfEvent, TWO_HOLDERS } from "./captions.ts";
 import { firstAfter, Track } from "./track.ts";
 
-/** Its place among the ends of a message. */
+/** The index that denotes the API server as the sender or recipient of a message. */
 export const API_SERVER = -1;
 
-/** How long a lost message is seen, and the longest way that is shown. */
-const LOST_MS = 20;
-const LONGEST_WAY_MS = 3_000;
+/** How long a lost message stays visible, and the longest flight time that is displayed. */
+const LOST_DISPLAY_MS = 20;
+const MAX_FLIGHT_MS = 3_000;
 
 export class Recording implements Spectator {
   readonly pods: readonly Track<PodState>[];
   readonly groupLease: Track<GroupLeaseState>;
-  readonly flights: Flight[];
-  readonly story: Told[];
+  readonly messages: SentMessage[];
+  readonly timeline: TimedCaption[];
   readonly lateWrites: LateWrite[];
-  /** When anything changed that can be seen. */
+  /** The times of all visible changes, which are the targets of single steps. */
   readonly moments: { readonly atMs: number }[];
   #world: World | null = null;
   #newestToken = 0;
   #lastEvent: NodeEvent["kind"] | null = null;
   #version: string | null = null;
   #renewedMs = 0;
-  /** The token with which a paused application was about to write, by pod. */
-  readonly #inHand = new Map<number, number>();
+  /** For each frozen pod, the token with which its application was about to write. */
+  readonly #pendingWriteTokens = new Map<number, number>();
 
-  constructor({ pods, groupLease, flights, story, lateWrites, moments }: Recorded) {
+  constructor({ pods, groupLease, messages, timeline, lateWrites, moments }: Recorded) {
     this.pods = pods.map((entries) => new Track(entries));
     this.groupLease = new Track(groupLease);
-    this.flights = [...flights];
-    this.story = [...story];
+    this.messages = [...messages];
+    this.timeline = [...timeline];
     this.lateWrites = [...lateWrites];
     this.moments = [...moments];
   }
 
   get recorded(): Recorded {
-    const { pods, groupLease, flights, story, lateWrites, moments } = this;
+    const { pods, groupLease, messages, timeline, lateWrites, moments } = this;
     const entries = pods.map((track) => track.entries);
-    return { pods: entries, groupLease: groupLease.entries, flights, story, lateWrites, moments };
+    return { pods: entries, groupLease: groupLease.entries, messages, timeline, lateWrites, moments };
   }
 
   watch(world: World): void {
@@ -58,86 +67,88 @@ export class Recording implements Spectator {
     const world = this.#world;
     if (world === null) return;
     const { nowMs } = world.agenda;
-    const wasAway = this.groupLease.entries.at(-1)?.value.isAway === true;
-    let hasChanged = this.groupLease.put(nowMs, this.#lookAtGroupLease(world));
-    if (world.around.api.isAway !== wasAway) this.tell(wasAway ? API_BACK : API_AWAY);
+    const wasDown = this.groupLease.entries.at(-1)?.value.isAway === true;
+    let hasChanged = this.groupLease.put(nowMs, this.#groupLeaseState(world));
+    if (world.around.api.isAway !== wasDown) this.addCaption(wasDown ? API_RESTORED : API_DOWN);
     for (const machine of world.machines) {
       const track = this.pods[machine.position];
       const before = track?.entries.at(-1)?.value ?? null;
-      const state = lookAt(machine, world);
+      const state = podStateOf(machine, world);
       if (track?.put(nowMs, state) !== true) continue;
       hasChanged = true;
-      if (before !== null) this.#tellChange(machine, before, state, nowMs);
+      if (before !== null) this.#describeChange(machine, before, state, nowMs);
     }
     if (!hasChanged) return;
     this.#mark(nowMs);
     const acting = this.pods.filter((track) => (track.entries.at(-1)?.value.actsUntilMs ?? 0) > nowMs);
-    if (acting.length > 1) this.tell(TWO_HOLDERS);
+    if (acting.length > 1) this.addCaption(TWO_HOLDERS);
   }
 
   sent(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void {
-    const topic = topicOf(message);
-    if (topic !== null) this.#fly(from, to, topic, arrivalMs);
+    const category = categoryOf(message);
+    if (category !== null) this.#addMessage(from, to, category, arrivalMs);
   }
 
   asked(from: number, _request: "read" | "write", { thereMs, backMs }: Journey): void {
     const nowMs = this.#world?.agenda.nowMs ?? 0;
-    const isThere = thereMs < Infinity;
-    this.#fly(from, API_SERVER, "api", isThere ? nowMs + thereMs : null);
-    if (isThere && backMs < Infinity) this.#fly(API_SERVER, from, "api", nowMs + thereMs + backMs, nowMs + thereMs);
+    const isDelivered = thereMs < Infinity;
+    this.#addMessage(from, API_SERVER, "api", isDelivered ? nowMs + thereMs : null);
+    if (isDelivered && backMs < Infinity)
+      this.#addMessage(API_SERVER, from, "api", nowMs + thereMs + backMs, nowMs + thereMs);
   }
 
   told(machine: Machine, event: NodeEvent): void {
     const wasHandover = this.#lastEvent === "transferStarted";
     this.#lastEvent = event.kind;
-    // Who hands its term over steps down with it: that was told.
+    // A leader steps down as part of a handover, which already has its own caption.
     if (event.kind === "roleChanged" && wasHandover) return;
     const before = this.pods[machine.position]?.entries.at(-1)?.value ?? null;
     const groupLeaseEnd = machine.life?.seen?.groupLeaseEnd ?? null;
-    const isGroupLeaseOver = groupLeaseEnd !== null && groupLeaseEnd <= machine.holderNow();
-    const sentence = sentenceOfEvent(machine.name, event, before, isGroupLeaseOver);
-    if (sentence !== null) this.tell(sentence);
+    const isGroupLeaseExpired = groupLeaseEnd !== null && groupLeaseEnd <= machine.holderNow();
+    const caption = captionOfEvent(machine.name, event, before, isGroupLeaseExpired);
+    if (caption !== null) this.addCaption(caption);
   }
 
-  tell(sentence: Sentence): void {
+  addCaption(caption: Caption): void {
     const atMs = this.#world?.agenda.nowMs ?? 0;
-    const last = this.story.at(-1);
-    if (last?.text !== sentence.text) this.story.push({ ...sentence, atMs });
+    const last = this.timeline.at(-1);
+    if (last?.text !== caption.text) this.timeline.push({ ...caption, atMs });
   }
 
-  /** The newest token that any application had been given by then: a store refuses all others. */
+  /** The highest token that any application had received by `atMs`. A store rejects all lower tokens. */
   newestTokenAt(atMs: number): number {
     return Math.max(...this.pods.map((track) => track.at(atMs)?.token ?? 0));
   }
 
-  /** Messages that are on their way at this moment. */
-  *flying(atMs: number): Generator<Flight> {
-    for (let next = firstAfter(this.flights, atMs - LONGEST_WAY_MS); next < this.flights.length; next += 1) {
-      const flight = this.flights[next];
-      // Answers of the API server are noted when they are asked for.
-      if (flight === undefined || flight.atMs > atMs + LONGEST_WAY_MS) return;
-      if (flight.atMs <= atMs && atMs < flight.arrivalMs) yield flight;
+  /** The messages that are in flight at `atMs`. */
+  *inFlightAt(atMs: number): Generator<SentMessage> {
+    for (let next = firstAfter(this.messages, atMs - MAX_FLIGHT_MS); next < this.messages.length; next += 1) {
+      const message = this.messages[next];
+      // API server responses are recorded together with their requests, so the list is only approximately sorted.
+      if (message === undefined || message.atMs > atMs + MAX_FLIGHT_MS) return;
+      if (message.atMs <= atMs && atMs < message.arrivalMs) yield message;
     }
   }
 
-  #tellChange(machine: Machine, before: PodState, state: PodState, nowMs: number): void {
+  #describeChange(machine: Machine, before: PodState, state: PodState, nowMs: number): void {
     this.#newestToken = Math.max(this.#newestToken, state.token ?? 0);
     const pod = machine.position;
-    if (state.life === "paused" && before.life !== "paused" && before.actsUntilMs > nowMs && before.token !== null)
-      this.#inHand.set(pod, before.token);
-    const late = before.life === "paused" && state.life !== "paused" ? (this.#inHand.get(pod) ?? null) : null;
-    this.#inHand.delete(state.life === "paused" ? -1 : pod);
-    const sentence = sentenceOfChange(machine.name, before, state, nowMs);
-    if (sentence !== null) this.tell(sentence);
-    if (late === null || state.life === "dead") return;
-    const isRefused = late < this.#newestToken;
-    this.lateWrites.push({ atMs: nowMs, pod, isRefused });
-    if (!isRefused) return;
-    const text = `${machine.name} wakes up in the middle of a write. The store refuses it: its token is too old.`;
-    this.tell({ text, rule: "fence" });
+    if (state.phase === "paused" && before.phase !== "paused" && before.actsUntilMs > nowMs && before.token !== null)
+      this.#pendingWriteTokens.set(pod, before.token);
+    const lateToken =
+      before.phase === "paused" && state.phase !== "paused" ? (this.#pendingWriteTokens.get(pod) ?? null) : null;
+    this.#pendingWriteTokens.delete(state.phase === "paused" ? -1 : pod);
+    const caption = captionOfChange(machine.name, before, state, nowMs);
+    if (caption !== null) this.addCaption(caption);
+    if (lateToken === null || state.phase === "dead") return;
+    const isRejected = lateToken < this.#newestToken;
+    this.lateWrites.push({ atMs: nowMs, pod, isRejected });
+    if (!isRejected) return;
+    const text = `${machine.name} wakes up in the middle of a write. The store rejects the write's stale token.`;
+    this.addCaption({ text, rule: "fence" });
   }
 
-  #lookAtGroupLease({ agenda, around }: World): GroupLeaseState {
+  #groupLeaseState({ agenda, around }: World): GroupLeaseState {
     const { object } = around.groupLease;
     if (object !== null && object.version !== this.#version) {
       this.#version = object.version;
@@ -151,10 +162,10 @@ export class Recording implements Spectator {
     };
   }
 
-  #fly(from: number, to: number, topic: Topic, arrivalMs: number | null, atMs?: number): void {
+  #addMessage(from: number, to: number, category: MessageCategory, arrivalMs: number | null, atMs?: number): void {
     const sentMs = atMs ?? this.#world?.agenda.nowMs ?? 0;
     const isLost = arrivalMs === null;
-    this.flights.push({ from, to, topic, atMs: sentMs, arrivalMs: arrivalMs ?? sentMs + LOST_MS, isLost });
+    this.messages.push({ from, to, category, atMs: sentMs, arrivalMs: arrivalMs ?? sentMs + LOST_DISPLAY_MS, isLost });
     if (atMs === undefined) this.#mark(sentMs);
   }
 
@@ -163,34 +174,34 @@ export class Recording implements Spectator {
   }
 }
 
-function lookAt(machine: Machine, { agenda, checks, network, machines }: World): PodState {
+function podStateOf(machine: Machine, { agenda, checks, network, machines }: World): PodState {
   const { life, clock, position } = machine;
   const { nowMs } = agenda;
   const acting = machine.applications.reduce((a, b) => ((a.actsUntil ?? 0) >= (b.actsUntil ?? 0) ? a : b));
   const deadline = life === null ? null : checks.promises.deadlineOf(life);
   const others = [...machines.keys()].filter((other) => other !== position);
-  // What is over is 0: its end is in the state before.
-  const ahead = (ms: number): number => (ms > nowMs ? Math.round(ms * 10) / 10 : 0);
+  // An expired deadline is recorded as 0. The previous state contains the time at which it expired.
+  const ifFuture = (ms: number): number => (ms > nowMs ? Math.round(ms * 10) / 10 : 0);
   return {
-    life: lifeOf(machine),
+    phase: phaseOf(machine),
     role: life?.seen?.role ?? null,
     term: life?.seen?.term ?? 0,
     token: acting.token,
-    actsUntilMs: acting.actsUntil === null ? 0 : ahead(clock.whenHolder(acting.actsUntil, nowMs)),
-    promiseUntilMs: deadline === null ? 0 : ahead(clock.whenMonotonic(deadline, nowMs)),
-    isCutOff: others.length > 0 && others.every((other) => !network.isOpen(position, other)),
+    actsUntilMs: acting.actsUntil === null ? 0 : ifFuture(clock.whenHolder(acting.actsUntil, nowMs)),
+    promiseUntilMs: deadline === null ? 0 : ifFuture(clock.whenMonotonic(deadline, nowMs)),
+    isIsolated: others.length > 0 && others.every((other) => !network.isOpen(position, other)),
     rate: clock.rate,
   };
 }
 
-function lifeOf({ life, paused }: Machine): PodState["life"] {
+function phaseOf({ life, paused }: Machine): PodState["phase"] {
   if (life === null) return "dead";
   if (paused) return "paused";
   return life.leaving ? "stopping" : "running";
 }
 
-/** Null: nothing that the playground shows. */
-function topicOf({ kind }: PeerMessage): Topic | null {
+/** Returns null for messages that the playground does not show. */
+function categoryOf({ kind }: PeerMessage): MessageCategory | null {
   switch (kind) {
     case "appendRequest":
     case "installSnapshot":
@@ -203,7 +214,7 @@ function topicOf({ kind }: PeerMessage): Topic | null {
     case "voteReply":
       return "election";
     case "handover":
-      return "order";
+      return "handover";
     case "joinRequest":
     case "joinElsewhere":
     case "joinAccepted":

@@ -1,4 +1,4 @@
-/** Plays a run of the simulation to its end, and packs what happened for a page. */
+/** Runs a simulation to its end, and packs the recording for embedding in a page. */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { outsideMicrotasks } from "../test/simulation/microtasks.ts";
@@ -6,33 +6,33 @@ import { play } from "../test/simulation/simulate.ts";
 import type { Swarm } from "../test/simulation/swarm.ts";
 import { Violation } from "../test/simulation/violation.ts";
 import { World } from "../test/simulation/world.ts";
-import { nothingOf } from "./recorded.ts";
+import { emptyRecording } from "./recorded.ts";
 import { Recording } from "./recording.ts";
-import type { Run } from "./run.ts";
+import type { FinishedRun } from "./run.ts";
 
 /**
- * The page gets what happened, not the seed: the dice of the simulation use logarithms, which browsers compute a little
- * differently.
+ * The page receives the recording instead of the seed, because the simulator's random distributions use logarithms,
+ * whose results differ slightly between browsers.
  */
-export function replay(seed: number, swarm: Swarm): Promise<Run> {
+export function replay(seed: number, swarm: Swarm): Promise<FinishedRun> {
   return outsideMicrotasks(() => {
-    const recording = new Recording(nothingOf(swarm.nodes.length));
+    const recording = new Recording(emptyRecording(swarm.nodes.length));
     const world = new World(seed, () => swarm, recording);
     recording.watch(world);
-    let ending: string | null = null;
+    let violation: string | null = null;
     try {
       play(world);
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
-      ending = error.message;
+      violation = error.message;
     }
     const { nowMs } = world.agenda;
-    return { seed, ending, nowMs, leaseMs: swarm.unitMs, recorded: recording.recorded };
+    return { seed, violation, nowMs, leaseMs: swarm.unitMs, recorded: recording.recorded };
   });
 }
 
-export async function pack(run: Run): Promise<string> {
-  const short = (_key: string, value: unknown): unknown =>
+export async function pack(run: FinishedRun): Promise<string> {
+  const round = (_key: string, value: unknown): unknown =>
     typeof value === "number" ? Math.round(value * 100) / 100 : value;
-  return (await promisify(gzip)(JSON.stringify(run, short))).toString("base64");
+  return (await promisify(gzip)(JSON.stringify(run, round))).toString("base64");
 }

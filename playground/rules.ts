@@ -1,9 +1,9 @@
-/** The rules of the protocol, as the documentation has them. The build reads them from there. */
+/** The protocol rules that captions refer to. The build extracts their text from the documentation. */
 
 export interface Rule {
   readonly title: string;
   readonly text: string;
-  /** Its place in the documentation, from `docs` on. */
+  /** The page that states the rule, relative to `docs`. */
   readonly page: string;
 }
 

@@ -1,19 +1,19 @@
-/** A run of the simulation that is over, as a page gets it. */
+/** A finished simulation run, as it is embedded in a page. */
 import type { Recorded } from "./recorded.ts";
 
-export interface Run {
+export interface FinishedRun {
   readonly seed: number;
-  /** The promise that was broken, or null. */
-  readonly ending: string | null;
+  /** The message of the invariant violation that ended the run, if any. */
+  readonly violation: string | null;
   readonly nowMs: number;
   /** The longest lease duration. */
   readonly leaseMs: number;
   readonly recorded: Recorded;
 }
 
-/** @param packed as replay.ts has packed it */
-export function unpack(packed: string): PromiseLike<Run> {
+/** Reverses `pack` in replay.ts. */
+export function unpack(packed: string): PromiseLike<FinishedRun> {
   const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
   const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
-  return new Response(unpacked).json() as Promise<Run>;
+  return new Response(unpacked).json() as Promise<FinishedRun>;
 }

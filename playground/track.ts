@@ -1,4 +1,4 @@
-/** Values over time: what was true from which moment on. */
+/** A time series in which each value applies from its timestamp until the next entry. */
 
 export interface Entry<T> {
   readonly atMs: number;
@@ -12,7 +12,7 @@ export class Track<T extends object> {
     this.entries = [...entries];
   }
 
-  /** False when nothing has changed. */
+  /** Records a value, and returns false if it equals the current one. */
   put(atMs: number, value: T): boolean {
     const last = this.entries.at(-1);
     if (last !== undefined && isSame(last.value, value)) return false;
@@ -25,7 +25,7 @@ export class Track<T extends object> {
     return this.entries[firstAfter(this.entries, atMs) - 1]?.value ?? null;
   }
 
-  /** What was true at any time between two moments, each with its end; oldest first. */
+  /** Yields the values that applied between two instants, oldest first, each with its interval. */
   *between(fromMs: number, toMs: number): Generator<{ fromMs: number; toMs: number; value: T }> {
     for (let next = Math.max(1, firstAfter(this.entries, fromMs)); next <= this.entries.length; next += 1) {
       const entry = this.entries[next - 1];
@@ -35,7 +35,7 @@ export class Track<T extends object> {
   }
 }
 
-/** The position of the first entry that is later than `atMs`; entries are in order of time. */
+/** Binary search for the index of the first entry after `atMs`. The entries must be sorted by time. */
 export function firstAfter(entries: readonly { readonly atMs: number }[], atMs: number): number {
   let [low, high] = [0, entries.length];
   while (low < high) {

@@ -1,8 +1,9 @@
 /**
- * The first step of `npm run demo`, `npm test`, `npm run bench` and `npm run build` in a fresh clone.
+ * The entry point of the npm scripts, which makes them work in a fresh clone.
  *
- * Runs on Node 20 and later with nothing installed: installs the locked packages when they are missing or older than
- * package-lock.json, then hands over to the task's script under the Node of the lock file, which reads TypeScript.
+ * This file runs on Node 20 or later without any dependencies. It installs the locked packages if they are missing or
+ * older than package-lock.json, and then runs the task with the Node version from the lock file, which can execute
+ * TypeScript.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -16,10 +17,10 @@ const BIN = join(ROOT, "node_modules", ".bin");
 const NODE = join(BIN, "node");
 const LOCK = join(ROOT, "package-lock.json");
 const STAMP = join(ROOT, "node_modules", ".tenure-stamp");
-/** Written by npm at the end of every install: someone has run `npm install` by hand. */
-const NPM_NOTE = join(ROOT, "node_modules", ".package-lock.json");
+/** npm writes this file after every install, including a manual `npm install`. */
+const NPM_HIDDEN_LOCK = join(ROOT, "node_modules", ".package-lock.json");
 
-/** What each task runs, in order. `build --if-stale` says nothing unless it fails. */
+/** The scripts that each task runs, in order. `build --if-stale` prints nothing unless it fails. */
 const TASKS = {
   build: [["scripts/build.ts"]],
   test: [["scripts/test/main.ts"]],
@@ -30,8 +31,8 @@ const TASKS = {
   tools: [["scripts/tools.ts"]],
 };
 
-/** What `npm run verify -- <word>` runs: searches for faults, as long as you like (docs/internals/verification.md). */
-const SEARCHES = {
+/** The long-running checks of `npm run verify -- NAME` (see docs/internals/verification.md). */
+const VERIFY_TASKS = {
   simulate: [["test/simulation/main.ts"]],
   chaos: [["test/chaos/main.ts"]],
   fuzz: [["test/fuzz/main.ts"]],
@@ -41,13 +42,13 @@ const SEARCHES = {
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/** `PATH` with the project's own tools first; or, to install them, without those that are about to be replaced. */
+/** Returns `PATH` with the project's tools first, or without them while an install is about to replace them. */
 function searchPath(ownTools) {
   const others = (process.env.PATH ?? "").split(delimiter).filter((entry) => entry !== BIN);
   return (ownTools ? [BIN, ...others] : others).join(delimiter);
 }
 
-/** Runs a program in the project; resolves to its exit status, 128 + n after signal n. */
+/** Runs a program in the project root. Resolves to its exit status, or to 128 + n if signal n killed it. */
 function run(program, args, ownTools) {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
@@ -55,9 +56,9 @@ function run(program, args, ownTools) {
       stdio: "inherit",
       env: { ...process.env, PATH: searchPath(ownTools) },
     });
-    // A supervisor signals this process alone; a terminal signals the child as well, which must hear of it only once.
-    const own = process.stdin.isTTY ? ["SIGINT", "SIGHUP"] : [];
-    const forwards = SIGNALS.map((signal) => [signal, () => own.includes(signal) || child.kill(signal)]);
+    // A supervisor signals only this process, but a terminal also signals the child, which must not get it twice.
+    const fromTerminal = process.stdin.isTTY ? ["SIGINT", "SIGHUP"] : [];
+    const forwards = SIGNALS.map((signal) => [signal, () => fromTerminal.includes(signal) || child.kill(signal)]);
     for (const [signal, forward] of forwards) process.on(signal, forward);
     const done = () => {
       for (const [signal, forward] of forwards) process.off(signal, forward);
@@ -77,23 +78,23 @@ function lockHash() {
   return createHash("sha256").update(readFileSync(LOCK)).digest("hex");
 }
 
-/** Whether the packages are those of the lock file: by the hash noted after an install, or by npm's own later note. */
+/** Whether the installed packages match the lock file, judging by the stored hash or by npm's own newer record. */
 function installed(hash) {
   if (!existsSync(NODE)) return false;
   if (existsSync(STAMP) && readFileSync(STAMP, "utf8") === hash) return true;
-  return existsSync(NPM_NOTE) && statSync(NPM_NOTE).mtimeMs >= statSync(LOCK).mtimeMs;
+  return existsSync(NPM_HIDDEN_LOCK) && statSync(NPM_HIDDEN_LOCK).mtimeMs >= statSync(LOCK).mtimeMs;
 }
 
 async function install(hash) {
   console.error("installing dependencies (npm ci) …");
   const options = ["ci", "--no-audit", "--no-fund", "--loglevel=error"];
-  // The npm that runs this script, under the Node that runs it: both stay while node_modules is replaced.
+  // Use the npm and Node that started this script, because they remain available while node_modules is replaced.
   const npm = process.env.npm_execpath;
   const node = process.env.npm_node_execpath ?? process.execPath;
   const status = npm === undefined ? await run("npm", options, false) : await run(node, [npm, ...options], false);
   if (status !== 0) return status;
   if (!existsSync(NODE)) {
-    console.error("npm ci has installed no Node: are install scripts off? See `npm config get ignore-scripts`.");
+    console.error("npm ci did not install Node. Enable install scripts; see `npm config get ignore-scripts`.");
     return 1;
   }
   writeFileSync(STAMP, hash);
@@ -101,7 +102,7 @@ async function install(hash) {
 }
 
 async function main(task = "", ...args) {
-  if (task === "verify") return runTask(SEARCHES, "npm run verify --", args);
+  if (task === "verify") return runTask(VERIFY_TASKS, "npm run verify --", args);
   return runTask({ ...TASKS, verify: [] }, "node scripts/bootstrap.mjs", [task, ...args]);
 }
 

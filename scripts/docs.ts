@@ -1,21 +1,21 @@
-/** `npm run docs`: writes the reference pages that follow from the code, so that they say what the program does. */
+/** `npm run docs`: regenerates the reference pages that are derived from the source code. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { renderChart } from "./docs/chart.ts";
 import { CONFIGURATION_PAGE, renderConfiguration } from "./docs/configuration.ts";
-import { UPGRADE_PAGE, withEarlier } from "./docs/deprecations.ts";
+import { UPGRADE_PAGE, withDeprecations } from "./docs/deprecations.ts";
 import { ERRORS_PAGE, renderErrors } from "./docs/errors.ts";
 import { METRICS_PAGE, renderMetrics } from "./docs/metrics.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
 
-/** Every generated file, by its path in the project, with its text. */
+/** Returns the contents of every generated file, keyed by its path in the repository. */
 export function renderAll(): ReadonlyMap<string, string> {
   const pages = [
     [CONFIGURATION_PAGE, renderConfiguration()],
     [ERRORS_PAGE, renderErrors()],
     [METRICS_PAGE, renderMetrics()],
-    [UPGRADE_PAGE, withEarlier(readFileSync(UPGRADE_PAGE, "utf8"))],
+    [UPGRADE_PAGE, withDeprecations(readFileSync(UPGRADE_PAGE, "utf8"))],
     ...renderChart(),
   ] as const;
   return new Map(pages.map(([path, text]) => [relative(ROOT, path), text]));

@@ -1,8 +1,9 @@
 /**
- * Tags the Go modules of this version for `go get`: `node scripts/go-tags.ts github.com/OWNER/tenure`, in a clone.
+ * Tags the Go modules of this version for `go get`. Run it in a clone:
+ * `node scripts/go-tags.ts github.com/OWNER/tenure`
  *
- * Go looks for a module where its name says. So the tags are on a commit of their own, in which the modules have the
- * name of the repository. `git push` publishes them.
+ * Go requires a module's path to match its repository, so the tags point to a separate commit that rewrites the module
+ * paths. Publish the tags with `git push`.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,7 +17,7 @@ function git(directory: string, ...args: readonly string[]): string {
   return execFileSync("git", args, { cwd: directory, encoding: "utf8" }).trim();
 }
 
-/** Returns the tags. */
+/** Creates the commit and the tags, and returns the tag names. */
 export function tagModules(clone: string, name: string): readonly string[] {
   const { version } = JSON.parse(readFileSync(join(clone, "package.json"), "utf8")) as { readonly version: string };
   const tags = MODULES.map((module) => `${module}/v${version}`);
@@ -26,10 +27,10 @@ export function tagModules(clone: string, name: string): readonly string[] {
     for (const path of git(copy, "grep", "--name-only", "--fixed-strings", NAME, "--", "*.go", "*.mod").split("\n")) {
       writeFileSync(join(copy, path), readFileSync(join(copy, path), "utf8").replaceAll(NAME, name));
     }
-    // By who made the version, because a build machine is nobody to git.
+    // Reuse the author of the release commit, because a CI machine has no Git identity.
     const [author = "", email = ""] = git(copy, "log", "-1", "--format=%an%n%ae").split("\n");
     const identity = ["-c", `user.name=${author}`, "-c", `user.email=${email}`];
-    git(copy, ...identity, "commit", "--quiet", "--all", "--message", `release: the Go modules are at ${name}`);
+    git(copy, ...identity, "commit", "--quiet", "--all", "--message", `release: set the Go module paths to ${name}`);
     for (const tag of tags) git(copy, "tag", tag);
   } finally {
     git(clone, "worktree", "remove", "--force", copy);
@@ -41,7 +42,7 @@ export function tagModules(clone: string, name: string): readonly string[] {
 if (import.meta.main) {
   const name = process.argv[2];
   if (name === undefined) {
-    console.error("the name of the repository is missing, such as github.com/OWNER/tenure");
+    console.error("missing argument: expected the repository, such as github.com/OWNER/tenure");
     process.exitCode = 1;
   } else for (const tag of tagModules(process.cwd(), name)) console.log(tag);
 }

@@ -1,6 +1,6 @@
 /**
- * Which packages are inside a bundle: their licences as one text, dist/LICENSES.txt, and a bill of materials for
- * scanners, dist/sbom.cdx.json. Packages that only build or test are in neither.
+ * Lists the packages in a bundle, to produce dist/LICENSES.txt and the software bill of materials dist/sbom.cdx.json.
+ * Packages that are used only for building or testing appear in neither file.
  */
 import type { Metafile } from "esbuild";
 import { readdirSync } from "node:fs";
@@ -18,7 +18,7 @@ interface Package {
   readonly license: string;
 }
 
-/** The packages that gave at least one byte. */
+/** Returns the packages that contribute at least one byte to the bundle. */
 export async function packagesIn(metafile: Metafile, root: string): Promise<readonly Package[]> {
   const found = new Set<string>();
   for (const output of Object.values(metafile.outputs)) {
@@ -54,7 +54,7 @@ export async function licensesOf(packages: readonly Package[], root: string): Pr
   return [head, ...sections].join(`\n${RULER}\n`);
 }
 
-/** CycloneDX, as JSON. */
+/** Returns the bill of materials as CycloneDX JSON. */
 export function materialsOf(packages: readonly Package[], version: string): string {
   const component = (type: string, one: Omit<Package, "directory">): object => {
     const purl = `pkg:npm/${one.name.replace("@", "%40")}@${one.version}`;

@@ -1,9 +1,9 @@
 /**
- * Builds the clients for PyPI, npm and Maven Central into dist/packages:
- * `node scripts/packages.ts https://github.com/OWNER/tenure`.
+ * Builds the client packages for PyPI, npm and Maven Central into dist/packages:
+ * `node scripts/packages.ts https://github.com/OWNER/tenure`
  *
- * Their pages lie outside of the repository, so links there lead to this version at that address. Without an address,
- * they are plain text.
+ * Registries display each README outside the repository, so relative links are rewritten to this version at the given
+ * URL. Without a URL, they become plain text.
  */
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ const ROOT = dirname(import.meta.dirname);
 const PACKAGES = join(ROOT, "dist", "packages");
 const LINK = /\[(?<text>[^\]]+)\]\((?<target>(?!https?:|#)[^)\s]+)\)/gu;
 
-/** A page in this folder of the repository, for readers elsewhere. */
+/** Rewrites the relative links of a page in `folder`, so that the page can be published outside the repository. */
 export function linkedFrom(folder: string, page: string, version: string, repository: string | null): string {
   return page.replaceAll(LINK, (_, text: string, target: string) => {
     if (repository === null) return text;
@@ -31,10 +31,10 @@ function run(cwd: string, program: string, ...args: readonly string[]): void {
   if (status !== 0) throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
 }
 
-/** A copy to build from, with links that work. */
+/** Copies a client's sources to a build directory, and rewrites the links in its README. */
 function copyOf(client: string, version: string, repository: string | null): string {
   const folder = `clients/${client}`;
-  // Below the root, where the compiler finds what it needs.
+  // The copy stays inside the repository, so that the compiler finds node_modules.
   const copy = join(PACKAGES, "sources", folder);
   const isSource = (path: string): boolean =>
     !/\/(?:node_modules|dist|build|target|__pycache__|[^/]+\.egg-info)$/u.test(path);
@@ -69,7 +69,7 @@ function packTypeScript(copy: string, repository: string | null): void {
   run(copy, "npm", "pack", "--pack-destination", PACKAGES);
 }
 
-/** With the sources, the documentation and the metadata that Maven Central wants. */
+/** Builds the Java bundle, including the sources, Javadoc and metadata that Maven Central requires. */
 function packJava(copy: string, version: string, repository: string | null): void {
   const poms = ["pom.xml", "client/pom.xml", "shedlock/pom.xml"].map((name) => join(copy, name));
   const [, home = "", owner = ""] = /^(https:\/\/github\.com\/([^/]+))\//u.exec(repository ?? "") ?? [];
@@ -89,7 +89,7 @@ function packJava(copy: string, version: string, repository: string | null): voi
   const target = `-DaltDeploymentRepository=release::file://${layout}`;
   run(copy, "mvn", "-B", "-q", "-ntp", target, "package", ...goals.map((goal) => `${plugin}-${goal}`));
   for (const file of readdirSync(layout, { recursive: true, encoding: "utf8" })) {
-    if (file.includes("maven-metadata.xml")) rmSync(join(layout, file)); // a repository has its own
+    if (file.includes("maven-metadata.xml")) rmSync(join(layout, file)); // the target repository generates its own
   }
   run(
     copy,
@@ -104,7 +104,7 @@ function packJava(copy: string, version: string, repository: string | null): voi
   );
 }
 
-/** Returns the names of the packages. */
+/** Builds all packages and returns their paths. */
 export function buildPackages(repository: string | null): readonly string[] {
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { readonly version: string };
   rmSync(PACKAGES, { recursive: true, force: true });

@@ -1,4 +1,7 @@
-/** Puts a page for browsers together: one HTML file with its style and its script, which may load nothing else. */
+/**
+ * Builds a self-contained HTML page with inline CSS and JavaScript, and a Content Security Policy that allows no
+ * others.
+ */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -8,7 +11,7 @@ export const BROWSERS = "es2022";
 
 const ROOT = dirname(import.meta.dirname);
 
-/** Puts `html`, `css` and the code together; `html` has an empty place for each. */
+/** Inlines the stylesheet at `css` and the script `code` into the placeholders of the template at `html`. */
 export async function assemble(html: string, css: string, code: string): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(ROOT, css)],
@@ -35,7 +38,7 @@ export async function assemble(html: string, css: string, code: string): Promise
     .replace(/(?<=<script>)[^]*?(?=<\/script>)/u, () => code);
 }
 
-/** A page whose program is the file `code`. */
+/** Bundles the entry point at the path `code`, and assembles the page around it. */
 export async function buildPage(html: string, css: string, code: string): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(ROOT, code)],

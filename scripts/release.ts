@@ -1,8 +1,8 @@
 /**
- * Keeps what a version promises, for the tests of all later ones: `node scripts/release.ts --write` writes
- * test/compat/released/<version>, once nothing of that version will change any more.
+ * Records a release for the compatibility tests of later versions. Once a version is final, `node scripts/release.ts
+ * --write` writes test/compat/released/<version>.
  *
- * What stands there never changes: each folder has a checksum in test/compat/released/checksums.json.
+ * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -20,7 +20,7 @@ export const RELEASED = join(ROOT, "test/compat/released");
 const CHECKSUMS = join(RELEASED, "checksums.json");
 const MAIN = join(ROOT, "dist/main.js");
 
-/** By version. */
+/** Returns the recorded checksums, keyed by version. */
 export function checksums(): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(JSON.parse(readFileSync(CHECKSUMS, "utf8")) as object).map(([version, sum]) => [
@@ -30,7 +30,7 @@ export function checksums(): Readonly<Record<string, string>> {
   );
 }
 
-/** Of the names and bytes of all files below it. */
+/** Hashes the paths and contents of all files under a directory. */
 export function checksumOf(folder: string): string {
   const hash = createHash("sha256");
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
@@ -48,7 +48,7 @@ async function writeRelease(folder: string): Promise<void> {
   const facts = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
   writeFileSync(join(folder, "surface.json"), `${JSON.stringify(Object.fromEntries(facts), null, 2)}\n`);
   await copyFile(join(ROOT, "test/compat/golden/wire.json"), join(folder, "frames.json"));
-  await copyDirectory(join(folder, "directory"));
+  await recordDataDirectory(join(folder, "directory"));
   const { status, stderr } = spawnSync("tar", [
     "-czf",
     join(folder, "chart.tar.gz"),
@@ -59,12 +59,12 @@ async function writeRelease(folder: string): Promise<void> {
   if (status !== 0) throw new Error(`tar: ${String(stderr)}`);
 }
 
-/** Copies what a member of a group leaves behind that has seen three tenures. */
-async function copyDirectory(into: string): Promise<void> {
+/** Runs a group through three tenures, and copies the data directory of one member. */
+async function recordDataDirectory(into: string): Promise<void> {
   const group = await LocalGroup.start({ size: 3 });
   try {
     let holder = await group.whole();
-    for (let turn = 0; turn < 2; turn += 1) {
+    for (let round = 0; round < 2; round += 1) {
       await holder.ask("POST", "/resign");
       holder = await group.agreed(holder.name);
     }
@@ -79,12 +79,12 @@ if (import.meta.main) {
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { readonly version: string };
   const folder = join(RELEASED, version);
   if (!process.argv.includes("--write")) {
-    console.log(`--write makes ${folder}`);
+    console.log(`run with --write to create ${folder}`);
   } else if (existsSync(folder)) {
-    console.error(`${folder} is there already, and what was released does not change`);
+    console.error(`${folder} already exists, and a recorded release must not change; increase the version`);
     process.exitCode = 1;
   } else {
-    // Whole or not at all.
+    // Write to a temporary directory and rename it, so that a failure leaves no partial release.
     const unfinished = mkdtempSync(join(RELEASED, "unfinished-"));
     process.once("exit", () => rmSync(unfinished, { recursive: true, force: true }));
     await writeRelease(unfinished);

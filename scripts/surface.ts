@@ -1,16 +1,18 @@
 /**
- * The public surface of a version as a list of facts, read from what its tests hold against its code: reference pages,
- * openapi.yaml, the chart and its rules, the Dockerfile, the clients. `node scripts/release.ts --write` keeps the facts
- * of each release, and test/compat/released holds today's version against them.
+ * Extracts the public interface of a version as a list of facts. The sources are the reference pages, openapi.yaml, the
+ * chart and its alerting rules, the Dockerfile and the clients, all of which other tests compare with the code.
+ *
+ * scripts/release.ts records the facts of each release, and test/compat/released checks the current version against
+ * them. The wording of each subject is therefore a stored format and must not change.
  */
 import { parse } from "yaml";
 import { httpFacts } from "./surface-http.ts";
 import { at, entriesOf, type Fact, fact, textOf } from "./surface-parts.ts";
 
-/** Path → text, of all files of the project. */
+/** The contents of all files in the repository, keyed by path. */
 type Tree = ReadonlyMap<string, string>;
 
-/** What is promised → its value, or nothing where it only has to be there. */
+/** Maps each subject to its value, which is empty if the subject only has to exist. */
 export type Surface = ReadonlyMap<string, string>;
 
 export function surfaceOf(tree: Tree): Surface {
@@ -22,7 +24,7 @@ export function surfaceOf(tree: Tree): Surface {
   const templates = [...tree].filter(([path]) => path.startsWith("charts/tenure/templates/")).map(([, text]) => text);
   const named = (kind: string, names: readonly string[]): readonly Fact[] =>
     names.map((name) => fact(`${kind} ${name}`));
-  // What is built on the way to it is nobody's.
+  // Only the final stage is public. Build stages may change freely.
   const image =
     read("Dockerfile")
       .split(/^FROM /mu)
@@ -56,7 +58,7 @@ function namesOf(text: string, pattern: RegExp): readonly string[] {
   return [...text.matchAll(pattern)].map(([, name = ""]) => name);
 }
 
-/** The rows of a page's tables that begin with a code span, as plain text. */
+/** Returns the table rows that start with a code span, as plain text. */
 function tableRows(page: string): readonly (readonly string[])[] {
   return namesOf(page, /^\| (`.*) \|$/gmu).map((row) =>
     row.split(" | ").map((cell) => cell.replaceAll(/[`\\]/gu, "").trim()),
@@ -69,7 +71,7 @@ function settingFacts(page: string): readonly Fact[] {
     .flatMap(([name = "", ...cells]) => {
       const flag = cells[0]?.startsWith("--") === true ? cells.shift() : undefined;
       const [fallback = "", allowed = ""] = cells;
-      // Others are told in words, which may change.
+      // Only a literal default is recorded, because a default that is described in prose may be reworded.
       const isLiteral = page.includes(`| \`${name}\`${flag === undefined ? "" : ` | \`${flag}\``} | \`${fallback}\` |`);
       return [
         fact(`setting ${name}`),
@@ -80,20 +82,18 @@ function settingFacts(page: string): readonly Fact[] {
     });
 }
 
-/** Values at the bounds of what a page says is allowed, and its examples. */
+/** Derives sample values from a description of allowed values: its bounds, choices and examples. */
 export function samplesOf(allowed: string): readonly string[] {
-  const [, least, most] = /from (\w+) to (\w+)/u.exec(allowed) ?? [];
+  const [, min, max] = /from (\w+) to (\w+)/u.exec(allowed) ?? [];
   const [, above, below] = /above ([\d.]+) and below ([\d.]+)/u.exec(allowed) ?? [];
   const [, example] = /such as (\S+?)(?:,|$| for )/u.exec(allowed) ?? [];
   const [, others, last] = /^((?:[a-z]+, )*[a-z]+) or ([a-z]+)(?:;|$)/u.exec(allowed) ?? [];
   const inner = above === undefined || below === undefined ? [] : [Number(above) + 0.001, Number(below) - 0.001];
   const words = others === undefined || last === undefined ? [] : [...others.split(", "), last];
-  return [least, most, example, ...inner.map((value) => value.toFixed(3)), ...words].filter(
-    (text) => text !== undefined,
-  );
+  return [min, max, example, ...inner.map((value) => value.toFixed(3)), ...words].filter((text) => text !== undefined);
 }
 
-/** Commands, and the flags and exit statuses in the part of the page that is about them. */
+/** Extracts each command, with the flags and exit statuses from its section of the page. */
 function commandFacts(page: string): readonly Fact[] {
   const commands = new Set(namesOf(page, /^\| \[?`(?!kubectl )([a-z][a-z-]*)/gmu));
   const [general = "", ...parts] = page.split(/^## /mu);
@@ -101,7 +101,7 @@ function commandFacts(page: string): readonly Fact[] {
     text.startsWith(`${name}\n`) || text.startsWith("For all commands\n");
   return [...commands].flatMap((name) => {
     const row = general.split("\n").find((line) => line.startsWith(`| \`${name}\``)) ?? "";
-    // What the page says of all commands holds for `status` at least.
+    // The general section of the page applies at least to `status`.
     const text = [name === "status" ? general : row, ...parts.filter((part) => isAbout(name, part))].join("\n");
     const flags = new Set(namesOf(text, /`(--[a-z-]+)[ `]/gu));
     const statuses = namesOf(text, /^\| (\d) \|/gmu);
@@ -115,7 +115,7 @@ function commandFacts(page: string): readonly Fact[] {
 
 const BOUNDS: ReadonlySet<string> = new Set(["type", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"]);
 
-/** The values of the chart: their types, bounds and defaults. */
+/** Extracts the types, bounds and defaults of the chart's values. */
 function chartFacts(schema: unknown, values: unknown, path: readonly string[]): readonly Fact[] {
   return entriesOf(at(schema, "properties")).flatMap(([name, child]) => {
     const here = [...path, name];
@@ -133,7 +133,7 @@ function chartFacts(schema: unknown, values: unknown, path: readonly string[]): 
   });
 }
 
-/** What a program can import. */
+/** Extracts the exported names of each client library. */
 function clientFacts(tree: Tree): readonly Fact[] {
   const facts: Fact[] = [];
   const add = (client: string, names: readonly string[]): void =>
@@ -160,21 +160,23 @@ function clientFacts(tree: Tree): readonly Fact[] {
   return facts;
 }
 
-/** The facts that do not hold today. Bounds may become wider, or go. */
-export function brokenFacts(released: Surface, today: Surface): readonly string[] {
+/** Returns the released facts that no longer hold. Bounds may be widened or removed. */
+export function brokenFacts(released: Surface, current: Surface): readonly string[] {
   return [...released].flatMap(([subject, value]) => {
-    const now = today.get(subject);
-    if (now !== undefined) return isKept(subject, value, now) ? [] : [`${subject}: ${value}, now ${now}`];
+    const now = current.get(subject);
+    if (now !== undefined) return isCompatible(subject, value, now) ? [] : [`${subject}: ${value}, now ${now}`];
     const [bounded = "", what] = subject.split(BOUND);
-    const isBound = what !== undefined && today.has(bounded);
-    return isBound && ![...today.keys()].some((other) => other.startsWith(bounded + what)) ? [] : [`${subject}: gone`];
+    const isBound = what !== undefined && current.has(bounded);
+    return isBound && ![...current.keys()].some((other) => other.startsWith(bounded + what))
+      ? []
+      : [`${subject}: gone`];
   });
 }
 
-/** What limits the value of a chart: without any of a kind, all are taken. */
+/** Matches the constraints on a chart value. Removing all constraints of one kind allows every value. */
 const BOUND = /( takes | minimum| maximum| exclusiveM)/u;
 
-function isKept(subject: string, value: string, now: string): boolean {
+function isCompatible(subject: string, value: string, now: string): boolean {
   if (subject.endsWith("inimum")) return Number(now) <= Number(value);
   if (subject.endsWith("aximum")) return Number(now) >= Number(value);
   if (subject.endsWith(" type")) return value.split("|").every((type) => now.split("|").includes(type));

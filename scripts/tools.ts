@@ -1,13 +1,15 @@
 /**
- * Installs the programs that check the chart and the manifests. `npm run tools` installs the common ones, `npm run
- * tools
- * -- <name> …` the named ones, and `npm run tools -- --all` also the optional ones (Helm 3, kube-apiserver and etcd).
+ * Installs the tools that check the chart and the manifests.
  *
- * Each is a Go program at a fixed version in .cache/tools, so that every machine checks with the same one. Where there
- * is `micromamba`, most come from conda-forge in seconds; else, `go install` builds them in minutes. The schemas of
- * Kubernetes' and other people's objects come as files of Go modules.
+ * - `npm run tools` installs the common tools.
+ * - `npm run tools -- NAME...` installs the named tools.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, kube-apiserver and etcd.
  *
- * Nothing outside .cache is changed, and what is there already is not installed again.
+ * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
+ * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
+ * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules.
+ *
+ * Nothing outside .cache is modified, and tools that are already present are not reinstalled.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -18,27 +20,27 @@ const ROOT = join(import.meta.dirname, "..");
 export const TOOLS = join(ROOT, ".cache", "tools");
 
 interface Tool {
-  /** The package of the program. */
+  /** The import path of the Go program. */
   readonly path: string;
   readonly version: string;
   /**
-   * Its module, where `go install` refuses the program because that module replaces others: it is then built from a
-   * module of our own that requires it.
+   * The program's module, if it has `replace` directives, which `go install` rejects. Such a program is built from a
+   * wrapper module instead.
    */
   readonly module?: string;
   readonly ldflags?: string;
-  /** Its package on conda-forge, which has the same version. */
+  /** The conda-forge package that provides the same version. */
   readonly conda?: string;
-  /** The version to take from conda-forge instead, where that one is too old to be built with `go install`. */
+  /** A different version to install from conda-forge, for when its version is too old to build from source. */
   readonly condaVersion?: string;
-  /** Only when it is asked for by name. */
+  /** Installed only if it is requested by name or with `--all`. */
   readonly slow?: true;
 }
 
 export const API_SERVER_VERSION = "1.34.3";
 const VERSION_PACKAGE = "k8s.io/component-base/version";
 
-/** Why these versions: the newest that conda-forge has, or that the Go in use builds. */
+/** Each version is the newest that conda-forge provides or that the current Go toolchain can build. */
 const TABLE = {
   helm: { path: "helm.sh/helm/v4/cmd/helm", version: "v4.2.0", conda: "kubernetes-helm" },
   helm3: { path: "helm.sh/helm/v3/cmd/helm", version: "v3.19.0", conda: "kubernetes-helm", slow: true },
@@ -58,7 +60,7 @@ const TABLE = {
     version: `v${API_SERVER_VERSION}`,
     module: "k8s.io/kubernetes",
     conda: "kubernetes-server",
-    // Without, it says that it is version 0.0.0, and Helm refuses it.
+    // Without this flag, the server reports version 0.0.0, which Helm rejects.
     ldflags: `-X ${VERSION_PACKAGE}.gitVersion=v${API_SERVER_VERSION}`,
     slow: true,
   },
@@ -71,12 +73,12 @@ const NAMES = Object.keys(TABLE).filter((name): name is ToolName => name in TABL
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const FETCH_TIMEOUT_MS = 300_000;
 
-/** Where it is, whether or not it is installed. */
+/** The path of a tool, whether or not it is installed. */
 export function pathOf(name: ToolName): string {
   return join(TOOLS, `${name}-${TABLE[name].version}`, name);
 }
 
-/** What a test says when it cannot run; null when everything that it needs is there. */
+/** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
 export function missing(...names: readonly Needed[]): string | null {
   const absent = names.filter((name) => !existsSync(name === "schemas" ? SCHEMAS : pathOf(name)));
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
@@ -85,50 +87,50 @@ export function missing(...names: readonly Needed[]): string | null {
   return absent.length === 0 ? null : `needs ${absent.join(", ")}: ${command}`;
 }
 
-interface Go {
+interface GoResult {
   readonly status: number | null;
-  readonly said: string;
+  readonly stderr: string;
 }
 
-function go(args: readonly string[], cwd: string, env: Readonly<Record<string, string>> = {}): Go {
+function go(args: readonly string[], cwd: string, env: Readonly<Record<string, string>> = {}): GoResult {
   const { status, stderr, error } = spawnSync("go", args, {
-    // For this machine, whatever the user builds for.
+    // Build for the host platform, even if the user's environment is set up for cross-compiling.
     env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false", GOOS: "", GOARCH: "", ...env },
     cwd,
     encoding: "utf8",
     timeout: INSTALL_TIMEOUT_MS,
   });
-  return { status, said: error?.message ?? stderr.trim() };
+  return { status, stderr: error?.message ?? stderr.trim() };
 }
 
-/** The go.mod of a module that requires another one, with that one's own parts at the version that belongs to it. */
-function moduleAround(module: string, version: string, cwd: string): string {
+/** Returns a go.mod that requires `module`, and pins its Kubernetes staging modules to the matching version. */
+function wrapperModule(module: string, version: string, cwd: string): string {
   const source = readFileSync(join(folderOf(`${module}@${version}`, cwd), "go.mod"), "utf8");
   const parts = [...source.matchAll(/^\t(?<part>k8s\.io\/[\w-]+) => \.\/staging\//gmu)].map(
     ({ groups }) => groups?.["part"],
   );
-  const ofParts = version.replace(/^v1\./u, "v0.");
+  const stagingVersion = version.replace(/^v1\./u, "v0.");
   return [
     "module tools.local",
     /^go .*$/mu.exec(source)?.[0] ?? "",
     `require ${module} ${version}`,
-    ...parts.map((part) => `replace ${part} => ${part} ${ofParts}`),
+    ...parts.map((part) => `replace ${part} => ${part} ${stagingVersion}`),
     "",
   ].join("\n");
 }
 
-function build({ path, version, module, ldflags = "" }: Tool, directory: string, out: string): Go {
+function build({ path, version, module, ldflags = "" }: Tool, directory: string, out: string): GoResult {
   const flags = ["-trimpath", `-ldflags=-s -w ${ldflags}`];
   if (module === undefined) return go(["install", ...flags, `${path}@${version}`], directory, { GOBIN: directory });
-  writeFileSync(join(directory, "go.mod"), moduleAround(module, version, directory));
-  // Go leaves out of go.mod what no file imports; a program may be imported only where it is never built.
+  writeFileSync(join(directory, "go.mod"), wrapperModule(module, version, directory));
+  // `go mod tidy` drops unused requirements, and a main package can be imported only by a file that is never built.
   writeFileSync(join(directory, "tools.go"), `//go:build tools\n\npackage tools\n\nimport _ "${path}"\n`);
   const tidy = go(["mod", "tidy", "-e"], directory);
   return tidy.status === 0 ? go(["build", ...flags, "-o", out, path], directory) : tidy;
 }
 
-/** Takes from conda-forge what it has of these. Each gets its own environment, because two are versions of Helm. */
-function fetch(names: readonly ToolName[]): void {
+/** Installs the tools that conda-forge provides. Each gets its own environment, because two are versions of Helm. */
+function installFromConda(names: readonly ToolName[]): void {
   const directory = join(TOOLS, `.conda-${process.pid}`);
   const env = { ...process.env, MAMBA_ROOT_PREFIX: directory };
   for (const name of names) {
@@ -157,15 +159,15 @@ function install(name: ToolName): boolean {
   const directory = join(TOOLS, `.${name}-${process.pid}`);
   mkdirSync(directory, { recursive: true });
   try {
-    // Named like the folder of its source, without the version of its module.
-    const made = join(directory, basename(tool.path.replace(/\/v\d+$/u, "")));
-    const { status, said } = build(tool, directory, made);
+    // Go names the binary after the last element of its import path, ignoring a major version suffix.
+    const binary = join(directory, basename(tool.path.replace(/\/v\d+$/u, "")));
+    const { status, stderr } = build(tool, directory, binary);
     if (status !== 0) {
-      console.error(`${name} ${tool.version} could not be installed: ${said}`);
+      console.error(`${name} ${tool.version} could not be installed: ${stderr}`);
       return false;
     }
     mkdirSync(dirname(path), { recursive: true });
-    renameSync(made, path);
+    renameSync(binary, path);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -176,7 +178,7 @@ function install(name: ToolName): boolean {
 function run(wanted: readonly string[]): void {
   const unknown = wanted.filter((name) => name !== "schemas" && !(name in TABLE));
   if (unknown.length > 0) {
-    console.error(`not known: ${unknown.join(", ")}; allowed: ${[...NAMES, "schemas"].join(", ")}`);
+    console.error(`unknown tool: ${unknown.join(", ")}; expected one of: ${[...NAMES, "schemas"].join(", ")}`);
     process.exitCode = 2;
     return;
   }
@@ -184,14 +186,14 @@ function run(wanted: readonly string[]): void {
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
   const isAbsent = (name: ToolName): boolean =>
     (wanted.length === 0 ? tools[name].slow !== true : wanted.includes(name)) && !existsSync(pathOf(name));
-  fetch(NAMES.filter(isAbsent));
+  installFromConda(NAMES.filter(isAbsent));
   for (const name of NAMES) if (isAbsent(name) && !install(name)) process.exitCode = 1;
   if (wanted.length > 0 && !wanted.includes("schemas")) return;
   try {
     prepareSchemas();
-    console.log(`schemas of Kubernetes ${KUBERNETES_VERSIONS.join(", ")}`);
+    console.log(`schemas for Kubernetes ${KUBERNETES_VERSIONS.join(", ")}`);
   } catch (error) {
-    console.error(`schemas could not be made: ${error instanceof Error ? error.message : String(error)}`);
+    console.error(`could not generate the schemas: ${error instanceof Error ? error.message : String(error)}`);
     process.exitCode = 1;
   }
 }

@@ -1,4 +1,5 @@
-# A tag such as v0.6.0 publishes the image, the chart and the clients. docs/internals/release.md says what comes before.
+# Pushing a tag such as v0.6.0 publishes the image, the chart and the clients. See docs/internals/release.md for the
+# steps before that.
 name: release
 on:
   push:
@@ -15,15 +16,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
-      contents: write # the release
+      contents: write # to create the GitHub release
       packages: write
-      id-token: write # signatures, in the name of this workflow
+      id-token: write # to sign with this workflow's identity
       attestations: write
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
-      - name: Names
+      - name: Determine the version and artifact names
         run: |
           version=${GITHUB_REF_NAME#v}
           test "$version" = "$(jq -r .version package.json)"
@@ -53,7 +54,7 @@ jobs:
       - run: cosign sign --yes --recursive "$IMAGE@$DIGEST"
         env: { DIGEST: "${{ steps.image.outputs.digest }}" }
 
-      - name: Chart
+      - name: Publish the charts
         id: chart
         run: |
           sed -i "s|^  repository: tenure$|  repository: $IMAGE|" charts/tenure/values.yaml
@@ -70,23 +71,23 @@ jobs:
           subject-digest: ${{ steps.chart.outputs.digest }}
           push-to-registry: true
 
-      - name: Clients
+      - name: Build the client packages and tag the Go modules
         run: |
           npm ci
           node scripts/packages.ts "https://github.com/$GITHUB_REPOSITORY"
           node scripts/go-tags.ts "github.com/$GITHUB_REPOSITORY" | xargs git push origin
       - uses: actions/attest-build-provenance@v3
         with: { subject-path: dist/packages/* }
-      # Each of the three needs an account. Without it, the packages are with the release.
-      - name: npm
+      # Each registry needs an account. The packages are attached to the GitHub release in any case.
+      - name: Publish to npm
         if: vars.PUBLISH_NPM == 'true'
         run: npm publish --provenance --access public dist/packages/*.tgz
-      - name: What PyPI takes
+      - name: Select the files for PyPI
         run: mkdir dist/pypi && cp dist/packages/*.whl dist/packages/*.tar.gz dist/pypi
       - uses: pypa/gh-action-pypi-publish@release/v1
         if: vars.PUBLISH_PYPI == 'true'
         with: { packages-dir: dist/pypi }
-      - name: Maven Central, which wants each file signed
+      - name: Sign and publish to Maven Central
         if: vars.PUBLISH_MAVEN == 'true'
         run: |
           gpg --batch --import <<<"$KEY"
@@ -98,7 +99,7 @@ jobs:
             "https://central.sonatype.com/api/v1/publisher/upload?publishingType=AUTOMATIC"
         env: { KEY: "${{ secrets.MAVEN_KEY }}", TOKEN: "${{ secrets.MAVEN_TOKEN }}" }
 
-      - name: Release, with this version's part of the changelog
+      - name: Create the GitHub release from the changelog
         run: |
           awk -v heading="## $VERSION " 'index($0, "## ") == 1 { on = index($0, heading) == 1; next } on' CHANGELOG.md >notes.md
           test -s notes.md

@@ -1,4 +1,4 @@
-# Every change: all tests; and the chart on a cluster.
+# Runs all tests on every change, and tests the chart on a kind cluster.
 name: test
 on:
   push:
@@ -34,7 +34,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The notes of each release of kind name its images: https://github.com/kubernetes-sigs/kind/releases
+        # The release notes of kind list the node images: https://github.com/kubernetes-sigs/kind/releases
         include:
           - kubernetes: v1.29.14
             kind: v0.27.0

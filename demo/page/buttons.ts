@@ -1,10 +1,10 @@
-/** The page of the demo: the status page, with the keys of the terminal as buttons. */
+/** The browser script of the demo: extends the status page with a button for each terminal key. */
 import "../../src/page/status.ts";
 import { byId, createButton, element, setAttributes, setChildren, setText } from "../../src/page/dom.ts";
 import { POD_KEYS } from "../keys.ts";
-import type { DemoState, Press } from "../page-server.ts";
+import type { DemoState, KeyPress } from "../page-server.ts";
 
-const LOOK_EVERY_MS = 300;
+const REFRESH_INTERVAL_MS = 300;
 const SHOWN_LINES = 8;
 
 const pods = element("p", "pods buttons");
@@ -13,21 +13,21 @@ let selected = 0;
 
 function press(key: string): void {
   const pod = pods.children[selected]?.firstElementChild?.textContent ?? "";
-  const body: Press = { pod, key };
+  const body: KeyPress = { pod, key };
   void fetch("press", { method: "POST", body: JSON.stringify(body) });
 }
 
-function choose(position: number): void {
+function select(position: number): void {
   selected = position;
   for (const [other, pod] of [...pods.children].entries())
     setAttributes(pod, { "aria-pressed": String(other === selected) });
 }
 
-async function look(): Promise<void> {
+async function refresh(): Promise<void> {
   const state = (await (await fetch("demo")).json()) as DemoState;
   if (pods.children.length === 0) {
-    pods.append(...state.pods.map(({ name }, position) => createButton(name, "", () => choose(position))));
-    choose(0);
+    pods.append(...state.pods.map(({ name }, position) => createButton(name, "", () => select(position))));
+    select(0);
   }
   for (const [position, pod] of state.pods.entries()) {
     const shown = pods.children[position]?.lastElementChild;
@@ -41,17 +41,17 @@ async function look(): Promise<void> {
   );
 }
 
-async function lookAgain(): Promise<void> {
-  // When the demo has ended, the status page says so.
-  await look().catch(() => undefined);
-  setTimeout(() => void lookAgain(), LOOK_EVERY_MS);
+async function refreshLoop(): Promise<void> {
+  // Errors are ignored because the status page already reports that the demo has exited.
+  await refresh().catch(() => undefined);
+  setTimeout(() => void refreshLoop(), REFRESH_INTERVAL_MS);
 }
 
-const deeds = element("p", "buttons", ...POD_KEYS.map(([key, text]) => createButton(text, key, () => press(key))));
-byId("troubles").after(element("section", "", pods, deeds, lines));
+const actions = element("p", "buttons", ...POD_KEYS.map(([key, text]) => createButton(text, key, () => press(key))));
+byId("troubles").after(element("section", "", pods, actions, lines));
 document.addEventListener("keydown", ({ key, ctrlKey, metaKey, altKey }) => {
   if (ctrlKey || metaKey || altKey) return;
   if (POD_KEYS.some(([each]) => each === key)) press(key);
-  else if (pods.children[Number(key) - 1] !== undefined) choose(Number(key) - 1);
+  else if (pods.children[Number(key) - 1] !== undefined) select(Number(key) - 1);
 });
-void lookAgain();
+void refreshLoop();

@@ -1,4 +1,4 @@
-/** docs/reference/configuration.md: every setting that src/config/variables.ts has. */
+/** Generates docs/reference/configuration.md from the settings in src/config/variables.ts. */
 import { fileURLToPath } from "node:url";
 import { KEYS, VARIABLES, type Key } from "../../src/config/variables.ts";
 
@@ -40,11 +40,11 @@ export function renderConfiguration(): string {
 
 function row(key: Key): string {
   const { name, kind, description, default: fallback } = VARIABLES[key];
-  const usual = fallback.text === undefined ? escaped(fallback.says) : `\`${fallback.text}\``;
-  return `| ${[`\`${name}\``, usual, escaped(kind.allowed), escaped(description)].join(" | ")} |`;
+  const defaultCell = fallback.text === undefined ? escaped(fallback.says) : `\`${fallback.text}\``;
+  return `| ${[`\`${name}\``, defaultCell, escaped(kind.allowed), escaped(description)].join(" | ")} |`;
 }
 
-/** Markdown takes `<name>` for a tag, `*` for emphasis and `|` for the next cell. */
+/** Escapes the characters that Markdown would interpret as a tag, as emphasis or as a cell boundary. */
 function escaped(text: string): string {
   return text.replaceAll(/[<>*|_]/g, (character) => `\\${character}`);
 }

@@ -1,4 +1,4 @@
-/** docs/reference/errors.md: every code that a log line, a metric or an answer can carry, from src/base/errors.ts. */
+/** Generates docs/reference/errors.md from the error codes in src/base/errors.ts. */
 import { fileURLToPath } from "node:url";
 import { ERRORS } from "../../src/base/errors.ts";
 
@@ -6,7 +6,7 @@ export const ERRORS_PAGE = fileURLToPath(new URL("../../docs/reference/errors.md
 
 export function renderErrors(): string {
   const rows = Object.entries(ERRORS);
-  const answers = rows.filter(([, { status }]) => status !== 0);
+  const httpErrors = rows.filter(([, { status }]) => status !== 0);
   const others = rows.filter(([, { status }]) => status === 0);
   return `${[
     "# Error codes",
@@ -20,7 +20,7 @@ export function renderErrors(): string {
     "",
     "| Code | HTTP status | Description |",
     "| --- | --- | --- |",
-    ...answers.map(([code, { status, meaning }]) => `| \`${code}\` | ${status} | ${escaped(meaning)} |`),
+    ...httpErrors.map(([code, { status, meaning }]) => `| \`${code}\` | ${status} | ${escaped(meaning)} |`),
     "",
     "## Errors in logs, metrics and command output",
     "",
@@ -30,7 +30,10 @@ export function renderErrors(): string {
   ].join("\n")}\n`;
 }
 
-/** Markdown takes `<name>` for a tag, `*` and `_` for emphasis and `|` for the next cell; code spans stay. */
+/**
+ * Escapes the characters that Markdown would interpret as a tag, as emphasis or as a cell boundary, except in code
+ * spans.
+ */
 function escaped(text: string): string {
   const parts = text.split("`");
   return parts

@@ -1,4 +1,4 @@
-/** docs/reference/metrics.md: what `/metrics` shows, from the registry of src/ops. */
+/** Generates docs/reference/metrics.md from the metrics registry in src/ops. */
 import { fileURLToPath } from "node:url";
 import { LATENESS_WINDOW_MS, MAX_SLEEP_MS } from "../../src/base/limits.ts";
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
@@ -9,7 +9,7 @@ export const METRICS_PAGE = fileURLToPath(new URL("../../docs/reference/metrics.
 export function renderMetrics(): string {
   const metrics = createMetrics({
     sample: () => {
-      throw new Error("nothing is sampled to describe the metrics");
+      throw new Error("describing the metrics must not sample the node");
     },
     ready: () => false,
     version: "",

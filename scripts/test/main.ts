@@ -1,27 +1,29 @@
 /**
- * `npm test`: types, lint, format, build, then the tests that take 3 minutes together (test/short-run.ts).
- * `npm test -- <part of a path> …`: build, then those tests. `npm test -- --all`: everything, which is what CI runs;
- * the tests of test/cluster on a Kubernetes cluster of their own.
+ * The test runner.
  *
- * The last line of the output is `N passed, N failed` or `N passed, N failed, N skipped` and nothing else, and the exit
- * status is 0 only when nothing failed and at least one test ran. Types, lint and build count as one each. A step that
- * fails does not stop the next one, so that one run shows everything. retry.ts has the retry policy, and
- * skips.ts the skip policy.
+ * - `npm test` runs the type check, linter, format check and build, and then the fast tests (test/short-run.ts).
+ * - `npm test -- FILTER...` builds, and then runs the tests whose path contains a filter.
+ * - `npm test -- --all` runs everything, as CI does, and starts a Kubernetes cluster for test/cluster.
+ *
+ * The last line of output is exactly `N passed, N failed` or `N passed, N failed, N skipped`. The exit status is 0 only
+ * if nothing failed and at least one test ran. Each static check and the build count as one test. A failed step does
+ * not stop later steps, so that one run reports every problem. The retry policy is in retry.ts, and the skip policy is
+ * in skips.ts.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { SHORT_RUN } from "../../test/short-run.ts";
-import { type Ended, run } from "./spawn.ts";
-import { nameOf, secondTries, withoutFailures } from "./retry.ts";
+import { type ExitResult, run } from "./spawn.ts";
+import { nameOf, planRetries, withoutFailures } from "./retry.ts";
 import { countByReason, isAllowedInCi, reasonOf } from "./skips.ts";
 import type { Failure, SkippedTest, TestSummary } from "./reporter.ts";
 
 const ROOT = dirname(dirname(import.meta.dirname));
 const BIN = join(ROOT, "node_modules", ".bin");
 
-/** How many files are named with their times. */
-const SLOWEST = 20;
+/** The number of files in the list of slowest tests. */
+const SLOWEST_FILE_COUNT = 20;
 
 interface Step {
   readonly name: string;
@@ -38,75 +40,78 @@ export interface Outcome {
 }
 
 const TYPES: Step = { name: "types", program: join(BIN, "tsc"), args: ["--noEmit"] };
-/** Code for browsers, which knows no Node. */
+/** Browser code is a separate TypeScript project, without the Node.js types. */
 const PAGE_TYPES: Step = { ...TYPES, name: "pages", args: ["--noEmit", "-p", "playground"] };
 const LINT: Step = { name: "lint", program: join(BIN, "oxlint"), args: ["--type-aware", "--deny-warnings", "."] };
 const SOURCES = "{src,test,bench,demo,playground,scripts,examples,clients}/**/*.{ts,mjs,css}";
 const FORMAT: Step = { name: "format", program: join(BIN, "prettier"), args: ["--check", "--log-level=warn", SOURCES] };
 const BUILD: Step = { name: "build", program: process.execPath, args: [join(ROOT, "scripts", "build.ts")] };
 const STALE_BUILD: Step = { ...BUILD, args: [...BUILD.args, "--if-stale"] };
-/** Runs the rest of its arguments on a new cluster, or without one where none can be had. */
+/** A command prefix that runs its arguments on a new cluster, or without one if the host cannot start it. */
 const ON_CLUSTER = [join(ROOT, "test", "cluster", "machine", "cluster"), "run", "--"];
 
-async function runStep({ name, program, args }: Step, isAlone: boolean): Promise<Outcome> {
-  const { succeeded, seconds } = await run({ name, command: [program, ...args], isAlone });
+async function runStep({ name, program, args }: Step, inheritsOutput: boolean): Promise<Outcome> {
+  const { succeeded, seconds } = await run({ name, command: [program, ...args], inheritsOutput });
   return { name, passed: succeeded ? 1 : 0, failed: succeeded ? 0 : 1, skipped: 0, seconds };
 }
 
 function readSummary(path: string): TestSummary | null {
   try {
-    // Written a moment ago by reporter.ts.
+    // The cast is safe because reporter.ts has just written the file.
     return JSON.parse(readFileSync(path, "utf8")) as TestSummary;
   } catch {
     return null;
   }
 }
 
-interface Judgement {
+interface Evaluation {
   readonly outcome: Outcome;
   readonly skipped: readonly SkippedTest[];
-  /** Failed once, and passed alone. */
-  readonly triedAgain?: readonly Failure[];
+  /** The failures that passed when they were retried. */
+  readonly retried?: readonly Failure[];
   readonly files?: TestSummary["files"];
 }
 
-interface Facts {
+interface RunInfo {
   readonly name: string;
   readonly succeeded: boolean;
-  /** A name pattern was given. */
+  /** Whether the run was filtered by a test name pattern. */
   readonly byName: boolean;
-  /** So many tests must have run, or have said why not. */
-  readonly least: number;
+  /** The minimum number of tests that must have run or been skipped. */
+  readonly minTests: number;
   readonly seconds: number;
 }
 
-/** What a run of vitest comes to. `summary` is null when it ended without one. */
-export function judge(summary: TestSummary | null, { name, succeeded, byName, least, seconds }: Facts): Judgement {
+/** Computes the outcome of a vitest run. `summary` is null if vitest exited without writing one. */
+export function evaluateRun(
+  summary: TestSummary | null,
+  { name, succeeded, byName, minTests, seconds }: RunInfo,
+): Evaluation {
   if (summary === null) return { outcome: { name, passed: 0, failed: 1, skipped: 0, seconds }, skipped: [] };
-  // Tests that a name pattern leaves out count as skipped in vitest; they were not asked for.
+  // Vitest reports tests that a name pattern excludes as skipped. They were not requested, so they are not counted.
   const skipped = summary.skipped.filter(({ reason }) => !byName || reason !== null);
-  const tooFew = summary.passed + summary.failed + skipped.length < least;
-  // Vitest may fail with no failed test, for one because a file pattern matches nothing: still a failure.
+  const tooFew = summary.passed + summary.failed + skipped.length < minTests;
+  // Vitest can fail without a failed test, for example if a file pattern matches nothing. That counts as one failure.
   const failed = summary.failed === 0 && (!succeeded || tooFew) ? 1 : summary.failed;
   return { outcome: { name, passed: summary.passed, failed, skipped: skipped.length, seconds }, skipped };
 }
 
 interface Tests {
   readonly name: string;
-  /** For vitest. */
+  /** The arguments for vitest. */
   readonly args: readonly string[];
   readonly wrapper?: readonly string[];
-  readonly least?: number;
+  readonly minTests?: number;
 }
 
-/** The tests of SHORT_RUN. */
+/** Selects the process tests that SHORT_RUN lists. */
 function shortRun(): Tests {
   const files = new Set(SHORT_RUN.map(([file]) => `test/process/${file}.test.ts`));
   const titles = SHORT_RUN.map(([, title]) => title).join("|");
   return {
     name: "process",
     args: ["--project=process", ...files, `--testNamePattern=${titles}`],
-    least: SHORT_RUN.length,
+    minTests: SHORT_RUN.length,
   };
 }
 
@@ -133,61 +138,60 @@ interface FirstRun extends VitestRun {
   readonly tests: Tests;
 }
 
-async function runLane(lane: readonly Tests[], isAlone: boolean): Promise<readonly FirstRun[]> {
+async function runLane(lane: readonly Tests[], inheritsOutput: boolean): Promise<readonly FirstRun[]> {
   const runs: FirstRun[] = [];
-  for (const tests of lane) runs.push({ tests, ...(await runVitest(tests, tests.args, isAlone)) });
+  for (const tests of lane) runs.push({ tests, ...(await runVitest(tests, tests.args, inheritsOutput)) });
   return runs;
 }
 
-/** Tries again what failed and deserves it. Nothing else may run now. */
-async function finish({ tests, ...first }: FirstRun): Promise<Judgement> {
-  const { name, args, least = 1 } = tests;
-  const triedAgain: Failure[] = [];
+/** Retries the eligible failures and evaluates the result. No other tests may be running at the same time. */
+async function retryAndEvaluate({ tests, ...first }: FirstRun): Promise<Evaluation> {
+  const { name, args, minTests = 1 } = tests;
+  const retried: Failure[] = [];
   const skippedInRetries: SkippedTest[] = [];
   let { seconds } = first;
-  for (const next of first.summary === null ? [] : secondTries(first.summary)) {
-    const again = await runVitest({ ...tests, name: `${name}, once more: ${next.name}` }, next.args);
-    seconds += again.seconds;
-    if (again.succeeded && again.summary !== null && again.summary.passed > 0) {
-      triedAgain.push(...next.failures);
-      skippedInRetries.push(...again.summary.skipped.filter(({ reason }) => reason !== null));
+  for (const next of first.summary === null ? [] : planRetries(first.summary)) {
+    const retry = await runVitest({ ...tests, name: `${name}, retry: ${next.name}` }, next.args);
+    seconds += retry.seconds;
+    if (retry.succeeded && retry.summary !== null && retry.summary.passed > 0) {
+      retried.push(...next.failures);
+      skippedInRetries.push(...retry.summary.skipped.filter(({ reason }) => reason !== null));
     }
   }
-  const rest = first.summary === null ? null : withoutFailures(first.summary, triedAgain);
+  const rest = first.summary === null ? null : withoutFailures(first.summary, retried);
   const summary = rest === null ? null : { ...rest, skipped: [...rest.skipped, ...skippedInRetries] };
-  const succeeded = first.succeeded || (triedAgain.length > 0 && summary?.failed === 0);
+  const succeeded = first.succeeded || (retried.length > 0 && summary?.failed === 0);
   const byName = args.some((argument) => /^(?:-t|--testNamePattern)/u.test(argument));
   return {
-    ...judge(summary, { name, succeeded, byName, least, seconds }),
-    triedAgain,
+    ...evaluateRun(summary, { name, succeeded, byName, minTests, seconds }),
+    retried,
     files: first.summary?.files ?? [],
   };
 }
 
-interface VitestRun extends Ended {
+interface VitestRun extends ExitResult {
   readonly summary: TestSummary | null;
 }
 
 async function runVitest(
   { name, wrapper = [] }: Tests,
   filters: readonly string[],
-  isAlone = true,
+  inheritsOutput = true,
 ): Promise<VitestRun> {
   const directory = mkdtempSync(join(tmpdir(), "tenure-test-"));
   const summaryFile = join(directory, "summary.json");
   const reporters = ["--reporter=default", `--reporter=${join(ROOT, "scripts", "test", "reporter.ts")}`];
   const vitest = [process.execPath, join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run"];
   const command = [...wrapper, ...vitest, ...reporters, ...filters];
-  const ended = await run({ name, command, env: { TEST_SUMMARY_FILE: summaryFile }, isAlone });
+  const result = await run({ name, command, env: { TEST_SUMMARY_FILE: summaryFile }, inheritsOutput });
   const summary = readSummary(summaryFile);
   rmSync(directory, { recursive: true });
-  return { ...ended, summary };
+  return { ...result, summary };
 }
 
-/** Where to look for time that can be saved. */
 function printSlowest(files: TestSummary["files"]): void {
-  console.log("\nslowest:");
-  for (const { file, seconds } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST)) {
+  console.log("\nslowest test files:");
+  for (const { file, seconds } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILE_COUNT)) {
     console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
   }
 }
@@ -199,8 +203,8 @@ function printTable(outcomes: readonly Outcome[], totalSeconds: number): void {
   for (const { name, passed, failed, skipped, seconds } of outcomes) {
     console.log(row(name, passed, failed, skipped, seconds.toFixed(1)));
   }
-  // Less than the sum where some ran at the same time.
-  console.log(row("all", "", "", "", totalSeconds.toFixed(1)));
+  // The total is less than the sum of the rows if steps ran concurrently.
+  console.log(row("total", "", "", "", totalSeconds.toFixed(1)));
 }
 
 /** In CI, each skip that is not allowed counts as a failure. */
@@ -215,7 +219,7 @@ function checkSkips(skipped: readonly SkippedTest[]): Outcome {
 const total = (outcomes: readonly Outcome[], key: "passed" | "failed" | "skipped"): number =>
   outcomes.reduce((sum, outcome) => sum + outcome[key], 0);
 
-/** The closing line, which other programs read. */
+/** Formats the last line of output, which other programs parse. */
 export function closingLine(outcomes: readonly Outcome[]): string {
   const skipped = total(outcomes, "skipped");
   const tail = skipped > 0 ? `, ${skipped} skipped` : "";
@@ -223,22 +227,22 @@ export function closingLine(outcomes: readonly Outcome[]): string {
 }
 
 async function main(options: readonly string[]): Promise<void> {
-  const isPart = options.length > 0 && !options.includes("--all");
+  const isFiltered = options.length > 0 && !options.includes("--all");
   const startedMs = performance.now();
-  const steps = isPart ? [STALE_BUILD] : [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD];
-  const outcomes = await Promise.all(steps.map((step) => runStep(step, isPart)));
+  const steps = isFiltered ? [STALE_BUILD] : [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD];
+  const outcomes = await Promise.all(steps.map((step) => runStep(step, isFiltered)));
   const lanes = lanesOf(options);
   const firstRuns = await Promise.all(lanes.map((lane) => runLane(lane, lanes.length === 1)));
-  const judgements: Judgement[] = [];
-  for (const firstRun of firstRuns.flat()) judgements.push(await finish(firstRun));
-  outcomes.push(...judgements.map(({ outcome }) => outcome));
-  const skipped = judgements.flatMap((judgement) => judgement.skipped);
+  const evaluations: Evaluation[] = [];
+  for (const firstRun of firstRuns.flat()) evaluations.push(await retryAndEvaluate(firstRun));
+  outcomes.push(...evaluations.map(({ outcome }) => outcome));
+  const skipped = evaluations.flatMap((evaluation) => evaluation.skipped);
   if (skipped.length > 0) console.log(["\nskipped:", ...countByReason(skipped)].join("\n"));
   if (process.env["CI"] === "true" && options.includes("--all")) outcomes.push(checkSkips(skipped));
-  const triedAgain = judgements.flatMap((judgement) => judgement.triedAgain ?? []);
-  if (triedAgain.length > 0) console.log("\ntimed out once and passed when retried; fix the cause of each timeout:");
-  for (const failure of triedAgain) console.log(`  ${nameOf(failure)}`);
-  if (options.includes("--all")) printSlowest(judgements.flatMap(({ files = [] }) => files));
+  const retried = evaluations.flatMap((evaluation) => evaluation.retried ?? []);
+  if (retried.length > 0) console.log("\ntimed out once and passed when retried; fix the cause of each timeout:");
+  for (const failure of retried) console.log(`  ${nameOf(failure)}`);
+  if (options.includes("--all")) printSlowest(evaluations.flatMap(({ files = [] }) => files));
   printTable(outcomes, (performance.now() - startedMs) / 1000);
   console.log(`\n${closingLine(outcomes)}`);
   if (total(outcomes, "failed") > 0) process.exitCode = 1;

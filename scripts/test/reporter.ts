@@ -1,9 +1,8 @@
 /**
- * What `npm test` wants to know of a run of vitest, written as JSON to the file named by TEST_SUMMARY_FILE.
+ * A vitest reporter that writes a JSON summary for the test runner to the file named by TEST_SUMMARY_FILE. Vitest's own
+ * JSON reporter is not sufficient, because it omits the reason for a skip.
  *
- * Why not vitest's own JSON reporter: it leaves out why a test was skipped.
- *
- * A file that could not be loaded, a failed suite hook and an error outside of any test each count as one failure.
+ * A file that fails to load, a failed suite hook and an error outside any test each count as one failure.
  */
 import { writeFileSync } from "node:fs";
 import type { Reporter, TestCase, TestModule, TestSuite } from "vitest/node";
@@ -18,8 +17,7 @@ export interface Failure {
   readonly project: string;
   readonly file: string;
   /**
-   * Of the test or suite, with those of its suites before it; null: the file itself, or what happened outside of any
-   * test.
+   * The titles of the enclosing suites and of the test or suite. Null for a failure of the file or outside any test.
    */
   readonly title: readonly string[] | null;
   /** The file has opted in to retries, and every error of this failure is a timeout (scripts/test/retry.ts). */
@@ -31,7 +29,7 @@ export interface TestSummary {
   readonly failed: number;
   readonly failures: readonly Failure[];
   readonly skipped: readonly SkippedTest[];
-  /** How long each file took. */
+  /** The duration of each test file. */
   readonly files: readonly { readonly file: string; readonly seconds: number }[];
 }
 
@@ -65,7 +63,7 @@ function isInFailedSuite({ parent }: TestCase | TestSuite): boolean {
   return parent.errors().length > 0 || (parent.type === "suite" && isInFailedSuite(parent));
 }
 
-/** Sums up a run that is over. */
+/** Summarizes a finished run. */
 export function summarize(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): TestSummary {
   let passed = 0;
   const failures: Failure[] = [];

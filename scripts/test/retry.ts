@@ -10,45 +10,45 @@
 import type { Failure, TestSummary } from "./reporter.ts";
 
 /** More failures than this are unlikely to be caused by load. */
-const MOST = 5;
+const MAX_RETRIED_FAILURES = 5;
 
-/** Their suites share a group: each test begins with what the one before has left, so that none can run alone. */
-const WHOLE_SUITES: ReadonlySet<string> = new Set(["cluster", "nodes"]);
+/** In these projects, each test depends on the state that the previous one left, so the whole suite is retried. */
+const WHOLE_SUITE_PROJECTS: ReadonlySet<string> = new Set(["cluster", "nodes"]);
 
-export interface SecondTry {
+export interface Retry {
   readonly name: string;
-  /** What has failed, and passes with it. */
+  /** The failures that count as passed if this retry succeeds. */
   readonly failures: readonly Failure[];
-  /** For vitest. */
+  /** The arguments for vitest. */
   readonly args: readonly string[];
 }
 
-/** What deserves a second try. */
-export function secondTries({ failures }: TestSummary): readonly SecondTry[] {
-  if (failures.length > MOST || failures.some(({ isRetryable }) => isRetryable !== true)) return [];
-  const tries = new Map<string, SecondTry>();
+/** Returns the retries that the policy allows for a run. */
+export function planRetries({ failures }: TestSummary): readonly Retry[] {
+  if (failures.length > MAX_RETRIED_FAILURES || failures.some(({ isRetryable }) => isRetryable !== true)) return [];
+  const retries = new Map<string, Retry>();
   for (const failure of failures) {
-    const title = WHOLE_SUITES.has(failure.project) ? failure.title?.slice(0, 1) : failure.title;
+    const title = WHOLE_SUITE_PROJECTS.has(failure.project) ? failure.title?.slice(0, 1) : failure.title;
     const name = nameOf({ ...failure, title: title ?? null });
-    const { failures: others = [] } = tries.get(name) ?? {};
-    tries.set(name, { name, failures: [...others, failure], args: argumentsFor(failure, title ?? null) });
+    const { failures: others = [] } = retries.get(name) ?? {};
+    retries.set(name, { name, failures: [...others, failure], args: argumentsFor(failure, title ?? null) });
   }
-  return [...tries.values()];
+  return [...retries.values()];
 }
 
 export function nameOf({ file, title }: Failure): string {
   return [file, ...(title ?? [])].join(" > ");
 }
 
-/** Runs what has this title, or begins with it, and nothing else. */
+/** Builds the vitest arguments that select only the test or suite with this title. */
 function argumentsFor({ project, file }: Failure, title: readonly string[] | null): readonly string[] {
   if (title === null) return [`--project=${project}`, file];
-  // Vitest joins the titles by a space, or by one and a mark.
-  const words = title.map((part) => part.replaceAll(/[^\w ]/gu, ".")).join(" (?:> )?");
-  return [`--project=${project}`, file, `--testNamePattern=^${words}(?:$| )`];
+  // Vitest joins nested titles with either " " or " > ".
+  const pattern = title.map((part) => part.replaceAll(/[^\w ]/gu, ".")).join(" (?:> )?");
+  return [`--project=${project}`, file, `--testNamePattern=^${pattern}(?:$| )`];
 }
 
-/** The summary, after these of its failures have passed alone. */
+/** Returns the summary with the successfully retried failures counted as passed. */
 export function withoutFailures(summary: TestSummary, passed: readonly Failure[]): TestSummary {
   const failures = summary.failures.filter((failure) => !passed.includes(failure));
   return { ...summary, passed: summary.passed + passed.length, failed: failures.length, failures };

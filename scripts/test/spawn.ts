@@ -1,6 +1,7 @@
 /**
- * Runs the programs of `npm test`. What a program says that runs beside others is kept, and printed in one piece when
- * it ends; a line says what runs. Ctrl+C and SIGTERM end all of them, and nothing begins after that.
+ * Spawns the steps of `npm test`. The output of concurrent steps is buffered and printed when each one exits, and a
+ * status line lists the steps that are still running. SIGINT, SIGTERM and SIGHUP stop all steps, and no step starts
+ * afterwards.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -14,21 +15,21 @@ export interface Program {
   readonly name: string;
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** It is alone, and talks to the terminal. */
-  readonly isAlone?: boolean;
+  /** Whether the program writes directly to the terminal. Set this only if no other program is running. */
+  readonly inheritsOutput?: boolean;
 }
 
-export interface Ended {
-  /** With status 0. */
+export interface ExitResult {
+  /** Whether the exit status was 0. */
   readonly succeeded: boolean;
   readonly seconds: number;
 }
 
 const running = new Map<ChildProcess, string>();
 let isAnnounced = true;
-let endedBy: NodeJS.Signals | null = null;
+let receivedSignal: NodeJS.Signals | null = null;
 
-/** Says what runs, once for all that begins or ends now. */
+/** Prints the running steps, once for all starts and exits in the same turn of the event loop. */
 function announce(): void {
   if (!isAnnounced) return;
   isAnnounced = false;
@@ -38,26 +39,26 @@ function announce(): void {
   });
 }
 
-function end(signal: NodeJS.Signals): void {
-  endedBy = signal;
-  // A terminal signals them as well, and they must hear of it only once.
-  const haveHeard = process.stdin.isTTY && signal !== "SIGTERM";
-  for (const child of running.keys()) if (!haveHeard) child.kill(signal);
-  exitIfOver();
+function onSignal(signal: NodeJS.Signals): void {
+  receivedSignal = signal;
+  // A terminal also signals the children, which must not receive the signal twice.
+  const alreadySignaled = process.stdin.isTTY && signal !== "SIGTERM";
+  for (const child of running.keys()) if (!alreadySignaled) child.kill(signal);
+  exitIfDone();
 }
 
-function exitIfOver(): void {
-  if (endedBy !== null && running.size === 0) process.exit(128 + constants.signals[endedBy]);
+function exitIfDone(): void {
+  if (receivedSignal !== null && running.size === 0) process.exit(128 + constants.signals[receivedSignal]);
 }
 
-/** Resolves when it has ended; never after a signal has ended everything. */
-export function run({ name, command, env = {}, isAlone = false }: Program): Promise<Ended> {
-  if (running.size === 0) for (const signal of SIGNALS) process.removeListener(signal, end).on(signal, end);
+/** Resolves when the program exits. After a termination signal, the promise never settles. */
+export function run({ name, command, env = {}, inheritsOutput = false }: Program): Promise<ExitResult> {
+  if (running.size === 0) for (const signal of SIGNALS) process.removeListener(signal, onSignal).on(signal, onSignal);
   const directory = mkdtempSync(join(tmpdir(), "tenure-test-"));
   const file = join(directory, "output");
-  const output = isAlone ? "inherit" : openSync(file, "w");
+  const output = inheritsOutput ? "inherit" : openSync(file, "w");
   const startedMs = performance.now();
-  if (isAlone) console.log(`\n== ${name}`);
+  if (inheritsOutput) console.log(`\n== ${name}`);
   return new Promise((resolve) => {
     const [program = "", ...args] = command;
     const child = spawn(program, args, {
@@ -65,22 +66,22 @@ export function run({ name, command, env = {}, isAlone = false }: Program): Prom
       stdio: ["ignore", output, output],
       env: { ...process.env, ...env },
     });
-    const over = (succeeded: boolean): void => {
+    const onExit = (succeeded: boolean): void => {
       if (!running.delete(child)) return;
       const seconds = (performance.now() - startedMs) / 1000;
-      if (!isAlone) console.log(`\n== ${name}\n${readFileSync(file, "utf8")}`.trimEnd());
+      if (!inheritsOutput) console.log(`\n== ${name}\n${readFileSync(file, "utf8")}`.trimEnd());
       rmSync(directory, { recursive: true });
       console.log(`== ${name}: ${succeeded ? "passed" : "FAILED"} after ${seconds.toFixed(1)} s`);
-      exitIfOver();
-      if (endedBy !== null) return;
-      if (!isAlone) announce();
+      exitIfDone();
+      if (receivedSignal !== null) return;
+      if (!inheritsOutput) announce();
       resolve({ succeeded, seconds });
     };
     child.once("error", (error) => {
       console.log(error.message);
-      over(false);
+      onExit(false);
     });
-    child.once("exit", (status) => over(status === 0));
+    child.once("exit", (status) => onExit(status === 0));
     running.set(child, name);
     if (typeof output === "number") {
       closeSync(output);

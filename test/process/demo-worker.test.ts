@@ -1,37 +1,37 @@
-/** The demo's worker, a real process, against a sidecar that the test plays: it must obey, and stop by itself. */
+/** Runs the demo's worker as a real process against a fake sidecar. */
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type Entry, Evidence, type Stop } from "../../demo/evidence.ts";
-import { faultsOf } from "../../demo/check.ts";
+import { type Entry, TenureHistory, type Stop } from "../../demo/history.ts";
+import { findViolations } from "../../demo/check.ts";
 import { Ledger } from "../../demo/ledger.ts";
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { Report } from "../../demo/worker-talk.ts";
+import type { WorkerReport } from "../../demo/worker-protocol.ts";
 import { WorkerProcess } from "../../demo/worker-process.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
-type Mood = "leader" | "follower" | "draining" | "silent";
+type Mode = "leader" | "follower" | "draining" | "unresponsive";
 
-/** Long enough that a scheduling delay on a busy machine is a small part of it. */
+/** Long enough that scheduling delays on a busy machine are small in comparison. */
 const LEASE_MS = 2_000;
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
-/** What the played sidecar says, and what it was asked to do. */
-class PlayedSidecar {
-  mood: Mood = "leader";
+/** A sidecar whose responses the test controls, and which records resignations. */
+class FakeSidecar {
+  mode: Mode = "leader";
   token = 10;
   remainingMs = LEASE_MS;
   port = 0;
   readonly resignations: { readonly atMs: number; readonly body: unknown }[] = [];
-  readonly #held: ServerResponse[] = [];
+  readonly #pending: ServerResponse[] = [];
 
   async start(): Promise<void> {
     const server = createServer((req, res) => {
       let text = "";
       req.on("data", (chunk) => (text += String(chunk)));
-      req.once("end", () => this.#asked(req.method ?? "", text, res));
+      req.once("end", () => this.#onRequest(req.method ?? "", text, res));
     });
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
@@ -43,46 +43,46 @@ class PlayedSidecar {
     this.port = typeof address === "object" && address !== null ? address.port : 0;
   }
 
-  /** As after SIGCONT: what was held back is answered now. */
-  speak(mood: Mood): void {
-    this.mood = mood;
-    for (const res of this.#held.splice(0)) this.#answer(res);
+  /** Responds to the pending requests, as a real sidecar does after SIGCONT. */
+  resume(mode: Mode): void {
+    this.mode = mode;
+    for (const res of this.#pending.splice(0)) this.#respond(res);
   }
 
-  #asked(method: string, text: string, res: ServerResponse): void {
+  #onRequest(method: string, text: string, res: ServerResponse): void {
     if (method === "POST") {
       this.resignations.push({ atMs: machineMs(), body: JSON.parse(text) });
       res.end("{}");
-    } else if (this.mood === "silent") this.#held.push(res);
-    else this.#answer(res);
+    } else if (this.mode === "unresponsive") this.#pending.push(res);
+    else this.#respond(res);
   }
 
-  #answer(res: ServerResponse): void {
-    const isLeader = this.mood === "leader";
-    const reason = isLeader ? "holder" : this.mood;
+  #respond(res: ServerResponse): void {
+    const isLeader = this.mode === "leader";
+    const reason = isLeader ? "holder" : this.mode;
     const [token, remainingMs] = isLeader ? [this.token, this.remainingMs] : [null, 0];
-    const answer = { isLeader, token, remainingMs, reason };
-    res.writeHead(isLeader ? 200 : 503).end(JSON.stringify(answer));
+    const body = { isLeader, token, remainingMs, reason };
+    res.writeHead(isLeader ? 200 : 503).end(JSON.stringify(body));
   }
 }
 
-interface Bench {
-  readonly sidecar: PlayedSidecar;
+interface Fixture {
+  readonly sidecar: FakeSidecar;
   readonly worker: WorkerProcess;
   readonly entries: Entry[];
-  readonly reports: Report[];
+  readonly reports: WorkerReport[];
   readonly stops: Stop[];
   readonly ledger: Ledger;
-  /** Waits until `look` is true. */
-  readonly until: (look: () => boolean) => Promise<void>;
-  readonly stopped: () => Promise<Extract<Report, { report: "stopped" }>>;
+  /** Waits until the condition is true. */
+  readonly until: (condition: () => boolean) => Promise<void>;
+  readonly stopped: () => Promise<Extract<WorkerReport, { report: "stopped" }>>;
 }
 
-/** @param heldLedger takes the place of the real one */
-async function start(heldLedger: string | null = null): Promise<Bench> {
+/** @param fakeLedgerUrl Replaces the URL of the real ledger. */
+async function start(fakeLedgerUrl: string | null = null): Promise<Fixture> {
   const directory = await createTemporaryDirectory();
-  const [entries, reports, stops]: [Entry[], Report[], Stop[]] = [[], [], []];
-  const sidecar = new PlayedSidecar();
+  const [entries, reports, stops]: [Entry[], WorkerReport[], Stop[]] = [[], [], []];
+  const sidecar = new FakeSidecar();
   await sidecar.start();
   const ledger = await Ledger.open(join(directory.path, "ledger"), {
     written: (entry) => entries.push(entry),
@@ -91,7 +91,7 @@ async function start(heldLedger: string | null = null): Promise<Bench> {
   const worker = new WorkerProcess({
     name: "app-0",
     apiPort: sidecar.port,
-    ledgerUrl: heldLedger ?? ledger.url,
+    ledgerUrl: fakeLedgerUrl ?? ledger.url,
     reported: (report) => reports.push(report),
     ended: () => undefined,
   });
@@ -100,63 +100,63 @@ async function start(heldLedger: string | null = null): Promise<Bench> {
     await ledger.close();
     await directory.remove();
   });
-  const until = async (look: () => boolean): Promise<void> => {
-    const endMs = machineMs() + PATIENCE_MS;
-    while (!look()) {
-      if (machineMs() > endMs) throw new Error(`in vain: ${JSON.stringify({ reports, stderr: worker.stderr })}`);
+  const until = async (condition: () => boolean): Promise<void> => {
+    const endMs = machineMs() + TIMEOUT_MS;
+    while (!condition()) {
+      if (machineMs() > endMs) throw new Error(`timed out: ${JSON.stringify({ reports, stderr: worker.stderr })}`);
       await delay(5);
     }
   };
-  const find = (): Report | undefined => reports.find(({ report }) => report === "stopped");
-  const stopped = async (): Promise<Extract<Report, { report: "stopped" }>> => {
+  const find = (): WorkerReport | undefined => reports.find(({ report }) => report === "stopped");
+  const stopped = async (): Promise<Extract<WorkerReport, { report: "stopped" }>> => {
     await until(() => find() !== undefined);
     const report = find();
-    if (report?.report !== "stopped") throw new Error("it has not stopped");
+    if (report?.report !== "stopped") throw new Error("expected a stop report");
     return report;
   };
-  await until(() => (heldLedger === null ? entries.length >= 5 : reports.length > 0));
+  await until(() => (fakeLedgerUrl === null ? entries.length >= 5 : reports.length > 0));
   return { sidecar, worker, entries, reports, stops, ledger, until, stopped };
 }
 
-describe("the demo's worker", () => {
-  it("stops by itself at its deadline when its sidecar says nothing any more", async () => {
+describe("demo worker", () => {
+  it("stops at its deadline when its sidecar is unresponsive", async () => {
     const { sidecar, entries, stopped } = await start();
-    sidecar.mood = "silent";
-    const silentFromMs = machineMs();
+    sidecar.mode = "unresponsive";
+    const unresponsiveFromMs = machineMs();
     expect(await stopped()).toMatchObject({ reason: "deadline", token: 10 });
     const last = entries.at(-1);
-    // It went on for what it had been given, and not longer.
-    expect(last?.decidedAtMs).toBeGreaterThan(silentFromMs + LEASE_MS / 2);
-    expect(last?.decidedAtMs).toBeLessThan(silentFromMs + LEASE_MS);
+    // The worker kept writing until its deadline, but no longer.
+    expect(last?.decidedAtMs).toBeGreaterThan(unresponsiveFromMs + LEASE_MS / 2);
+    expect(last?.decidedAtMs).toBeLessThan(unresponsiveFromMs + LEASE_MS);
     const count = entries.length;
-    sidecar.speak("follower");
+    sidecar.resume("follower");
     await delay(100);
     expect(entries).toHaveLength(count);
   });
 
-  it("keeps the deadline that it was given when a later question is answered slowly", async () => {
+  it("keeps its deadline when a later response is slow", async () => {
     const { sidecar, entries, reports, until } = await start();
-    sidecar.mood = "silent";
+    sidecar.mode = "unresponsive";
     await delay(LEASE_MS / 2);
-    // The question is half a lease old, and so would be the deadline that begins with it.
+    // The pending request is half a lease old, so the deadline computed from its response is already in the past.
     sidecar.remainingMs = LEASE_MS / 4;
-    sidecar.speak("leader");
+    sidecar.resume("leader");
     const count = entries.length;
     await until(() => entries.length >= count + 2);
     expect(reports.filter(({ report }) => report === "stopped")).toEqual([]);
   });
 
-  it("stops at once when it is told so", async () => {
+  it("stops immediately when its sidecar is no longer the leader", async () => {
     const { sidecar, entries, stopped } = await start();
-    sidecar.mood = "follower";
-    const toldMs = machineMs();
-    expect(await stopped()).toMatchObject({ reason: "told" });
-    expect(entries.at(-1)?.decidedAtMs).toBeLessThan(toldMs + LEASE_MS / 2);
+    sidecar.mode = "follower";
+    const demotedAtMs = machineMs();
+    expect(await stopped()).toMatchObject({ reason: "notLeader" });
+    expect(entries.at(-1)?.decidedAtMs).toBeLessThan(demotedAtMs + LEASE_MS / 2);
   });
 
-  it("finishes and confirms once when its sidecar drains", async () => {
+  it("finishes writing and confirms exactly once when its sidecar drains", async () => {
     const { sidecar, entries, stops, reports, until, stopped } = await start();
-    sidecar.mood = "draining";
+    sidecar.mode = "draining";
     expect(await stopped()).toMatchObject({ reason: "draining" });
     await until(() => reports.some(({ report }) => report === "handedOver"));
     const [resignation] = sidecar.resignations;
@@ -166,7 +166,7 @@ describe("the demo's worker", () => {
     expect(sidecar.resignations).toHaveLength(1);
   });
 
-  it("waits for the write that is on its way before it resigns", async () => {
+  it("waits for the write in flight before it resigns", async () => {
     const writes: ServerResponse[] = [];
     const stops: number[] = [];
     const ledger = createServer((req, res) => {
@@ -185,7 +185,7 @@ describe("the demo's worker", () => {
       `http://127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`,
     );
     await until(() => writes.length === 1);
-    worker.order({ order: "resign", to: null });
+    worker.command({ command: "resign", to: null });
     expect(await stopped()).toMatchObject({ reason: "handover" });
     await delay(100);
     expect([stops, sidecar.resignations]).toEqual([[], []]);
@@ -194,49 +194,49 @@ describe("the demo's worker", () => {
     expect(stops).toHaveLength(1);
   });
 
-  it("hands over when it is told to, and ignores answers to earlier questions", async () => {
+  it("hands over on command and ignores responses to earlier requests", async () => {
     const { sidecar, worker, entries, reports, until } = await start();
-    sidecar.mood = "silent";
-    // Now a question is on its way, whose answer will come after the resignation.
+    sidecar.mode = "unresponsive";
+    // Wait until a request is in flight, so that its response arrives after the resignation.
     await delay(60);
-    worker.order({ order: "resign", to: "app-2" });
+    worker.command({ command: "resign", to: "app-2" });
     await until(() => reports.some(({ report }) => report === "handedOver"));
     expect(sidecar.resignations[0]?.body).toEqual({ token: 10, to: "app-2" });
     const count = entries.length;
-    const begun = reports.filter(({ report }) => report === "began").length;
-    sidecar.speak("leader");
-    sidecar.mood = "follower";
+    const starts = reports.filter(({ report }) => report === "started").length;
+    sidecar.resume("leader");
+    sidecar.mode = "follower";
     await delay(100);
     expect(entries).toHaveLength(count);
-    expect(reports.filter(({ report }) => report === "began")).toHaveLength(begun);
+    expect(reports.filter(({ report }) => report === "started")).toHaveLength(starts);
   });
 
-  it("that froze after its look at the deadline writes late with its old token, and is refused", async () => {
+  it("has its late write rejected after freezing between the deadline check and the write", async () => {
     const { sidecar, worker, entries, reports, ledger, until, stopped } = await start();
-    worker.order({ order: "sleep" });
-    await until(() => reports.some(({ report }) => report === "asleep"));
+    worker.command({ command: "freeze" });
+    await until(() => reports.some(({ report }) => report === "frozen"));
     const count = entries.length;
     const from = { decidedAtMs: machineMs() + 10 * LEASE_MS, fromMs: machineMs() + 10 * LEASE_MS };
     const other = { worker: "app-1", token: 11, ...from, untilMs: from.fromMs + 1 };
     const response = await fetch(`${ledger.url}/entries`, { method: "POST", body: JSON.stringify(other) });
     expect(response.status).toBe(201);
     await delay(LEASE_MS);
-    // The one of the test alone: the worker's process stands still.
+    // Only the test's own write was added, because the worker is frozen.
     expect(entries).toHaveLength(count + 1);
-    sidecar.mood = "follower";
+    sidecar.mode = "follower";
     worker.kill("SIGCONT");
     await stopped();
     await until(() => entries.length === count + 2);
     const late = entries.at(-1);
-    expect(late).toMatchObject({ token: 10, refusal: "stale token" });
+    expect(late).toMatchObject({ token: 10, rejection: "stale token" });
     expect(late?.atMs).toBeGreaterThan(late?.untilMs ?? Number.POSITIVE_INFINITY);
-    const evidence = new Evidence();
-    for (const entry of entries) evidence.add(entry);
-    // A refusal of this kind is the fence at work, and no fault.
-    expect(faultsOf(evidence.tenures).filter((fault) => fault.startsWith("app-0"))).toEqual([]);
+    const history = new TenureHistory();
+    for (const entry of entries) history.add(entry);
+    // This rejection is fencing working as intended, not a violation.
+    expect(findViolations(history.tenures).filter((violation) => violation.startsWith("app-0"))).toEqual([]);
   });
 
-  it("ends when the demo is gone", async () => {
+  it("exits when the demo disconnects", async () => {
     const { worker } = await start();
     worker.disconnect();
     await worker.ended;

@@ -1,6 +1,4 @@
-/**
- * `npm test` in a fresh clone: installs what is missing, once, then runs the task on the project's own Node.
- */
+/** Tests scripts/bootstrap.mjs, which installs missing dependencies and runs a task with the project's Node version. */
 import { spawn, spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +6,7 @@ import { delimiter, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ROOT } from "./support/tree.ts";
 
-/** Stands in for npm: notes its arguments, and installs a Node, as `npm ci` does. */
+/** A fake npm that logs its arguments and installs a Node binary, as `npm ci` does. */
 const NPM = `
 const { appendFileSync, existsSync, mkdirSync, rmSync, symlinkSync } = require("node:fs");
 appendFileSync("npm.log", process.argv.slice(2).join(" ") + "\\n");
@@ -18,18 +16,18 @@ mkdirSync("node_modules/.bin", { recursive: true });
 symlinkSync(process.execPath, "node_modules/.bin/node");
 `;
 
-/** Stands in for scripts/test/main.ts. */
+/** A fake scripts/test/main.ts. */
 const TASK = `
 const args: readonly string[] = process.argv.slice(2);
 if (args.includes("wait")) {
   process.on("SIGTERM", () => process.exit(42));
-  // Ends by itself when no signal arrives, so that a failing test leaves nothing behind.
+  // Exit eventually without a signal, so that a failing test leaves no process behind.
   setTimeout(() => {}, 10_000);
 } else process.exitCode = args.includes("fail") ? 3 : 0;
 console.log(JSON.stringify({ args, path: process.env["PATH"]?.split(":")[0], runtime: process.argv0 }));
 `;
 
-interface Ran {
+interface RunResult {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -43,7 +41,7 @@ describe("bootstrap", () => {
     env: { ...process.env, npm_execpath: join(project, "npm.cjs"), npm_node_execpath: process.execPath },
     encoding: "utf8",
   });
-  const run = (...args: readonly string[]): Ran =>
+  const run = (...args: readonly string[]): RunResult =>
     spawnSync(process.execPath, [join(project, "scripts", "bootstrap.mjs"), ...args], options());
   const installs = (): number =>
     existsSync(join(project, "npm.log")) ? readFileSync(join(project, "npm.log"), "utf8").trim().split("\n").length : 0;
@@ -65,7 +63,7 @@ describe("bootstrap", () => {
     rmSync(project, { recursive: true });
   });
 
-  it("installs once, says so, and runs the task with its arguments on the installed Node", () => {
+  it("installs once, and runs the task with its arguments on the installed Node", () => {
     const first = run("test", "unit", "--bail=1");
     expect(first.stderr).toContain("installing dependencies (npm ci) …");
     expect(first.status).toBe(0);
@@ -76,7 +74,7 @@ describe("bootstrap", () => {
     expect(installs()).toBe(1);
   });
 
-  it("installs again when the lock file changes or the Node is gone", () => {
+  it("reinstalls when the lock file changes or the Node binary is missing", () => {
     run("test");
     write("package-lock.json", '{ "lockfileVersion": 3 }');
     run("test");
@@ -86,7 +84,7 @@ describe("bootstrap", () => {
     expect(installs()).toBe(3);
   });
 
-  it("takes an install by hand that is newer than the lock file", () => {
+  it("accepts a manual install that is newer than the lock file", () => {
     run("test");
     rmSync(join(project, "node_modules", ".tenure-stamp"));
     write("node_modules/.package-lock.json", "{}");
@@ -94,25 +92,25 @@ describe("bootstrap", () => {
     expect(installs()).toBe(1);
   });
 
-  it("hands on the status of the task and of a failed install", () => {
+  it("exits with the status of the task or of a failed install", () => {
     write("npm-fails", "");
     expect(run("test")).toMatchObject({ status: 7, stdout: "" });
     rmSync(join(project, "npm-fails"));
     expect(run("test", "fail").status).toBe(3);
   });
 
-  it("builds what is stale before the demo, and only the demo gets the arguments", () => {
+  it("rebuilds before the demo, and passes the arguments only to the demo", () => {
     expect(run("demo", "--fast").stdout).toBe("build --if-stale\ndemo --fast\n");
     write("scripts/build.ts", "process.exitCode = 5;");
     expect(run("demo")).toMatchObject({ status: 5, stdout: "" });
   });
 
-  it("knows its tasks", () => {
+  it("prints the usage for an unknown or missing task", () => {
     expect(run("toString")).toMatchObject({ status: 2, stdout: "" });
     expect(run().stderr).toContain("usage: node scripts/bootstrap.mjs <build|test|demo|playground|bench|");
   });
 
-  it("runs the search that `verify` is asked for, and says which there are", () => {
+  it("runs the named `verify` task, and lists the tasks if none is named", () => {
     mkdirSync(join(project, "test", "fuzz"), { recursive: true });
     write("test/fuzz/main.ts", 'console.log("fuzz", ...process.argv.slice(2));');
     expect(run("verify", "fuzz", "--seed", "3").stdout).toBe("fuzz --seed 3\n");
@@ -122,7 +120,7 @@ describe("bootstrap", () => {
     });
   });
 
-  it("passes SIGTERM on and ends with the task's own status", async () => {
+  it("forwards SIGTERM and exits with the task's status", async () => {
     run("test");
     const { cwd, env } = options();
     const args = [join(project, "scripts", "bootstrap.mjs"), "test", "wait"];
@@ -133,7 +131,7 @@ describe("bootstrap", () => {
     expect(await exited).toBe(42);
   });
 
-  it("keeps the project's own tools off the path while they are replaced", () => {
+  it("removes the project's tools from PATH during an install", () => {
     write("npm.cjs", `${NPM}\nappendFileSync("npm.log", process.env.PATH);`);
     const { cwd, env } = options();
     const bin = join(project, "node_modules", ".bin");

@@ -1,5 +1,5 @@
 /**
- * The end of `npm test`: other programs read its last line, and its exit status is never kinder than the tests.
+ * Tests the result of `npm test`: its machine-readable last line, and that no kind of failure is reported as success.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/test/skips.ts";
-import { closingLine, judge } from "../../scripts/test/main.ts";
+import { closingLine, evaluateRun } from "../../scripts/test/main.ts";
 import type { Outcome } from "../../scripts/test/main.ts";
 import type { SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
 import { ROOT } from "./support/tree.ts";
@@ -28,7 +28,7 @@ const TESTS: Readonly<Record<string, string>> = {
   `,
 };
 
-describe("the summary of a run", () => {
+describe("SummaryReporter", () => {
   let directory = "";
 
   const run = (name: string): TestSummary => {
@@ -39,7 +39,7 @@ describe("the summary of a run", () => {
       cwd: directory,
       env: { ...process.env, TEST_SUMMARY_FILE: file },
     });
-    // Written by the reporter under test; every field is compared below.
+    // The reporter under test wrote this file, and the assertions below check its fields.
     return JSON.parse(readFileSync(file, "utf8")) as TestSummary;
   };
 
@@ -56,7 +56,7 @@ describe("the summary of a run", () => {
     rmSync(directory, { recursive: true });
   });
 
-  it("counts what passed, failed and was skipped, and why", () => {
+  it("counts passed, failed and skipped tests, with the reason for each skip", () => {
     const summary = run("mixed");
     expect(summary).toEqual({
       passed: 1,
@@ -104,7 +104,7 @@ describe("skipped tests", () => {
   });
 });
 
-describe("the closing line", () => {
+describe("closing line", () => {
   const step = (passed: number, failed: number, skipped: number): Outcome => ({
     name: "step",
     passed,
@@ -119,7 +119,7 @@ describe("the closing line", () => {
     skipped: [{ name: "a", reason: null }],
     files: [],
   };
-  const facts = { name: "tests", succeeded: true, byName: false, least: 1, seconds: 1 };
+  const info = { name: "tests", succeeded: true, byName: false, minTests: 1, seconds: 1 };
 
   it.each([
     [[step(1, 0, 0), step(7, 0, 0)], "8 passed, 0 failed"],
@@ -129,17 +129,17 @@ describe("the closing line", () => {
     expect(closingLine(outcomes)).toBe(expected);
   });
 
-  it("has a failure when vitest fails, says nothing, or ran too little", () => {
-    expect(judge(summary, facts).outcome).toEqual({ name: "tests", passed: 5, failed: 0, skipped: 1, seconds: 1 });
-    expect(judge(summary, { ...facts, succeeded: false }).outcome.failed).toBe(1);
-    expect(judge(null, facts).outcome.failed).toBe(1);
-    expect(judge({ ...summary, passed: 0, skipped: [] }, facts).outcome.failed).toBe(1);
-    expect(judge(summary, { ...facts, least: 6 }).outcome.failed).toBe(0);
-    expect(judge(summary, { ...facts, least: 7 }).outcome.failed, "fewer than there must be").toBe(1);
-    expect(judge({ ...summary, failed: 2 }, { ...facts, succeeded: false }).outcome.failed).toBe(2);
+  it("counts a failure if vitest fails, writes no summary or runs too few tests", () => {
+    expect(evaluateRun(summary, info).outcome).toEqual({ name: "tests", passed: 5, failed: 0, skipped: 1, seconds: 1 });
+    expect(evaluateRun(summary, { ...info, succeeded: false }).outcome.failed).toBe(1);
+    expect(evaluateRun(null, info).outcome.failed).toBe(1);
+    expect(evaluateRun({ ...summary, passed: 0, skipped: [] }, info).outcome.failed).toBe(1);
+    expect(evaluateRun(summary, { ...info, minTests: 6 }).outcome.failed).toBe(0);
+    expect(evaluateRun(summary, { ...info, minTests: 7 }).outcome.failed, "fewer tests than the minimum").toBe(1);
+    expect(evaluateRun({ ...summary, failed: 2 }, { ...info, succeeded: false }).outcome.failed).toBe(2);
   });
 
-  it("leaves out what a name pattern left out", () => {
-    expect(judge(summary, { ...facts, byName: true }).outcome.skipped).toBe(0);
+  it("does not count tests that a name pattern excluded as skipped", () => {
+    expect(evaluateRun(summary, { ...info, byName: true }).outcome.skipped).toBe(0);
   });
 });

@@ -1,4 +1,4 @@
-/** The documentation fits the code: links lead somewhere, commands are named, generated pages are fresh. */
+/** Checks the documentation: links and paths resolve, commands can be pasted, and generated pages are up to date. */
 import { posix } from "node:path";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
@@ -9,14 +9,14 @@ const PAGE = /\.md$/u;
 /** `[text](target)`, `![text](target "title")` and `[name]: target`. */
 const LINK = /\]\((?<inline>[^)\s]+)(?:\s+"[^"]*")?\)|^\[[^\]]+\]:\s*(?<reference>\S+)/gmu;
 
-/** Code blocks and spans hold examples, no links; the length stays. */
+/** Blanks code blocks and spans, whose contents are not links. Offsets are preserved. */
 function withoutCode(text: string): string {
   return text.replaceAll(/^(?<fence>```+|~~~+)[^]*?^\k<fence>|(?<ticks>`+)[^`\n]+\k<ticks>/gmu, (code) =>
     code.replaceAll(/[^\n]/gu, " "),
   );
 }
 
-/** The anchors that GitHub gives to the headings of a page. */
+/** Returns the anchors that GitHub generates for a page's headings. */
 function anchorsOf(text: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const { groups } of text.replaceAll(/^```[^]*?^```/gmu, "").matchAll(/^#{1,6}\s+(?<title>.+?)\s*#*$/gmu)) {
@@ -30,39 +30,39 @@ function anchorsOf(text: string): ReadonlySet<string> {
   return anchors;
 }
 
-function faultOfLink(tree: Tree, page: string, link: string): string | null {
+function problemWithLink(tree: Tree, page: string, link: string): string | null {
   if (/^[a-z][a-z0-9+.-]*:/iu.test(link)) return null;
   const [target = "", anchor = ""] = decodeURIComponent(link).split("#", 2);
   const path = target === "" ? page : posix.join(target.startsWith("/") ? "." : posix.dirname(page), target);
   const directory = path === "." ? "" : `${path.replace(/\/$/u, "")}/`;
-  if (!tree.has(path) && ![...tree.keys()].some((name) => name.startsWith(directory))) return "leads nowhere";
+  if (!tree.has(path) && ![...tree.keys()].some((name) => name.startsWith(directory))) return "does not exist";
   const text = PAGE.test(path) ? tree.get(path) : undefined;
-  return anchor === "" || text === undefined || anchorsOf(text).has(anchor) ? null : "names no heading of that page";
+  return anchor === "" || text === undefined || anchorsOf(text).has(anchor) ? null : "does not match a heading";
 }
 
-export function faultsOfLinks(tree: Tree): readonly Finding[] {
+export function findBrokenLinks(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE).flatMap(([page, text]) =>
     [...withoutCode(text).matchAll(LINK)].flatMap(({ index, groups }) => {
       const link = groups?.["inline"] ?? groups?.["reference"] ?? "";
-      const fault = faultOfLink(tree, page, link);
-      return fault === null ? [] : [`${at(page, text, index)}: ${link} ${fault}`];
+      const problem = problemWithLink(tree, page, link);
+      return problem === null ? [] : [`${at(page, text, index)}: ${link} ${problem}`];
     }),
   );
 }
 
-/** Files of the project that a page names in a code span; what once was may be named in a history. */
-export function faultsOfNames(tree: Tree): readonly Finding[] {
+/** Finds code spans that name a missing path. The changelog and decision records may name paths that were removed. */
+export function findMissingPaths(tree: Tree): readonly Finding[] {
   const paths = [...tree.keys()];
   return filesOf(tree, /^(?!CHANGELOG\.md$|docs\/adr\/).*\.md$/u).flatMap(([page, text]) =>
     [...text.matchAll(/`(?<path>(?:src|test|scripts|docs|bench|demo|charts|manifests)\/[\w./-]*\w)\/?`/gu)]
       .map(({ index, groups }) => ({ index, path: groups?.["path"] ?? "" }))
       .filter(({ path }) => !tree.has(path) && !paths.some((name) => name.startsWith(`${path}/`)))
-      .map(({ index, path }) => `${at(page, text, index)}: there is no ${path}`),
+      .map(({ index, path }) => `${at(page, text, index)}: cannot find ${path}`),
   );
 }
 
-/** A shell takes `<name>` for a file, so a command with it cannot be pasted. */
-export function faultsOfCommands(tree: Tree): readonly Finding[] {
+/** Finds `<name>` placeholders in shell commands. A shell treats them as redirections, so they cannot be pasted. */
+export function findPlaceholders(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE).flatMap(([page, text]) =>
     [...text.matchAll(/^```sh\n[^]*?^```/gmu)].flatMap(({ 0: block, index }) =>
       [...block.matchAll(/<[a-z][^>\n]*>/gu)].map((name) => `${at(page, text, index + name.index)}: ${name[0]}`),
@@ -70,30 +70,30 @@ export function faultsOfCommands(tree: Tree): readonly Finding[] {
   );
 }
 
-/** GitHub Pages would leave out what stands between double braces. */
-export function faultsOfBraces(tree: Tree): readonly Finding[] {
+/** Finds double braces that GitHub Pages would interpret as a Liquid template. */
+export function findUnescapedBraces(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE)
     .filter(([, text]) => text.includes("{{") && !/\{% raw %\}[^]*\{\{[^]*\{% endraw %\}/u.test(text))
-    .map(([page]) => `${page}:1: has double braces, and no {% raw %}`);
+    .map(([page]) => `${page}:1: has double braces outside {% raw %}`);
 }
 
-/** What a visitor must find on the first page, once there is a program. */
-export function faultsOfReadme(tree: Tree): readonly Finding[] {
+/** Checks that the README mentions the commands that run the demo and the tests. */
+export function findMissingCommands(tree: Tree): readonly Finding[] {
   if (!tree.has("src/main.ts")) return [];
   const readme = tree.get("README.md") ?? "";
   return ["npm run demo", "npm test"]
     .filter((command) => !readme.includes(command))
-    .map((command) => `README.md:1: does not name \`${command}\``);
+    .map((command) => `README.md:1: does not mention \`${command}\``);
 }
 
 describe("documentation", () => {
   const tree = readTree();
 
   it("has no dead links", () => {
-    expect(faultsOfLinks(tree)).toEqual([]);
+    expect(findBrokenLinks(tree)).toEqual([]);
   });
 
-  it("sees dead links", () => {
+  it("reports dead links", () => {
     const example = treeOf({
       "README.md": [
         "[a](docs/a.md) [b](docs/b.md) ![c](c.png) [d](#there) [e](#not-there)",
@@ -104,53 +104,53 @@ describe("documentation", () => {
       ].join("\n"),
       "docs/a.md": "# One: `two` & three\n[l](../README.md) [m](a.md#one-two--three) [n](n.md)",
     });
-    expect(faultsOfLinks(example)).toEqual([
-      "README.md:1: docs/b.md leads nowhere",
-      "README.md:1: c.png leads nowhere",
-      "README.md:1: #not-there names no heading of that page",
-      "README.md:2: docs/a.md#no-such names no heading of that page",
-      "README.md:7: k.md leads nowhere",
-      "docs/a.md:2: n.md leads nowhere",
+    expect(findBrokenLinks(example)).toEqual([
+      "README.md:1: docs/b.md does not exist",
+      "README.md:1: c.png does not exist",
+      "README.md:1: #not-there does not match a heading",
+      "README.md:2: docs/a.md#no-such does not match a heading",
+      "README.md:7: k.md does not exist",
+      "docs/a.md:2: n.md does not exist",
     ]);
   });
 
-  it("names files that are there", () => {
-    expect(faultsOfNames(tree)).toEqual([]);
+  it("mentions only paths that exist", () => {
+    expect(findMissingPaths(tree)).toEqual([]);
   });
 
-  it("sees names of files that are not there", () => {
+  it("reports paths that do not exist", () => {
     const text = "`src/a.ts` `src/b.ts` `src/c/` `src/` and `src/d`";
     const example = treeOf({ "docs/a.md": text, "CHANGELOG.md": text, "src/a.ts": "", "src/c/e.ts": "" });
-    expect(faultsOfNames(example)).toEqual(["docs/a.md:1: there is no src/b.ts", "docs/a.md:1: there is no src/d"]);
+    expect(findMissingPaths(example)).toEqual(["docs/a.md:1: cannot find src/b.ts", "docs/a.md:1: cannot find src/d"]);
   });
 
   it("has commands that can be pasted", () => {
-    expect(faultsOfCommands(tree)).toEqual([]);
+    expect(findPlaceholders(tree)).toEqual([]);
     const example = treeOf({ "a.md": "`<b>`\n```sh\nc <d-e> < f\n```\n```yaml\n<g>\n```\n" });
-    expect(faultsOfCommands(example)).toEqual(["a.md:3: <d-e>"]);
+    expect(findPlaceholders(example)).toEqual(["a.md:3: <d-e>"]);
   });
 
-  it("keeps its double braces on GitHub Pages", () => {
-    expect(faultsOfBraces(tree)).toEqual([]);
+  it("escapes double braces for GitHub Pages", () => {
+    expect(findUnescapedBraces(tree)).toEqual([]);
     const example = treeOf({ "a.md": "{{ b }}", "c.md": "<!-- {% raw %} -->{{ d }}<!-- {% endraw %} -->" });
-    expect(faultsOfBraces(example)).toEqual(["a.md:1: has double braces, and no {% raw %}"]);
+    expect(findUnescapedBraces(example)).toEqual(["a.md:1: has double braces outside {% raw %}"]);
   });
 
-  it("names the two commands on its first page", () => {
-    expect(faultsOfReadme(tree)).toEqual([]);
+  it("mentions the demo and test commands in the README", () => {
+    expect(findMissingCommands(tree)).toEqual([]);
   });
 
-  it("sees a first page without them", () => {
-    expect(faultsOfReadme(treeOf({ "src/main.ts": "", "README.md": "`npm test`" }))).toEqual([
-      "README.md:1: does not name `npm run demo`",
+  it("reports a README that lacks a command", () => {
+    expect(findMissingCommands(treeOf({ "src/main.ts": "", "README.md": "`npm test`" }))).toEqual([
+      "README.md:1: does not mention `npm run demo`",
     ]);
   });
 
-  it.each([...renderAll()])("has %s as `npm run docs` writes it", (path, text) => {
+  it.each([...renderAll()])("has an up-to-date %s (run `npm run docs`)", (path, text) => {
     expect(tree.get(path)).toBe(text);
   });
 
-  it("is written by `npm run docs` where it says so, and nowhere else", () => {
+  it("marks exactly the generated pages as generated", () => {
     const generated = filesOf(tree, /\.md$/u).filter(([, text]) => /^<!-- Generated by/imu.test(text));
     const pages = [...renderAll().keys()].filter((path) => PAGE.test(path));
     expect(generated.map(([path]) => path).toSorted()).toEqual(pages.toSorted());

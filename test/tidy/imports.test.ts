@@ -6,7 +6,7 @@ import type { Finding, Tree } from "./support/tree.ts";
 import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** From the ground up; rooms of one floor do not know each other. */
-const FLOORS: readonly (readonly string[])[] = [
+const LAYERS: readonly (readonly string[])[] = [
   ["src/base"],
   ["src/lease"],
   ["src/raft"],
@@ -31,7 +31,7 @@ const FLOORS: readonly (readonly string[])[] = [
   ["src/main.ts", "src/make-certificates.ts"],
 ];
 /** From here on, Node and packages may be used. */
-const OUTSIDE_WORLD = FLOORS.findIndex((rooms) => rooms.includes("src/net"));
+const FIRST_IO_LAYER = LAYERS.findIndex((modules) => modules.includes("src/net"));
 
 /** Where each package may be imported: one room, or every room that may use packages. */
 const PACKAGES: ReadonlyMap<string, string> = new Map([
@@ -44,33 +44,33 @@ const PACKAGES: ReadonlyMap<string, string> = new Map([
   ["valibot", "src"],
 ]);
 
-const roomOf = (path: string): string => path.split("/", 2).join("/");
-const floorOf = (path: string): number => FLOORS.findIndex((rooms) => rooms.includes(roomOf(path)));
+const moduleOf = (path: string): string => path.split("/", 2).join("/");
+const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
 const isBuiltin = (specifier: string): boolean => specifier.startsWith("node:") || builtinModules.includes(specifier);
 const packageOf = (specifier: string): string => specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 
 /** What is wrong with `specifier` in a file of src, or null. */
-function faultInSource(path: string, specifier: string): string | null {
-  const floor = floorOf(path);
+function problemInSource(path: string, specifier: string): string | null {
+  const layer = layerOf(path);
   if (specifier.startsWith(".")) {
     const target = resolveFrom(path, specifier);
-    if (roomOf(target) === roomOf(path)) return null;
-    if (floorOf(target) < 0) return `imports ${target}, which is not part of src's floors`;
-    if (floorOf(target) > floor) return `imports ${target}, which is on a higher floor`;
-    return floorOf(target) === floor ? `imports ${target}, a neighbour on the same floor` : null;
+    if (moduleOf(target) === moduleOf(path)) return null;
+    if (layerOf(target) < 0) return `imports ${target}, which is not part of src's floors`;
+    if (layerOf(target) > layer) return `imports ${target}, which is on a higher floor`;
+    return layerOf(target) === layer ? `imports ${target}, a neighbour on the same floor` : null;
   }
-  if (floor < OUTSIDE_WORLD) return `imports ${specifier}, but this floor knows neither Node nor packages`;
+  if (layer < FIRST_IO_LAYER) return `imports ${specifier}, but this floor knows neither Node nor packages`;
   if (isBuiltin(specifier)) return specifier.startsWith("node:") ? null : `imports ${specifier} without \`node:\``;
-  const room = PACKAGES.get(packageOf(specifier));
-  if (room === undefined) return `imports ${specifier}, which is not among the packages of src`;
-  return room === "src" || room === roomOf(path) ? null : `imports ${specifier}, which belongs to ${room} alone`;
+  const owner = PACKAGES.get(packageOf(specifier));
+  if (owner === undefined) return `imports ${specifier}, which is not among the packages of src`;
+  return owner === "src" || owner === moduleOf(path) ? null : `imports ${specifier}, which belongs to ${owner} alone`;
 }
 
-export function faultsOfImports(tree: Tree): readonly Finding[] {
+export function findImportProblems(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
   for (const [path, text] of filesOf(tree, CODE)) {
     const inSource = path.startsWith("src/");
-    if (inSource && floorOf(path) < 0) findings.push(`${path}:1: ${roomOf(path)} has no floor`);
+    if (inSource && layerOf(path) < 0) findings.push(`${path}:1: ${moduleOf(path)} has no floor`);
     for (const { specifier, offset } of importsOf(text)) {
       const where = at(path, text, offset);
       if (specifier === null) {
@@ -81,8 +81,8 @@ export function faultsOfImports(tree: Tree): readonly Finding[] {
         findings.push(`${where}: imports ${specifier}, which is no file`);
         continue;
       }
-      const fault = inSource ? faultInSource(path, specifier) : null;
-      if (fault !== null) findings.push(`${where}: ${fault}`);
+      const problem = inSource ? problemInSource(path, specifier) : null;
+      if (problem !== null) findings.push(`${where}: ${problem}`);
     }
   }
   return findings;
@@ -90,7 +90,7 @@ export function faultsOfImports(tree: Tree): readonly Finding[] {
 
 describe("imports", () => {
   it("go down only, and packages stay in their rooms", () => {
-    expect(faultsOfImports(readTree())).toEqual([]);
+    expect(findImportProblems(readTree())).toEqual([]);
   });
 
   it.each([
@@ -110,7 +110,7 @@ describe("imports", () => {
     ["from a room without a floor", "src/util/a.ts", "", "has no floor"],
   ])("are refused: %s", (_, path, text, expected) => {
     const others = { "src/ports/b.ts": "", "src/transport/b.ts": "", "src/node/b.ts": "", "test/b.ts": "" };
-    expect(faultsOfImports(treeOf({ ...others, [path]: text }))).toEqual([expect.stringContaining(expected)]);
+    expect(findImportProblems(treeOf({ ...others, [path]: text }))).toEqual([expect.stringContaining(expected)]);
   });
 
   it("are allowed: down, within a room, and packages where they belong", () => {
@@ -122,6 +122,6 @@ describe("imports", () => {
       "src/main.ts": 'import { d } from "./api/d.ts";',
       "scripts/e.ts": 'import { build } from "esbuild"; import "../src/main.ts";',
     });
-    expect(faultsOfImports(tree)).toEqual([]);
+    expect(findImportProblems(tree)).toEqual([]);
   });
 });

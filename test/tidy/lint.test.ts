@@ -1,4 +1,4 @@
-/** The linter's configuration refuses what it must. That the project passes it is a step of `npm test`. */
+/** Tests that the lint configuration rejects what it should. `npm test` lints the repository in a separate step. */
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,7 +28,7 @@ const BAD: Readonly<Record<string, string>> = {
   "eslint(max-lines-per-function)": LONG_FUNCTION,
 };
 
-describe("the linter", () => {
+describe("lint configuration", () => {
   let project = "";
   let output = "";
   const fileOf = (rule: string): string => `src/node/${rule.replaceAll(/\W/gu, "-")}.ts`;
@@ -55,12 +55,12 @@ describe("the linter", () => {
     rmSync(project, { recursive: true });
   });
 
-  it.each(Object.keys(BAD))("refuses what %s is about", (rule) => {
+  it.each(Object.keys(BAD))("enforces %s", (rule) => {
     const findings = output.split("\n").filter((line) => line.startsWith(fileOf(rule)));
     expect(findings.join("\n"), output).toContain(`Error/${rule}`);
   });
 
-  it("lets the command line print", () => {
+  it("allows console output in the CLI", () => {
     expect(output.split("\n").filter((line) => line.startsWith("src/cli/"))).toEqual([]);
   });
 });

@@ -3,18 +3,18 @@ import { importsOf } from "./support/imports.ts";
 import { FILL, mask } from "./support/mask.ts";
 import { CODE, filesOf, readTree } from "./support/tree.ts";
 
-/** The masked text with every filler shown as `#`. */
+/** Masks the text, and shows each fill character as `#`. */
 const shown = (text: string): string => mask(text).replaceAll(FILL, "#");
 
 describe("mask", () => {
   it.each([
-    ["a comment at the end", "a; // b\nc", "a;     \nc"],
-    ["a comment over lines", "a /* b\nc */ d", "a     \n     d"],
+    ["a trailing comment", "a; // b\nc", "a;     \nc"],
+    ["a multi-line comment", "a /* b\nc */ d", "a     \n     d"],
     ["a string with an escaped quote", String.raw`f("a\"b") + 'c'`, String.raw`f("####") + '#'`],
-    ["a comment sign in a string", 'x("http://y") // z', 'x("########")     '],
+    ["a comment marker in a string", 'x("http://y") // z', 'x("########")     '],
     ["a template", "`a${b}c`", "`#${b}#`"],
-    ["a template in an insertion with braces", "`a${f({ b: `c${d}` })}e`", "`#${f({ b: `#${d}` })}#`"],
-    ["a string that looks like an insertion", "'${a}' `\\${b}`", "'####' `#####`"],
+    ["a template nested in a substitution with braces", "`a${f({ b: `c${d}` })}e`", "`#${f({ b: `#${d}` })}#`"],
+    ["a string that looks like a substitution", "'${a}' `\\${b}`", "'####' `#####`"],
     ["a regular expression with a slash in a class", String.raw`x = /[/"]\/a/u; "b"`, String.raw`x = /#######/u; "#"`],
     ["a division", "a / b / c; (d) / 2 // e", "a / b / c; (d) / 2     "],
     ["a regular expression after return", "return /a'b/.test(c)", "return /###/.test(c)"],
@@ -24,7 +24,7 @@ describe("mask", () => {
     expect(mask(text)).toHaveLength(text.length);
   });
 
-  it("leaves an even number of brackets in every file of the project", () => {
+  it("leaves the brackets balanced in every source file", () => {
     for (const [path, text] of filesOf(readTree(), CODE)) {
       const code = mask(text);
       for (const [open, close] of [

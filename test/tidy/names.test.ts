@@ -1,33 +1,31 @@
-/**
- * What pages and examples call by name exists: settings, metrics, error codes.
- */
+/** Checks that the settings, metrics and error codes mentioned in the documentation and examples exist. */
 import { describe, expect, it } from "vitest";
 import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGES = /\.md$|^examples\//u;
-/** Of applications: the address of the lock API, and the token that tenure-run hands on. */
+/** Variables that applications read: the URL of the lock API, and the token that tenure-run passes to its child. */
 const OWN_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN"]);
-/** What Prometheus appends to the name of a histogram. */
+/** The suffixes that Prometheus appends to a histogram's name. */
 const SERIES = /_(?:bucket|sum|count)$/u;
 
-/** The names in the tables of a generated page: code spans that begin a row. */
+/** Returns the names that a page's tables define: the code span at the start of each row. */
 function namesOfTable(tree: Tree, page: string): ReadonlySet<string> {
   const rows = (tree.get(page) ?? "").matchAll(/^\| `(?<name>\w+)`/gmu);
   return new Set([...rows].map(({ groups }) => groups?.["name"] ?? ""));
 }
 
 export function unknownNames(tree: Tree): readonly Finding[] {
-  const earlier = namesOfTable(tree, "docs/operations/upgrading.md");
-  const settings = new Set([...namesOfTable(tree, "docs/reference/configuration.md"), ...earlier]);
-  const metrics = new Set([...namesOfTable(tree, "docs/reference/metrics.md"), ...earlier]);
+  const deprecated = namesOfTable(tree, "docs/operations/upgrading.md");
+  const settings = new Set([...namesOfTable(tree, "docs/reference/configuration.md"), ...deprecated]);
+  const metrics = new Set([...namesOfTable(tree, "docs/reference/metrics.md"), ...deprecated]);
   const codes = namesOfTable(tree, "docs/reference/errors.md");
   const isKnown = (name: string): boolean => {
     if (name.startsWith("TENURE_")) return settings.has(name) || OWN_VARIABLES.has(name);
     if (name.startsWith("tenure_")) return metrics.has(name) || metrics.has(name.replace(SERIES, ""));
     return codes.has(name);
   };
-  // "not_…" and "body_…" could be anything.
+  // The prefixes "not_" and "body_" are too generic to identify an error code.
   const families = new Set([...codes].map((code) => code.split("_", 1)[0] ?? ""));
   const prefixes = [...families].filter((family) => family !== "not" && family !== "body").join("|");
   const name = new RegExp(String.raw`\b(?:TENURE|tenure)_\w+|(?<=\x60)(?:${prefixes})_[a-z_]+(?=\x60)`, "gu");
@@ -36,16 +34,16 @@ export function unknownNames(tree: Tree): readonly Finding[] {
     .flatMap(([path, text]) =>
       [...text.matchAll(name)]
         .filter(([found]) => !isKnown(found))
-        .map(({ index, 0: found }) => `${at(path, text, index)}: nothing is called ${found}`),
+        .map(({ index, 0: found }) => `${at(path, text, index)}: unknown name ${found}`),
     );
 }
 
-describe("names on pages", () => {
-  it("are names of something", () => {
+describe("names in the documentation", () => {
+  it("refer to existing settings, metrics and error codes", () => {
     expect(unknownNames(readTree())).toEqual([]);
   });
 
-  it("are seen when they are not", () => {
+  it("are reported when they are unknown", () => {
     const example = treeOf({
       "docs/reference/configuration.md": "| `TENURE_NAME` | x |\n| `TENURE_ODD[_…]` |",
       "docs/reference/metrics.md": "| `tenure_term` | x |\n| `tenure_a_seconds` | x |",
@@ -56,10 +54,10 @@ describe("names on pages", () => {
       "src/c.ts": "TENURE_ANYTHING",
     });
     expect(unknownNames(example)).toEqual([
-      "docs/a.md:1: nothing is called TENURE_NAMES",
-      "docs/a.md:1: nothing is called tenure_terms",
-      "docs/b.md:1: nothing is called peer_groups",
-      "examples/b.sh:1: nothing is called TENURE_URI",
+      "docs/a.md:1: unknown name TENURE_NAMES",
+      "docs/a.md:1: unknown name tenure_terms",
+      "docs/b.md:1: unknown name peer_groups",
+      "examples/b.sh:1: unknown name TENURE_URI",
     ]);
   });
 });

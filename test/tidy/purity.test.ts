@@ -44,7 +44,7 @@ const FORBIDDEN = new RegExp(
 
 export function faultsOfPurity(tree: Tree): readonly Finding[] {
   return filesOf(tree, PURE).flatMap(([path, text]) => {
-    const words = [...mask(text).matchAll(FORBIDDEN)].map(({ index, 0: word }) => ({ offset: index, what: word }));
+    const words = [...mask(text).matchAll(FORBIDDEN)].map(({ index, 0: concat }) => ({ offset: index, what: concat }));
     const imports = importsOf(text)
       .filter(({ specifier }) => specifier?.startsWith(".") !== true)
       .map(({ specifier, offset }) => ({ offset, what: `imports ${specifier ?? "a computed name"}` }));

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { secondTries, withoutFailures } from "../../scripts/test/retry.ts";
+import { planRetries, withoutFailures } from "../../scripts/test/retry.ts";
 import type { Failure, TestSummary } from "../../scripts/test/reporter.ts";
 import { ROOT } from "./support/tree.ts";
 
@@ -65,7 +65,7 @@ const summaryOf = (failures: readonly Failure[]): TestSummary => {
   return { passed: 7, failed: failures.length, failures, skipped: [], files: [] };
 };
 
-/** A project with one file of tests, to be run with these arguments. */
+/** Creates a project with one test file, and returns a function that runs vitest on it. */
 function projectOf(name: string, tests: string): (args: readonly string[]) => TestSummary {
   const config = { test: { projects: [{ test: { name, include: ["*.test.mjs"] } }] } };
   const directory = mkdtempSync(join(tmpdir(), "tenure-again-"));
@@ -84,39 +84,43 @@ function projectOf(name: string, tests: string): (args: readonly string[]) => Te
   };
 }
 
-describe("a second try", () => {
+describe("retry policy", () => {
   it.each([
-    ["process", "that test and no other", 1],
-    ["cluster", "its suite, whose tests go on where the one before has stopped", 2],
-  ])("of %s runs %s", (name, _, passed) => {
+    ["only the failed test", "that test and no other", 1],
+    [
+      "the whole suite, because its tests share state",
+      "its suite, whose tests go on where the one before has stopped",
+      2,
+    ],
+  ])("in the %s project, retries %s", (name, _, passed) => {
     const run = projectOf(name, FLAKY);
     const first = run([]);
     expect(first).toMatchObject({ passed: 2, failed: 1 });
-    const [again, ...more] = secondTries(first);
+    const [again, ...more] = planRetries(first);
     expect(more).toEqual([]);
     expect(run(again?.args ?? [])).toMatchObject({ passed, failed: 0 });
     expect(withoutFailures(first, again?.failures ?? [])).toMatchObject({ passed: 3, failed: 0, failures: [] });
   });
 
-  it("is only for failures that consist of timeouts", () => {
+  it("retries only failures that consist entirely of timeouts", () => {
     const summary = projectOf("process", `${IMPORTS} retryTimeouts(); ${FAILURES}`)([]);
     expect(summary).toMatchObject({ passed: 0, failed: 16, skipped: [] });
     for (const { title, isRetryable = false } of summary.failures) {
       expect(isRetryable, title?.join(" > ")).toBe(title?.at(-1)?.startsWith("retry:"));
     }
-    expect(secondTries(summary)).toEqual([]);
+    expect(planRetries(summary)).toEqual([]);
   });
 
-  it("is not for a file that has not opted in", () => {
+  it("does not retry tests in a file that has not opted in", () => {
     const { failures } = projectOf("process", IMPORTS + FAILURES)([]);
     expect(failures).toHaveLength(16);
     expect(failures.filter(({ isRetryable }) => isRetryable)).toEqual([]);
   });
 
-  it("is not made if another failure is final, or if many tests fail", () => {
+  it("retries nothing if another failure is final or too many tests fail", () => {
     const one = failure("process");
-    expect(secondTries(summaryOf([one, failure("cluster"), failure("cluster")]))).toHaveLength(2);
-    expect(secondTries(summaryOf([one, { project: "process", file: "a.test.ts", title: null }]))).toEqual([]);
-    expect(secondTries(summaryOf([one, one, one, one, one, one]))).toEqual([]);
+    expect(planRetries(summaryOf([one, failure("cluster"), failure("cluster")]))).toHaveLength(2);
+    expect(planRetries(summaryOf([one, { project: "process", file: "a.test.ts", title: null }]))).toEqual([]);
+    expect(planRetries(summaryOf([one, one, one, one, one, one]))).toEqual([]);
   });
 });

@@ -5,19 +5,19 @@ import type { Finding, Tree } from "./support/tree.ts";
 import { CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const MAX_COLUMNS = 120;
-/** A row of a table of texts, such as a code with its meaning: its texts may pass the end of the line. */
+/** A one-line row of a data table, such as an error code with its description. Its strings may exceed the limit. */
 const TABLE_ROW = /^\s*(?:\w+: \{|\[|\{).*[}\]],?$/u;
 
-export function faultsOfSize(tree: Tree): readonly Finding[] {
+export function findLongLines(tree: Tree): readonly Finding[] {
   return filesOf(tree, CODE).flatMap(([path, text]) => {
     const findings: Finding[] = [];
     const lines = text.replace(/\n$/u, "").split("\n");
     const codeLines = mask(text).split("\n");
     for (const [index, line] of lines.entries()) {
       const columns = line.length;
-      const withoutTexts = (codeLines[index] ?? "").replaceAll(FILL, "").length;
+      const withoutStrings = (codeLines[index] ?? "").replaceAll(FILL, "").length;
       const allowed = columns <= MAX_COLUMNS || /https?:\/\/\S{40}/u.test(line);
-      if (allowed || (TABLE_ROW.test(line) && withoutTexts <= MAX_COLUMNS)) continue;
+      if (allowed || (TABLE_ROW.test(line) && withoutStrings <= MAX_COLUMNS)) continue;
       findings.push(`${path}:${index + 1}: ${columns} columns`);
     }
     return findings;
@@ -26,7 +26,7 @@ export function faultsOfSize(tree: Tree): readonly Finding[] {
 
 describe("line length", () => {
   it("is within the limit everywhere", () => {
-    expect(faultsOfSize(readTree())).toEqual([]);
+    expect(findLongLines(readTree())).toEqual([]);
   });
 
   it("is reported beyond 120 columns, except in a table of strings", () => {
@@ -40,7 +40,7 @@ describe("line length", () => {
       "test/f.ts": `    [${long}, 1],`,
       "test/g.ts": `// see https://example.org/${long}`,
     });
-    expect(faultsOfSize(tree)).toEqual([
+    expect(findLongLines(tree)).toEqual([
       "src/a.ts:1: 141 columns",
       "src/b.ts:1: 133 columns",
       "src/c.ts:1: 138 columns",

@@ -5,7 +5,7 @@ import type { Finding, Tree } from "./support/tree.ts";
 import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 interface Rule {
-  readonly says: string;
+  readonly description: string;
   readonly files: RegExp;
   /** What is refused, in the masked code or in the whole text. */
   readonly pattern: RegExp;
@@ -14,21 +14,26 @@ interface Rule {
 
 /** Not the declarations of packages that have none of their own: they say what is there, not what we want. */
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;
-const word = (...parts: readonly string[]): string => parts.join("");
+const concat = (...parts: readonly string[]): string => parts.join("");
 
 const RULES: readonly Rule[] = [
-  { says: "a default export", files: SOURCE, within: "code", pattern: /\bexport\s+default\b|\bas\s+default\b/gu },
-  { says: "the type `any`", files: CODE, within: "code", pattern: /(?<![.\w$])any\b(?!\s*[(:?])/gu },
-  { says: "a non-null assertion", files: CODE, within: "code", pattern: /[\w$)\]]!(?!=)/gu },
-  { says: "an enum or a namespace", files: CODE, within: "code", pattern: /\b(?:enum|namespace)\s+\w+\s*\{/gu },
   {
-    says: "a note to do something later",
+    description: "a default export",
+    files: SOURCE,
+    within: "code",
+    pattern: /\bexport\s+default\b|\bas\s+default\b/gu,
+  },
+  { description: "the type `any`", files: CODE, within: "code", pattern: /(?<![.\w$])any\b(?!\s*[(:?])/gu },
+  { description: "a non-null assertion", files: CODE, within: "code", pattern: /[\w$)\]]!(?!=)/gu },
+  { description: "an enum or a namespace", files: CODE, within: "code", pattern: /\b(?:enum|namespace)\s+\w+\s*\{/gu },
+  {
+    description: "a note to do something later",
     files: CODE,
     within: "text",
-    pattern: new RegExp(String.raw`\b(?:${word("TO", "DO")}|${word("FIX", "ME")}|${word("X", "XX")})\b`, "gu"),
+    pattern: new RegExp(String.raw`\b(?:${concat("TO", "DO")}|${concat("FIX", "ME")}|${concat("X", "XX")})\b`, "gu"),
   },
   {
-    says: "a check switched off without a reason (`-- because …`)",
+    description: "a check switched off without a reason (`-- because …`)",
     files: CODE,
     within: "text",
     pattern: /(?:(?:eslint|oxlint)-disable|@ts-(?:ignore|expect-error|nocheck))(?![^\n]*-- \S.{9})/gu,
@@ -38,12 +43,12 @@ const RULES: readonly Rule[] = [
 /** The first thing in a file, after a shebang: what it does. */
 const HEADER = /^(?:#!.*\n)?\/\*\*[^]*?\*\//u;
 
-export function faultsOfStyle(tree: Tree): readonly Finding[] {
+export function findStyleProblems(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
-  for (const { says, files, pattern, within } of RULES) {
+  for (const { description, files, pattern, within } of RULES) {
     for (const [path, text] of filesOf(tree, files)) {
       for (const { index } of (within === "code" ? mask(text) : text).matchAll(pattern)) {
-        findings.push(`${at(path, text, index)}: ${says}`);
+        findings.push(`${at(path, text, index)}: ${description}`);
       }
     }
   }
@@ -57,7 +62,7 @@ const HEADED = "/** A. */\n";
 
 describe("style", () => {
   it("is kept", () => {
-    expect(faultsOfStyle(readTree())).toEqual([]);
+    expect(findStyleProblems(readTree())).toEqual([]);
   });
 
   it.each([
@@ -69,11 +74,11 @@ describe("style", () => {
     ["a!.b();", "a non-null assertion"],
     ["f(a[0]!);", "a non-null assertion"],
     ["enum A { B }", "an enum or a namespace"],
-    [word("// TO", "DO: later"), "a note to do something later"],
-    [word("// oxlint-", "disable-next-line no-console"), "a check switched off"],
-    [word("// @ts", "-expect-error"), "a check switched off"],
+    [concat("// TO", "DO: later"), "a note to do something later"],
+    [concat("// oxlint-", "disable-next-line no-console"), "a check switched off"],
+    [concat("// @ts", "-expect-error"), "a check switched off"],
   ])("refuses: %s", (line, expected) => {
-    expect(faultsOfStyle(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([
+    expect(findStyleProblems(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([
       expect.stringMatching(new RegExp(`^src/a.ts:2: ${expected}`, "u")),
     ]);
   });
@@ -83,12 +88,12 @@ describe("style", () => {
     "expect.any(Number); const s = 'a!.b any';",
     "// oxlint-disable-next-line no-console -- the person asked for it",
   ])("allows: %s", (line) => {
-    expect(faultsOfStyle(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([]);
+    expect(findStyleProblems(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([]);
   });
 
   it("refuses a source file without a header", () => {
     const late = "import a;\n/** A. */";
-    expect(faultsOfStyle(treeOf({ "src/a.ts": late, "src/b.ts": HEADED, "src/c.d.ts": "" }))).toEqual([
+    expect(findStyleProblems(treeOf({ "src/a.ts": late, "src/b.ts": HEADED, "src/c.d.ts": "" }))).toEqual([
       "src/a.ts:1: does not begin with a comment that says what it does",
     ]);
   });

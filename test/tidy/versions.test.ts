@@ -1,22 +1,22 @@
 /**
- * One version everywhere: the program, its lock file, the chart, the clients, and each image, archive and dependency
- * that a page or an example names.
+ * Checks that the same version appears in the package, its lock file, the chart and the clients, and in every image,
+ * archive and dependency that the documentation and examples mention.
  */
 import { describe, expect, it } from "vitest";
 import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
-/** What must match in these files: the part in brackets is the version. Each file has at least one. */
-const PLACES: readonly (readonly [path: RegExp, version: RegExp])[] = [
+/** The files that declare the version. Each must have at least one match, whose capture group is the version. */
+const DECLARATIONS: readonly (readonly [path: RegExp, version: RegExp])[] = [
   [/^package\.json$/u, /^ {2}"version": "([^"]+)"/gmu],
-  // The first two are the project's own.
+  // This matches only the two entries for the project itself.
   [/^package-lock\.json$/u, /"name": "tenure",\n\s+"version": "([^"]+)"/gu],
   [/^openapi\.yaml$/u, /^ +version: (\d\S*)/gmu],
   [/^charts\/[\w-]+\/Chart\.yaml$/u, /^(?:v|appV)ersion: (\S+)/gmu],
   [/^clients\/typescript\/package\.json$/u, /^ {2}"version": "([^"]+)"/gmu],
   [/^clients\/python\/pyproject\.toml$/u, /^version = "([^"]+)"/gmu],
   [/^clients\/python\/src\/tenure\/__init__\.py$/u, /^__version__ = "([^"]+)"/gmu],
-  // Not `version="1.0"`, nor that of another group.
+  // This excludes the XML declaration and the dependencies of other groups.
   [
     /^(?:clients|examples)\/java\/.*pom\.xml$/u,
     /<groupId>com\.example\.tenure<\/groupId>\s+<artifactId>[\w-]+<\/artifactId>\s+<version>([^<]+)/gu,
@@ -25,7 +25,7 @@ const PLACES: readonly (readonly [path: RegExp, version: RegExp])[] = [
   [/^manifests\/example\/kustomization\.yaml$/u, /newTag: (\S+)/gu],
 ];
 
-/** An image, a build argument, an archive of the client, a dependency on the chart, the table of README.md. */
+/** Matches an image tag, a build argument, a client archive, a chart or Maven dependency, or a version table row. */
 const MENTIONS = new RegExp(
   [
     /\btenure:(\d[^\s"`]*)/u,
@@ -39,34 +39,35 @@ const MENTIONS = new RegExp(
     .join("|"),
   "gu",
 );
-const MENTIONING = /^(?:README\.md|Dockerfile|(?:docs|clients|examples|manifests|charts)\/.*\.(?:md|yaml))$/u;
+const MENTIONING_FILES = /^(?:README\.md|Dockerfile|(?:docs|clients|examples|manifests|charts)\/.*\.(?:md|yaml))$/u;
 
-export function faultsOfVersions(tree: Tree): readonly Finding[] {
+export function findVersionMismatches(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
-  const right = /"version": "([^"]+)"/u.exec(tree.get("package.json") ?? "")?.[1] ?? "a version in package.json";
+  const expected = /"version": "([^"]+)"/u.exec(tree.get("package.json") ?? "")?.[1] ?? "a version in package.json";
   const check = (path: string, text: string, pattern: RegExp): number => {
     const found = [...text.matchAll(pattern)];
     for (const match of found) {
       const version = match.slice(1).find((group) => group !== undefined);
-      if (version !== right) findings.push(`${at(path, text, match.index)}: ${String(version)} should be ${right}`);
+      if (version !== expected)
+        findings.push(`${at(path, text, match.index)}: ${String(version)} should be ${expected}`);
     }
     return found.length;
   };
-  for (const [place, pattern] of PLACES) {
+  for (const [place, pattern] of DECLARATIONS) {
     for (const [path, text] of filesOf(tree, place)) {
       if (check(path, text, pattern) === 0) findings.push(`${path}:1: has no version`);
     }
   }
-  for (const [path, text] of filesOf(tree, MENTIONING)) check(path, text, MENTIONS);
+  for (const [path, text] of filesOf(tree, MENTIONING_FILES)) check(path, text, MENTIONS);
   return findings;
 }
 
-describe("the version", () => {
+describe("version", () => {
   it("is the same everywhere", () => {
-    expect(faultsOfVersions(readTree())).toEqual([]);
+    expect(findVersionMismatches(readTree())).toEqual([]);
   });
 
-  it("is seen when it is not", () => {
+  it("is reported where it differs or is missing", () => {
     const example = treeOf({
       "package.json": '{\n  "version": "2.0.0"\n}',
       "charts/tenure/Chart.yaml": "version: 2.0.0\nappVersion: 1.9.0\n",
@@ -74,7 +75,7 @@ describe("the version", () => {
       "docs/a.md": "tenure:2.0.0\ntenure:1.0.0\n--build-arg VERSION=1.1.0\n",
       "docs/b.md": "- name: tenure\n  version: 1.2.0\ntenure-client-1.3.0.tgz\n",
     });
-    expect(faultsOfVersions(example)).toEqual([
+    expect(findVersionMismatches(example)).toEqual([
       "charts/tenure/Chart.yaml:2: 1.9.0 should be 2.0.0",
       "clients/python/pyproject.toml:1: has no version",
       "docs/a.md:2: 1.0.0 should be 2.0.0",

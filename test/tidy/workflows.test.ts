@@ -1,10 +1,10 @@
-/** The workflows of .github are valid, as far as one can know without running them. */
+/** Validates the GitHub workflows statically with actionlint. */
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
 
-/** Without shellcheck, which some machines have and others do not. */
+/** ShellCheck is disabled so that the result does not depend on whether it is installed. */
 const lint = (args: readonly string[], input = ""): string =>
   spawnSync(pathOf("actionlint"), ["-shellcheck=", "-oneline", ...args], { cwd: ROOT, input, encoding: "utf8" }).stdout;
 
@@ -15,7 +15,7 @@ describe("workflows", () => {
     expect(lint([])).toBe("");
   });
 
-  it("are not, with an input that an action does not have", () => {
+  it("are rejected if they pass an unknown input to an action", () => {
     const step = "{ uses: actions/checkout@v5, with: { depth: 1 } }";
     const workflow = `on: push\njobs: { a: { runs-on: ubuntu-24.04, steps: [${step}] } }\n`;
     expect(lint(["-"], workflow)).toContain('input "depth" is not defined');

@@ -1,4 +1,4 @@
-/** The demo's page in a real browser, beside the demo on a terminal. */
+/** Tests the demo's page in a real browser, while the demo runs in a terminal. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { BROWSER, openBrowser, openPage } from "../support/browser.ts";
 
 const DEMO = join(import.meta.dirname, "..", "..", "..", "demo", "main.ts");
 
-/** Starts the demo on a terminal of its own (script(1)), and resolves to the address of its page. */
+/** Starts the demo in a pseudo-terminal with script(1), and resolves to the URL of its page. */
 async function startDemo(): Promise<string> {
   const command = `stty cols 100 rows 40; exec '${process.execPath}' '${DEMO}'`;
   const terminal = spawn("script", ["-qec", command, "/dev/null"], { env: { ...process.env, TERM: "xterm" } });
@@ -20,23 +20,23 @@ async function startDemo(): Promise<string> {
     screen += String(part);
     const [address] = /http:\/\/localhost:\d+/u.exec(screen) ?? [];
     if (address !== undefined) {
-      // What nobody reads would hold up the demo.
+      // Keep draining the output, because a full pipe would block the demo.
       terminal.stdout.resume();
       return address;
     }
   }
-  throw new Error(`the demo has ended:\n${screen}`);
+  throw new Error(`the demo exited early:\n${screen}`);
 }
 
-describe.skipIf(BROWSER === null)("the page of the demo (needs chromium)", () => {
-  it("kills the holder by a button, shows the next one, and restarts the first", async () => {
+describe.skipIf(BROWSER === null)("demo page (needs chromium)", () => {
+  it("kills the holder with a button, shows its successor and restarts the killed pod", async () => {
     const address = await startDemo();
     const browser = await openBrowser();
     onTestFinished(() => browser.close());
     const page = await openPage(browser, address);
     const holder = page.locator("#holder:not(.trouble)");
     await holder.waitFor();
-    // A holder that is killed before the others have joined leaves nobody who could take over.
+    // Wait for three voters. If the holder is killed before the others have joined, no pod can take over.
     await page.locator("#members tr", { hasText: "voter" }).nth(2).waitFor();
     const [name = ""] = /^\S+/u.exec((await holder.textContent()) ?? "") ?? [];
     await page.getByRole("button", { name }).and(page.locator(".pods button")).click();

@@ -1,4 +1,7 @@
-/** The playground in a real browser: scenes, clicks, keys, and the pictures of the documentation. */
+/**
+ * Tests the playground in a real browser, and takes its screenshot for the documentation. The page is built from the
+ * current sources, because docs/playground.html is regenerated only for a release.
+ */
 import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +10,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { writePlayground } from "../../../playground/build.ts";
 import { pack, replay } from "../../../playground/replay.ts";
-import { SCENES } from "../../../playground/scenes.ts";
+import { SCENARIOS } from "../../../playground/scenarios.ts";
 import { PROFILES } from "../../simulation/profiles.ts";
 import { outsideMicrotasks } from "../../simulation/microtasks.ts";
 import { simulate } from "../../simulation/simulate.ts";
@@ -17,11 +20,11 @@ import { retryTimeouts } from "../../support/safety.ts";
 retryTimeouts();
 
 const MAX_BYTES = 250_000;
-/** Draws a few times a second: a browser without a graphics card has enough to do. */
-const CALM = { reducedMotion: "reduce" } as const;
+/** Reduces the frame rate, because a browser without a GPU renders slowly. */
+const REDUCED_MOTION = { reducedMotion: "reduce" } as const;
 const DESKTOP = { viewport: { width: 1180, height: 850 }, deviceScaleFactor: 1.5 };
 
-describe.skipIf(BROWSER === null)("the playground (needs chromium)", () => {
+describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
   let directory: string;
   let browser: Browser;
   let url: string;
@@ -42,51 +45,51 @@ describe.skipIf(BROWSER === null)("the playground (needs chromium)", () => {
   const acting = (page: Page): Promise<string[]> => page.locator('.dial[data-tone="acts"] b').allTextContents();
 
   async function waitFor(page: Page, text: string): Promise<void> {
-    await page.locator("#story li", { hasText: text }).first().waitFor({ timeout: 60_000 });
+    await page.locator("#timeline li", { hasText: text }).first().waitFor({ timeout: 60_000 });
   }
 
   it("is one file of at most 250 KB", async () => {
     expect((await stat(join(directory, "playground.html"))).size).toBeLessThanOrEqual(MAX_BYTES);
   });
 
-  it("shows a crash: the next pod holds with a larger token, after the lease of the last one", async () => {
+  it("shows another pod taking over after the lease of a crashed leader expires", async () => {
     const page = await openPage(browser, `${url}#crash`, DESKTOP);
     const [before = ""] = await acting(page);
-    await waitFor(page, `The sidecar of ${before} is gone`);
+    await waitFor(page, `${before}'s sidecar has crashed`);
     expect(await acting(page)).toEqual([before]);
-    await waitFor(page, "holds the lock");
+    await waitFor(page, "acquires the lock");
     const [after = ""] = await acting(page);
     expect(after).not.toBe(before);
     await page.click("#play");
     await takePicture(page, "playground");
   });
 
-  it("opens each scene by its link", async () => {
-    const page = await openPage(browser, url, CALM);
-    for (const [name, { title }] of Object.entries(SCENES)) {
+  it("opens each scenario from its link", async () => {
+    const page = await openPage(browser, url, REDUCED_MOTION);
+    for (const [name, { title }] of Object.entries(SCENARIOS)) {
       await page.getByRole("link", { name: title }).click();
-      await page.locator(`#scenes [href="#${name}"][aria-current="true"]`).waitFor();
+      await page.locator(`#scenarios [href="#${name}"][aria-current="true"]`).waitFor();
       expect(new URL(page.url()).hash).toBe(`#${name}`);
       expect(await acting(page)).toHaveLength(1);
     }
   });
 
-  it("does what is clicked: a killed holder acts until its deadline, and comes back as a follower", async () => {
-    const page = await openPage(browser, url, CALM);
+  it("lets a killed leader act until its deadline, and restarts it as a follower", async () => {
+    const page = await openPage(browser, url, REDUCED_MOTION);
     const [holder = ""] = await acting(page);
     await page.locator(".dial", { hasText: holder }).click();
     await page.getByRole("button", { name: "Kill" }).click();
     const dial = page.locator(".dial", { hasText: holder });
-    expect(await dial.textContent()).toContain("sidecar gone");
+    expect(await dial.textContent()).toContain("sidecar down");
     expect(await acting(page)).toEqual([holder]);
     await page.getByRole("button", { name: "1×" }).click();
-    await waitFor(page, "holds the lock");
+    await waitFor(page, "acquires the lock");
     await page.getByRole("button", { name: "Start" }).click();
     await dial.getByText("follows").waitFor();
   });
 
-  it("is played by keys: pause, step on, step back, freeze the second pod", async () => {
-    const page = await openPage(browser, url, CALM);
+  it("supports keys to pause, step forward, step back and freeze a pod", async () => {
+    const page = await openPage(browser, url, REDUCED_MOTION);
     await page.keyboard.press("Space");
     const time = (): Promise<number> =>
       page
@@ -101,33 +104,37 @@ describe.skipIf(BROWSER === null)("the playground (needs chromium)", () => {
     expect(await time()).toBeLessThan(later);
     await page.keyboard.press("2");
     await page.keyboard.press("p");
-    expect(await page.locator(".dial").nth(1).textContent()).toContain("stands still");
+    expect(await page.locator(".dial").nth(1).textContent()).toContain("frozen");
   });
 
-  it("names the rule that acts, with its text and its place", async () => {
-    const page = await openPage(browser, `${url}#crash`, CALM);
+  it("shows the applicable rule with its text and a link", async () => {
+    const page = await openPage(browser, `${url}#crash`, REDUCED_MOTION);
     await page.locator("#rule summary").click();
     expect(await page.locator("#rule p").textContent()).toContain("Its lease starts at the recorded time");
     expect(await page.locator("#rule a").getAttribute("href")).toMatch(/docs\/internals\/lease\.md#rules$/u);
   });
 
-  it("fits a phone, in the dark", async () => {
-    const page = await openPage(browser, url, { viewport: { width: 360, height: 760 }, colorScheme: "dark", ...CALM });
+  it("fits a phone screen in dark mode", async () => {
+    const page = await openPage(browser, url, {
+      viewport: { width: 360, height: 760 },
+      colorScheme: "dark",
+      ...REDUCED_MOTION,
+    });
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
     expect(await page.evaluate("getComputedStyle(document.body).backgroundColor")).toBe("rgb(18, 20, 23)");
   });
 
-  it("moves nothing for a reader who wants no motion", async () => {
-    const page = await openPage(browser, `${url}#crash`, CALM);
-    await waitFor(page, "is gone");
+  it("does not animate messages if the user prefers reduced motion", async () => {
+    const page = await openPage(browser, `${url}#crash`, REDUCED_MOTION);
+    await waitFor(page, "has crashed");
     expect(await page.locator(".flight").count()).toBe(0);
   });
 
-  it("shows a run of the simulation, to its last moment", async () => {
+  it("replays a simulation run up to its last moment", async () => {
     const { swarm, simulatedMs } = await outsideMicrotasks(() => simulate(4, PROFILES.disk));
     const file = join(directory, "run.html");
     await writePlayground(file, await pack(await replay(4, swarm)));
-    const page = await openPage(browser, pathToFileURL(file).href, CALM);
+    const page = await openPage(browser, pathToFileURL(file).href, REDUCED_MOTION);
     await page.locator("#about", { hasText: "Seed 4" }).waitFor();
     await page.locator("#seek").fill(String(Math.floor(simulatedMs)));
     expect(await page.locator("#time").textContent()).toBe(`${(Math.floor(simulatedMs) / 1_000).toFixed(2)} s`);

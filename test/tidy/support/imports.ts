@@ -1,15 +1,15 @@
-/** What a file imports, types included, and which files can be reached from it. */
+/** Extracts a file's imports, including type imports, and computes the files reachable through them. */
 import { posix } from "node:path";
 import { mask } from "./mask.ts";
 import type { Tree } from "./tree.ts";
 
 export interface Import {
-  /** As written; null where it is computed at run time. */
+  /** The specifier as written, or null if it is computed at run time. */
   readonly specifier: string | null;
   readonly offset: number;
 }
 
-/** Static imports and exports, imports for effect, dynamic imports and types, `require`. */
+/** Matches static imports, re-exports, side-effect imports, dynamic imports, import types and `require`. */
 const IMPORT = new RegExp(
   [
     String.raw`\b(?:import|export)\b[^;"'\x60()]*?\bfrom\s*(?=["'])`,
@@ -29,12 +29,12 @@ export function importsOf(text: string): readonly Import[] {
   });
 }
 
-/** The path in the tree that a relative specifier names. */
+/** Resolves a relative specifier to a path in the tree. */
 export function resolveFrom(path: string, specifier: string): string {
   return posix.join(posix.dirname(path), specifier);
 }
 
-/** Every file of the tree that `entry` imports, directly or not, and `entry` itself. */
+/** Returns `entry` and all files that it imports, directly or transitively. */
 export function reachableFrom(tree: Tree, entry: string): ReadonlySet<string> {
   const reached = new Set<string>();
   const open = [entry];

@@ -1,19 +1,19 @@
 /**
- * Blanks what is not code in a TypeScript text, so that a check by pattern sees code only.
+ * Masks comments and literals in TypeScript source, so that regular expressions match only code.
  *
- * Offsets stay the same. Comments become spaces; the contents of strings, templates and regular expressions become
- * `FILL`. Whether a `/` begins a regular expression is decided by what stands before it, which is right for code that
- * oxlint accepts.
+ * Offsets are preserved. Comments become spaces, and the contents of strings, templates and regular expressions become
+ * `FILL`. The preceding token decides whether a `/` starts a regular expression, a heuristic that is sufficient for
+ * code that oxlint accepts.
  */
 
 export const FILL = "\u0000";
 
-/** After one of these a value follows, so a `/` begins a regular expression. */
+/** Tokens that are followed by an expression, so that a `/` after them starts a regular expression. */
 const BEFORE_VALUE = /(?:^|[(,=:[!&|?{};+\-*%<>~^]|\b(?:return|typeof|case|in|of|else|void|throw|await|yield))$/u;
 
 interface Span {
   readonly end: number;
-  /** Offsets of contents: from, to. */
+  /** The start and end offsets of the literal's contents. */
   readonly fill: readonly [number, number];
 }
 
@@ -40,7 +40,7 @@ function quotedSpan(text: string, start: number): Span {
   return { end: end + 1, fill: [start + 1, end] };
 }
 
-/** From a backtick, or from the `}` that ends an insertion, to the next `${` or the closing backtick. */
+/** Scans from a backtick, or from the `}` that ends a substitution, to the next `${` or the closing backtick. */
 function templateSpan(text: string, start: number): Span & { readonly opens: boolean } {
   const end = spanUntil(text, start + 1, (offset) => text[offset] === "`" || text.startsWith("${", offset));
   const opens = text.startsWith("${", end);
@@ -58,34 +58,34 @@ function blank(text: string, from: number, to: number, filler: string): string {
   return text.slice(from, to).replaceAll(/[^\n]/gu, (character) => filler.repeat(character.length));
 }
 
-/** See the head of this file. */
+/** Returns the text with comments and the contents of literals masked. */
 export function mask(text: string): string {
   let code = "";
-  /** For each open `${`: how many braces inside it are open. */
-  const insertions: number[] = [];
+  /** The brace depth inside each open template substitution. */
+  const substitutions: number[] = [];
   const take = ({ end, fill: [from, to] }: Span): void => {
     code += text.slice(code.length, from) + blank(text, from, to, FILL) + text.slice(to, end);
   };
   const takeTemplate = (start: number): void => {
     const span = templateSpan(text, start);
     take(span);
-    if (span.opens) insertions.push(0);
+    if (span.opens) substitutions.push(0);
   };
   while (code.length < text.length) {
     const offset = code.length;
     const character = text.charAt(offset);
     const comment = commentEnd(text, offset);
-    const depth = insertions.at(-1);
+    const depth = substitutions.at(-1);
     if (comment !== null) code += blank(text, offset, comment, " ");
     else if (character === '"' || character === "'") take(quotedSpan(text, offset));
     else if (character === "`") takeTemplate(offset);
     else if (character === "/" && BEFORE_VALUE.test(code.trimEnd().slice(-10))) take(regexSpan(text, offset));
     else if (character === "}" && depth === 0) {
-      insertions.pop();
+      substitutions.pop();
       takeTemplate(offset);
     } else {
-      if (depth !== undefined && character === "{") insertions[insertions.length - 1] = depth + 1;
-      if (depth !== undefined && character === "}") insertions[insertions.length - 1] = depth - 1;
+      if (depth !== undefined && character === "{") substitutions[substitutions.length - 1] = depth + 1;
+      if (depth !== undefined && character === "}") substitutions[substitutions.length - 1] = depth - 1;
       code += character;
     }
   }

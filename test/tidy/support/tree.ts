@@ -1,19 +1,19 @@
 /**
- * The text files of the project by path, so that each check can be tried on a small bad example. It uses .gitignore but
- * not git, so that checks also run in an unpacked archive.
+ * Represents the repository as a map from path to text, so that each check can also run on a small example. It reads
+ * .gitignore instead of calling Git, so that the checks work in an unpacked archive.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Path → text. */
+/** File contents, keyed by path. */
 export type Tree = ReadonlyMap<string, string>;
 
-/** One fault, as `path:line: what is wrong`. */
+/** A problem, formatted as `path:line: message`. */
 export type Finding = string;
 
 export const ROOT = dirname(dirname(dirname(import.meta.dirname)));
 
-/** Handles the two forms of pattern that the project's .gitignore uses: `name/` and `*.end`. */
+/** Supports the two pattern forms that the project's .gitignore uses: `name/` and `*.extension`. */
 function ignoredBy(patterns: readonly string[]): (name: string) => boolean {
   return (name) =>
     patterns.some((pattern) => (pattern.startsWith("*") ? name.endsWith(pattern.slice(1)) : pattern === `${name}/`));
@@ -38,7 +38,7 @@ export function readTree(root: string = ROOT): Tree {
   return tree;
 }
 
-/** A tree for an example. */
+/** Builds an example tree. */
 export function treeOf(files: Readonly<Record<string, string>>): Tree {
   return new Map(Object.entries(files));
 }
@@ -48,10 +48,10 @@ export function filesOf(tree: Tree, pattern: RegExp): readonly (readonly [path: 
   return [...tree].filter(([path]) => pattern.test(path)).toSorted(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** `path:line` of an offset into a text. */
+/** Formats an offset as `path:line`. */
 export function at(path: string, text: string, offset: number): string {
   return `${path}:${text.slice(0, offset).split("\n").length}`;
 }
 
-/** All TypeScript and JavaScript written by hand. */
+/** Matches the project's TypeScript and JavaScript source files, except for the examples. */
 export const CODE = /^(?:[^/]+|(?:src|test|scripts|bench|demo|playground|clients)\/.*)\.(?:ts|mjs)$/u;

@@ -1,14 +1,14 @@
-/** The demo's picture, at every size, and its keys. */
+/** Tests the demo's screen at all terminal sizes, and its key handling. */
 import fc from "fast-check";
 import { emitKeypressEvents, type Key } from "node:readline";
 import { PassThrough } from "node:stream";
 import { finished } from "node:stream/promises";
 import { describe, expect, it } from "vitest";
-import { bar, type Paper } from "../../../demo/paint.ts";
-import { draw, type MemberPicture, type Picture } from "../../../demo/screen.ts";
+import { bar, type Display } from "../../../demo/ansi.ts";
+import { draw, type PodRow, type ScreenState } from "../../../demo/screen.ts";
 import { keyOf } from "../../../demo/terminal.ts";
 
-const MEMBER: MemberPicture = {
+const MEMBER: PodRow = {
   name: "app-0",
   isSelected: false,
   role: "candidate",
@@ -19,68 +19,68 @@ const MEMBER: MemberPicture = {
   leaseLeftMs: 1_230,
   worker: "writing",
   writes: 123_456,
-  refused: 7,
+  rejected: 7,
 };
 
-const PICTURE: Picture = {
+const STATE: ScreenState = {
   sinceMs: 61_000,
   leaseDurationMs: 2_000,
   page: "http://localhost:4041",
   usableLeaseMs: 1_640,
   members: [MEMBER, { ...MEMBER, name: "app-1", isSelected: true, leaseLeftMs: 0, state: "dead" }, MEMBER],
   holder: "app-0",
-  whyNobody: "",
+  noHolderReason: "",
   writes: 9,
   highestToken: 251_301_442_093_057,
-  refused: 7,
+  rejected: 7,
   tenures: 2,
-  faults: [],
-  events: Array.from({ length: 100 }, (_, n) => ({ atMs: n, tone: "deed", text: `event ${n} ${"x".repeat(n)}` })),
+  violations: [],
+  events: Array.from({ length: 100 }, (_, n) => ({ atMs: n, kind: "action", text: `event ${n} ${"x".repeat(n)}` })),
 };
 
-const PAPER: Paper = { columns: 80, rows: 24, colours: false, unicode: true };
+const DISPLAY: Display = { columns: 80, rows: 24, colors: false, unicode: true };
 const escapes = /\u001B\[\d*m/gu;
 
-describe("the screen", () => {
-  it("has exactly the rows of the terminal and never more than its columns, at any size", () => {
+describe("draw", () => {
+  it("fills all rows and never exceeds the width, at any terminal size", () => {
     const sizes = { columns: fc.integer({ min: 1, max: 200 }), rows: fc.integer({ min: 1, max: 60 }) };
-    const papers = fc.record({ ...sizes, colours: fc.boolean(), unicode: fc.boolean() });
+    const displays = fc.record({ ...sizes, colors: fc.boolean(), unicode: fc.boolean() });
     fc.assert(
-      fc.property(papers, fc.integer({ min: 0, max: 30 }), (paper, events) => {
-        const lines = draw({ ...PICTURE, events: PICTURE.events.slice(0, events) }, paper);
-        expect(lines).toHaveLength(paper.rows);
-        for (const line of lines) expect(line.replaceAll(escapes, "").length).toBeLessThanOrEqual(paper.columns);
+      fc.property(displays, fc.integer({ min: 0, max: 30 }), (display, events) => {
+        const lines = draw({ ...STATE, events: STATE.events.slice(0, events) }, display);
+        expect(lines).toHaveLength(display.rows);
+        for (const line of lines) expect(line.replaceAll(escapes, "").length).toBeLessThanOrEqual(display.columns);
       }),
     );
   });
 
-  it("shows every column whole at 80 by 24, with the newest events and all keys", () => {
-    const lines = draw(PICTURE, PAPER);
-    const titles = ["pod", "role", "state", "term", "token", "lease", "worker", "refused"];
+  it("shows all columns, the latest events and all keys at 80 by 24", () => {
+    const lines = draw(STATE, DISPLAY);
+    const titles = ["pod", "role", "state", "term", "token", "lease", "worker", "rejected"];
     expect(lines[2]?.trim().split(/\s+/u)).toEqual(titles);
-    const row = "  app-0 candidate  stopping   12  251301442093057 ██████·· 1.23  writing       7";
+    const row = "  app-0 candidate  stopping   12 251301442093057 ██████·· 1.23 writing         7";
     expect(lines[3]).toBe(row);
-    expect(lines[4]).toContain("▸ app-1 candidate  dead       12  -               ········");
+    expect(lines[4]).toContain("▸ app-1 candidate  dead       12 -               ········");
     expect(lines.join("\n")).toContain("event 99");
     expect(lines.at(-1)).toContain("q quit");
   });
 
-  it("has no escape sequence without colours, and nothing but ASCII where there is no Unicode", () => {
-    const plain = draw(PICTURE, { ...PAPER, unicode: false }).join("");
+  it("omits escape sequences without color, and uses only ASCII without Unicode", () => {
+    const plain = draw(STATE, { ...DISPLAY, unicode: false }).join("");
     expect(plain).toMatch(/^[ -~]*$/u);
-    expect(draw(PICTURE, { ...PAPER, colours: true }).join("")).toMatch(escapes);
+    expect(draw(STATE, { ...DISPLAY, colors: true }).join("")).toMatch(escapes);
   });
 
-  it("says the first fault, and why nobody holds the lock", () => {
-    const bad = { ...PICTURE, faults: ["two holders at once"], holder: null, whyNobody: "nobody: x" };
-    const text = draw(bad, PAPER).join("\n");
-    expect(text).toContain(" FAULT    two holders at once");
-    expect(text).not.toContain("never two holders");
-    expect(text).toContain(" holder   nobody: x");
+  it("shows the first violation and the reason why there is no holder", () => {
+    const bad = { ...STATE, violations: ["two holders at once"], holder: null, noHolderReason: "none: x" };
+    const text = draw(bad, DISPLAY).join("\n");
+    expect(text).toContain(" FAILED   two holders at once");
+    expect(text).not.toContain("no overlap");
+    expect(text).toContain(" holder   none: x");
   });
 });
 
-describe("a bar", () => {
+describe("bar", () => {
   it.each([
     [0, "····"],
     [1 / 32, "▏···"],
@@ -89,17 +89,17 @@ describe("a bar", () => {
     [1, "████"],
     [-1, "····"],
     [7, "████"],
-  ])("of %d", (share, expected) => {
-    expect(bar(share, 4, true)).toBe(expected);
+  ])("renders the fraction %d", (fraction, expected) => {
+    expect(bar(fraction, 4, true)).toBe(expected);
   });
 
-  it("is made of # without Unicode", () => {
+  it("uses # without Unicode", () => {
     expect(bar(0.5, 4, false)).toBe("##..");
   });
 });
 
-describe("keys", () => {
-  it("are recognised also when they come in one chunk, and not with Ctrl or Alt", async () => {
+describe("keyOf", () => {
+  it("recognizes keys that arrive in one chunk, and ignores Ctrl and Alt chords", async () => {
     const input = new PassThrough();
     const keys: string[] = [];
     emitKeypressEvents(input);

@@ -1,4 +1,4 @@
-/** There is no dead code: every source file is part of the program, every limit and error code is used. */
+/** Detects dead code: source files that no entry point imports, and unused limits and error codes. */
 import { describe, expect, it } from "vitest";
 import { reachableFrom } from "./support/imports.ts";
 import { mask } from "./support/mask.ts";
@@ -15,10 +15,10 @@ export function unreachableFiles(tree: Tree): readonly Finding[] {
   const reached = new Set(PROGRAMS.flatMap((program) => [...reachableFrom(tree, program)]));
   return filesOf(tree, SOURCE)
     .filter(([path]) => !reached.has(path))
-    .map(([path]) => `${path}:1: no program imports it`);
+    .map(([path]) => `${path}:1: not reachable from any entry point`);
 }
 
-/** The names or codes that `declaration` finds in `path` and that `isUsedIn` finds in no other file of src. */
+/** Reports the names that `declaration` matches in `path` and that no other source file uses. */
 function unused(
   tree: Tree,
   path: string,
@@ -30,11 +30,11 @@ function unused(
   return [...text.matchAll(declaration)]
     .map(({ index, groups }) => ({ index, name: groups?.["name"] ?? "" }))
     .filter(({ name }) => !others.some(([, other]) => isUsedIn(other, name)))
-    .map(({ index, name }) => `${at(path, text, index)}: nothing uses ${name}`);
+    .map(({ index, name }) => `${at(path, text, index)}: unused: ${name}`);
 }
 
 export function unusedLimits(tree: Tree): readonly Finding[] {
-  // To import a name is not to use it.
+  // An import alone does not count as a use.
   const code = new Map<string, string>();
   for (const [path, text] of filesOf(tree, SOURCE)) code.set(path, mask(text).replaceAll(/^import\b[^;]*;/gmu, ""));
   return unused(code, LIMITS, /^export const (?<name>\w+)/gmu, (text, name) =>
@@ -48,25 +48,25 @@ export function unusedErrors(tree: Tree): readonly Finding[] {
   );
 }
 
-describe("dead code", () => {
+describe("dead code check", () => {
   const tree = readTree();
 
-  it("is not there: every source file is part of the program", (context) => {
+  it("finds every source file reachable from an entry point", (context) => {
     context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
     expect(unreachableFiles(tree)).toEqual([]);
   });
 
-  it("is not there: every limit bounds something", (context) => {
+  it("finds every limit in use", (context) => {
     context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
     expect(unusedLimits(tree)).toEqual([]);
   });
 
-  it("is not there: every error code is used", (context) => {
+  it("finds every error code in use", (context) => {
     context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
     expect(unusedErrors(tree)).toEqual([]);
   });
 
-  it("is seen: a file that only tests and dead files import", () => {
+  it("reports a file that only tests and dead files import", () => {
     const example = treeOf({
       "src/main.ts": 'import "./a/b.ts";',
       "src/a/b.ts": 'import type { C } from "../c.ts";',
@@ -74,27 +74,27 @@ describe("dead code", () => {
       "src/d.ts": 'import "./c.ts";',
       "test/d.test.ts": 'import "../src/d.ts";',
     });
-    expect(unreachableFiles(example)).toEqual(["src/d.ts:1: no program imports it"]);
+    expect(unreachableFiles(example)).toEqual(["src/d.ts:1: not reachable from any entry point"]);
   });
 
-  it("is seen: a limit that is imported or mentioned only", () => {
+  it("reports a limit that is only imported or mentioned", () => {
     const example = treeOf({
       [LIMITS]: "export const MAX_A = 1;\nexport const MAX_B = 2;\nexport const MAX_C = 3;\n",
       "src/a.ts": 'import {\n  MAX_A, MAX_B, MAX_C,\n} from "./base/limits.ts";\nf({ to: MAX_A, from: 1 }); // MAX_B\n',
       "test/c.test.ts": "f(MAX_C);",
     });
-    expect(unusedLimits(example)).toEqual([`${LIMITS}:2: nothing uses MAX_B`, `${LIMITS}:3: nothing uses MAX_C`]);
+    expect(unusedLimits(example)).toEqual([`${LIMITS}:2: unused: MAX_B`, `${LIMITS}:3: unused: MAX_C`]);
   });
 
-  it("is seen: an error code that nothing throws", () => {
+  it("reports an error code that is never thrown", () => {
     const example = treeOf({
       [ERRORS]: 'const ERRORS = {\n  a_b: { status: 0, meaning: "" },\n  c_d: { status: 0, meaning: "c_d" },\n};\n',
       "src/a.ts": 'throw new TenureError("a_b", "c_d is not it");',
     });
-    expect(unusedErrors(example)).toEqual([`${ERRORS}:3: nothing uses c_d`]);
+    expect(unusedErrors(example)).toEqual([`${ERRORS}:3: unused: c_d`]);
   });
 
-  it("sees the tables as they are written", () => {
+  it("recognizes the declarations in the real limit and error tables", () => {
     expect(unusedErrors(treeOf({ [ERRORS]: tree.get(ERRORS) ?? "" })).length).toBeGreaterThan(30);
     expect(unusedLimits(treeOf({ [LIMITS]: tree.get(LIMITS) ?? "" })).length).toBeGreaterThan(30);
   });

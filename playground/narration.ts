@@ -1,18 +1,18 @@
-/** The words beside the picture: what happens now, by which rule, and what happened before. */
+/** Renders the text next to the ring: the current caption, the applicable rule and the timeline of past events. */
 import { byId, createButton, element, setAttributes, setText } from "../src/page/dom.ts";
 import type { Player } from "./player.ts";
-import type { Told } from "./recorded.ts";
+import type { TimedCaption } from "./recorded.ts";
 import { ruleOf } from "./rules.ts";
-import { CALM, TWO_HOLDERS } from "./sentences.ts";
+import { STEADY_STATE, TWO_HOLDERS } from "./captions.ts";
 import { firstAfter } from "./track.ts";
 
 declare const DOCS: string;
 
-const SHOWN = 6;
-/** After so long, an event is not what happens now. */
-const FRESH_MS = 3_000;
+const TIMELINE_LENGTH = 6;
+/** How long an event remains the current caption while some pod holds the lock. */
+const CAPTION_DURATION_MS = 3_000;
 
-export class Telling {
+export class Narration {
   readonly #player: Player;
   readonly #zeroMs: number;
   readonly #draw: () => void;
@@ -25,18 +25,19 @@ export class Telling {
   }
 
   draw(): void {
-    const { atMs, showing, isOver } = this.#player;
-    const { story } = showing.recording;
+    const { atMs, source, isOver } = this.#player;
+    const { timeline } = source.recording;
     setText(byId("time"), this.#time(atMs));
-    const told = story.slice(firstAfter(story, this.#zeroMs), firstAfter(story, atMs));
-    const last = told.at(-1) ?? null;
-    const now = last !== null && (this.#player.holder < 0 || atMs - last.atMs < FRESH_MS) ? last : CALM;
-    const { text, rule } = isOver ? { text: `A promise is broken. ${showing.ending}`, rule: "" } : now;
-    const sentence = byId("sentence");
-    setText(sentence, text);
-    setAttributes(sentence, { "data-tone": isOver || text === TWO_HOLDERS.text ? "trouble" : "calm" });
+    const past = timeline.slice(firstAfter(timeline, this.#zeroMs), firstAfter(timeline, atMs));
+    const last = past.at(-1) ?? null;
+    const now =
+      last !== null && (this.#player.holder < 0 || atMs - last.atMs < CAPTION_DURATION_MS) ? last : STEADY_STATE;
+    const { text, rule } = isOver ? { text: `Invariant violated: ${source.violation}`, rule: "" } : now;
+    const caption = byId("caption");
+    setText(caption, text);
+    setAttributes(caption, { "data-tone": isOver || text === TWO_HOLDERS.text ? "trouble" : "calm" });
     this.#showRule(rule);
-    this.#showStory(told.slice(-SHOWN).toReversed());
+    this.#showTimeline(past.slice(-TIMELINE_LENGTH).toReversed());
   }
 
   #time(atMs: number): string {
@@ -51,23 +52,23 @@ export class Telling {
     setText(summary, rule.title);
     setText(text, rule.text);
     setText(link, `docs/${rule.page}`);
-    // A site has the pages as HTML.
+    // A published site serves the Markdown pages as HTML.
     const page = location.protocol === "file:" ? rule.page : rule.page.replace(".md", ".html");
     setAttributes(link, { href: `${DOCS}/${page}` });
   }
 
-  #showStory(story: readonly Told[]): void {
-    const key = story.map(({ atMs }) => atMs).join(" ");
+  #showTimeline(timeline: readonly TimedCaption[]): void {
+    const key = timeline.map(({ atMs }) => atMs).join(" ");
     if (key === this.#shown) return;
     this.#shown = key;
-    byId("story").replaceChildren(
-      ...story.map(({ atMs, text }) => {
+    byId("timeline").replaceChildren(
+      ...timeline.map(({ atMs, text }) => {
         const button = createButton(text, "", () => {
           this.#player.goTo(atMs);
           this.#draw();
         });
         button.prepend(element("time", "", this.#time(atMs)));
-        button.title = "Go back to this moment";
+        button.title = "Rewind to this event";
         return element("li", "", button);
       }),
     );

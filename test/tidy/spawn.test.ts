@@ -1,4 +1,4 @@
-/** `npm test` runs programs at the same time: what each says stays whole, and a signal ends all of them. */
+/** Tests scripts/test/spawn.ts: the output of concurrent steps is not interleaved, and a signal stops all steps. */
 import { spawn } from "node:child_process";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { ROOT } from "./support/tree.ts";
 
-const PATIENCE = { timeout: 20_000 };
+const POLL_OPTIONS = { timeout: 20_000 };
 
 interface Runner {
   readonly output: string;
@@ -14,7 +14,7 @@ interface Runner {
   kill(signal: NodeJS.Signals): void;
 }
 
-/** Runs these lines of shell at the same time, each under the name of its place. */
+/** Runs the shell scripts concurrently, as steps named "a" and "b". */
 function runAll(...scripts: readonly string[]): Runner {
   const program = `
     import { run } from ${JSON.stringify(join(ROOT, "scripts", "test", "spawn.ts"))};
@@ -34,14 +34,14 @@ function runAll(...scripts: readonly string[]): Runner {
   return runner;
 }
 
-it("prints what each has said in one piece, and what still runs", async () => {
+it("prints each step's output in one block, and lists the running steps", async () => {
   const { path, remove } = await createTemporaryDirectory();
   onTestFinished(remove);
   const wait = (name: string): string => `while test -d ${path} -a ! -e ${path}/${name}; do sleep 0.05; done`;
   const runner = runAll(`echo 1; ${wait("a")}; echo 2 >&2; exit 3`, `echo 3; ${wait("b")}; echo 4`);
-  await expect.poll(() => runner.output, PATIENCE).toContain("running: a, b");
+  await expect.poll(() => runner.output, POLL_OPTIONS).toContain("running: a, b");
   writeFileSync(join(path, "a"), "");
-  await expect.poll(() => runner.output, PATIENCE).toContain("running: b");
+  await expect.poll(() => runner.output, POLL_OPTIONS).toContain("running: b");
   writeFileSync(join(path, "b"), "");
   expect(await runner.exited).toBe(0);
   expect(runner.output.replaceAll(/\d+\.\d s/gu, "N s").split("\n")).toEqual([
@@ -67,7 +67,7 @@ it("prints what each has said in one piece, and what still runs", async () => {
 it.each([
   ["SIGTERM", 143],
   ["SIGINT", 130],
-] as const)("%s ends all, prints what they have said, and nothing else begins", async (signal, status) => {
+] as const)("stops all steps on %s, prints their output and does not continue", async (signal, status) => {
   const { path, remove } = await createTemporaryDirectory();
   onTestFinished(remove);
   const ready = (name: string): string => `echo ${name} is ready; touch ${path}/${name}`;
@@ -76,7 +76,7 @@ it.each([
     `${ready("a")}; exec sleep 30`,
     `${stubborn}; ${ready("b")}; while test -d ${path}; do sleep 0.1; done`,
   );
-  await expect.poll(() => readdirSync(path), PATIENCE).toHaveLength(2);
+  await expect.poll(() => readdirSync(path), POLL_OPTIONS).toHaveLength(2);
   runner.kill(signal);
   expect(await runner.exited).toBe(status);
   expect(runner.output).toContain("== a\na is ready\n== a: FAILED");

@@ -1,31 +1,31 @@
 /**
- * How long handovers and failovers take in a real group. They end with the first 200 of a long poll that was
- * waiting at the successor.
+ * Measures handovers and failovers in a real group. Each measurement ends when a long poll that was already waiting at
+ * the successor returns 200.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { usableLeaseMs } from "../src/lease/timing.ts";
 import type { ClusterResponse } from "../src/ports/application.ts";
-import { callTo, pauseMs } from "./call.ts";
+import { prepareRequest, pauseMs } from "./http-client.ts";
 
 export const LEASE_MS = 2_000;
-/** The default. */
+/** The default heartbeat interval. */
 const HEARTBEAT_MS = LEASE_MS / 5;
 const DRIFT = 0.1;
 const NS_PER_MS = 1_000_000;
 
 export interface Failover {
-  /** kill -9 to the next holder's first 200. */
+  /** The time from SIGKILL to the next leader's first 200 response. */
   readonly totalMs: number;
-  /** The same, less what was left of the lease that voters had promised when the holder died. */
+  /** The total time minus the remaining duration of the voters' promises when the leader was killed. */
   readonly overLeaseMs: number;
 }
 
 export async function withGroup<T>(
   secure: boolean,
-  use: (group: LocalGroup) => Promise<T>,
-  more: Readonly<Record<string, string>> = {},
+  run: (group: LocalGroup) => Promise<T>,
+  env: Readonly<Record<string, string>> = {},
   size = 3,
 ): Promise<T> {
   const group = await LocalGroup.start({
@@ -33,29 +33,29 @@ export async function withGroup<T>(
     leaseDuration: "2s",
     heartbeatInterval: `${HEARTBEAT_MS}ms`,
     secure,
-    env: { TENURE_LOG_LEVEL: "info", ...more },
+    env: { TENURE_LOG_LEVEL: "info", ...env },
   });
   try {
     await group.holder();
-    return await use(group);
+    return await run(group);
   } finally {
     await group.stop();
   }
 }
 
-/** When the first of the others answers with `isLeader`. */
+/** Resolves to the time at which one of these sidecars first reports `isLeader`. */
 function nextHolder(others: readonly Sidecar[]): Promise<number> {
   const watch = async ({ ports }: Sidecar): Promise<number> => {
     let index = 0;
     for (;;) {
-      const look = await callTo(ports.api, "GET", `/leader?index=${index}&wait=20s`);
-      const { text, atMs } = await look();
-      const answer = JSON.parse(text) as Leader;
-      if (answer.isLeader) return atMs;
-      index = answer.index;
+      const send = await prepareRequest(ports.api, "GET", `/leader?index=${index}&wait=20s`);
+      const { text, atMs } = await send();
+      const response = JSON.parse(text) as Leader;
+      if (response.isLeader) return atMs;
+      index = response.index;
     }
   };
-  // The other one's last look ends with its wait.
+  // The other sidecar's long poll is left to time out.
   return Promise.any(others.map(watch));
 }
 
@@ -63,12 +63,13 @@ function othersOf(group: LocalGroup, holder: Sidecar): readonly Sidecar[] {
   return group.members.filter((member) => member !== holder);
 }
 
-/** Waits until everyone is connected and knows the holder, so that a run measures the handover alone. */
-async function calm(group: LocalGroup): Promise<Sidecar> {
+/** Waits until all members are voters and agree on the leader, so that a run does not also measure recovery. */
+async function waitUntilStable(group: LocalGroup): Promise<Sidecar> {
   const holder = await group.holder();
-  await group.until("a calm group", async () => {
-    const answers = await group.answers();
-    const agreed = answers.length === group.members.length && answers.every((answer) => answer.name === holder.name);
+  await group.until("a stable group", async () => {
+    const statuses = await group.answers();
+    const agreed =
+      statuses.length === group.members.length && statuses.every((response) => response.name === holder.name);
     const { trouble, members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as ClusterResponse;
     return agreed && trouble === null && members.filter(({ voter }) => voter).length === group.members.length
       ? true
@@ -78,23 +79,23 @@ async function calm(group: LocalGroup): Promise<Sidecar> {
 }
 
 export async function measureHandovers(group: LocalGroup, runs: number): Promise<readonly number[]> {
-  const spans: number[] = [];
+  const durations: number[] = [];
   for (let run = 0; run < runs; run += 1) {
-    const holder = await calm(group);
+    const holder = await waitUntilStable(group);
     const next = nextHolder(othersOf(group, holder));
-    const resign = await callTo(holder.ports.api, "POST", "/resign", {});
+    const resign = await prepareRequest(holder.ports.api, "POST", "/resign", {});
     await delay(pauseMs());
     const sentAt = performance.now();
     const resigned = resign();
-    spans.push((await next) - sentAt);
+    durations.push((await next) - sentAt);
     const { status, text } = await resigned;
     if (status !== 200) throw new Error(`resign: ${status} ${text}`);
   }
-  return spans;
+  return durations;
 }
 
-/** Until the holder's deadline has moved. */
-async function renewed(holder: Sidecar): Promise<void> {
+/** Waits until the leader's deadline advances. */
+async function waitForRenewal(holder: Sidecar): Promise<void> {
   const deadline = async (): Promise<string | null> => (await holder.leader()).deadlineMonotonicNs;
   const before = await deadline();
   while ((await deadline()) === before) await delay(1);
@@ -103,10 +104,11 @@ async function renewed(holder: Sidecar): Promise<void> {
 export async function measureFailovers(group: LocalGroup, runs: number): Promise<readonly Failover[]> {
   const results: Failover[] = [];
   for (let run = 0; run < runs; run += 1) {
-    const holder = await calm(group);
+    const holder = await waitUntilStable(group);
     const next = nextHolder(othersOf(group, holder));
-    // At any moment between two heartbeats, and not during one: then voters have promised more than the holder knows.
-    await renewed(holder);
+    // Kill at a random point between two heartbeats. During a heartbeat, the voters' promises extend beyond the
+    // deadline that the leader knows, which would distort the remaining lease.
+    await waitForRenewal(holder);
     await delay(10 + Math.random() * (HEARTBEAT_MS - 60));
     const last = await holder.leader();
     holder.kill("SIGKILL");

@@ -1,14 +1,14 @@
 /**
- * HTTP over a connection that is open before the request is sent, so that the figures are those of the servers: node's
- * own client takes longer than a handover.
+ * A minimal HTTP client that opens its connection before the timed request. The overhead of Node's own client exceeds
+ * the duration of a handover and would dominate the results.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly text: string;
-  /** When its first byte was here. */
+  /** When the first byte of the response arrived. */
   readonly atMs: number;
 }
 
@@ -16,20 +16,20 @@ type Method = "GET" | "POST" | "PUT";
 
 const HEAD = /^HTTP\/1\.1 (?<status>\d+) [^]*?\r\ncontent-length: (?<length>\d+)(?=\r\n)[^]*?\r\n\r\n/iu;
 
-/** Kept alive, for one request at a time. */
+/** A keep-alive connection that carries one request at a time. */
 export class Connection {
   readonly #socket: Socket;
   #text = "";
   #atMs = Number.NaN;
-  #answered: (answer: Answer) => void = () => undefined;
-  #failed: (error: Error) => void = () => undefined;
+  #onResponse: (response: HttpResponse) => void = () => undefined;
+  #onError: (error: Error) => void = () => undefined;
 
   private constructor(socket: Socket) {
     this.#socket = socket;
-    // One character for each byte, as the length counts them.
+    // latin1 maps each byte to one character, so string lengths match Content-Length.
     socket.setEncoding("latin1").on("data", (text: string) => this.#read(text));
     socket.on("error", () => undefined);
-    socket.once("close", () => this.#failed(new Error("the connection was closed before the answer")));
+    socket.once("close", () => this.#onError(new Error("the connection was closed before the response arrived")));
   }
 
   static async open(port: number): Promise<Connection> {
@@ -38,15 +38,15 @@ export class Connection {
     return new Connection(socket);
   }
 
-  ask(method: Method, path: string, body?: unknown): Promise<Answer> {
+  request(method: Method, path: string, body?: unknown): Promise<HttpResponse> {
     const text = body === undefined ? "" : JSON.stringify(body);
     const head = [`${method} ${path} HTTP/1.1`, "Host: localhost", "Content-Type: application/json"];
-    const request = [...head, `Content-Length: ${Buffer.byteLength(text)}`, "", text].join("\r\n");
+    const message = [...head, `Content-Length: ${Buffer.byteLength(text)}`, "", text].join("\r\n");
     return new Promise((resolve, reject) => {
       if (this.#socket.destroyed) reject(new Error("the connection is closed"));
-      this.#answered = resolve;
-      this.#failed = reject;
-      this.#socket.write(request);
+      this.#onResponse = resolve;
+      this.#onError = reject;
+      this.#socket.write(message);
     });
   }
 
@@ -59,30 +59,30 @@ export class Connection {
     this.#text += text;
     const { 0: head = "", groups: { status, length } = {} } = HEAD.exec(this.#text) ?? {};
     if (head === "" || this.#text.length < head.length + Number(length)) return;
-    const answer = { status: Number(status), text: this.#text.slice(head.length), atMs: this.#atMs };
+    const response = { status: Number(status), text: this.#text.slice(head.length), atMs: this.#atMs };
     this.#text = "";
-    this.#answered(answer);
+    this.#onResponse(response);
   }
 }
 
-/** Resolves once the connection is open; then the request is sent at the call. */
-export async function callTo(
+/** Opens a connection, and resolves to a function that sends the request on it. */
+export async function prepareRequest(
   port: number,
   method: Method,
   path: string,
   body?: unknown,
-): Promise<() => Promise<Answer>> {
+): Promise<() => Promise<HttpResponse>> {
   const connection = await Connection.open(port);
   return async () => {
     try {
-      return await connection.ask(method, path, body);
+      return await connection.request(method, path, body);
     } finally {
       connection.close();
     }
   };
 }
 
-/** Before each handover: nobody's caches are warm after it, as with a lock that moves once a day. */
+/** A random pause before each handover, which lets CPU caches go cold, as they are for a lock that rarely moves. */
 export function pauseMs(): number {
   return 150 + Math.random() * 250;
 }

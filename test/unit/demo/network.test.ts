@@ -1,4 +1,4 @@
-/** The demo's network: real sockets through the links, cut and healed. */
+/** Tests partitioning and healing of the demo's network with real sockets. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Links } from "../../../demo/cut.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
-describe("links", () => {
+describe("Links", () => {
   let links: Links;
   let temporary: TemporaryDirectory;
   let server: Server;
@@ -21,7 +21,7 @@ describe("links", () => {
     server = createServer({ allowHalfOpen: true }, (socket) => {
       sockets.push(socket);
       socket.on("error", () => undefined);
-      // Says everything back, and its end as well.
+      // Echo all data, and the end of the stream.
       socket.pipe(socket);
     });
     server.listen(0, "127.0.0.1");
@@ -37,13 +37,13 @@ describe("links", () => {
     await temporary.remove();
   });
 
-  /** Where `from` is led that dials `to`; null: nowhere. */
+  /** The proxy port that `from` uses to reach `to`, or null if there is no route. */
   function portFor(from: string, to: string): number | null {
-    // In the demo every sidecar has a port of its own.
+    // As in the demo, the target's port differs from the other members' ports.
     for (const name of ["a", "b", "c"]) links.listens(name, name === to ? port : 1);
     const file = links.environment(from)["CABLES"] ?? "";
-    const cables = JSON.parse(readFileSync(file, "utf8")) as Readonly<Record<string, number>>;
-    return cables[`127.0.0.1:${port}`] ?? null;
+    const routes = JSON.parse(readFileSync(file, "utf8")) as Readonly<Record<string, number>>;
+    return routes[`127.0.0.1:${port}`] ?? null;
   }
 
   /** Opens a connection from one member to the server at the other. */
@@ -62,7 +62,7 @@ describe("links", () => {
     });
   }
 
-  it("stand between members, each with a port of its own, and not before oneself", () => {
+  it("uses a separate proxy for each ordered pair of different members", () => {
     expect(portFor("a", "a")).toBeNull();
     const ports = ["a b", "b a", "a c", "c a", "b c", "c b"].map((pair) => {
       const [from = "", to = ""] = pair.split(" ");
@@ -71,7 +71,7 @@ describe("links", () => {
     expect(new Set([...ports, port]).size).toBe(7);
   });
 
-  it("are what a process dials that preloads the cables, and nothing else", async () => {
+  it("routes a process through its proxies and blocks all other destinations", async () => {
     links.listens("b", port);
     const program = `
       const { connect } = await import("node:net");
@@ -85,7 +85,7 @@ describe("links", () => {
     expect(stdout).toBe(`${portFor("a", "b")}\nrefused 1\n`);
   });
 
-  it("pass bytes and ends on, in both directions", async () => {
+  it("forwards data and half-closes in both directions", async () => {
     const socket = dial("a", "b");
     expect(await echoes(socket)).toBe(true);
     socket.end("bye");
@@ -95,9 +95,9 @@ describe("links", () => {
   });
 
   it.each([
-    ["what it dialled", "a", "b"],
-    ["what dialled it", "c", "a"],
-  ])("drop and refuse, while a member is cut off, %s", async (_what, from, to) => {
+    ["outbound", "a", "b"],
+    ["inbound", "c", "a"],
+  ])("closes and refuses %s connections of an isolated member", async (_direction, from, to) => {
     const before = dial(from, to);
     expect(await echoes(before)).toBe(true);
     const closed = new Promise<void>((resolve) => void before.once("close", () => resolve()));
@@ -109,7 +109,7 @@ describe("links", () => {
     expect(await echoes(dial(from, to))).toBe(true);
   });
 
-  it("leave the others alone, and stay cut until both ends are healed", async () => {
+  it("keeps other links open, and restores a link only when both ends are healed", async () => {
     const others = dial("b", "c");
     links.cutOff("a");
     expect(await echoes(others)).toBe(true);
