@@ -1,14 +1,11 @@
 /** Tests that the lint configuration rejects what it should. `npm test` lints the repository in a separate step. */
-import { spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ROOT } from "./support/tree.ts";
+import { beforeAll, describe, expect, it } from "vitest";
+import { type LintErrors, lintExamples } from "./support/lint.ts";
 
 const LONG_FUNCTION = `export function long(): void {\n${"  void 0;\n".repeat(70)}}\n`;
 
-const BAD: Readonly<Record<string, string>> = {
+/** An example that violates each rule. */
+const VIOLATIONS: Readonly<Record<string, string>> = {
   "typescript(no-floating-promises)": "async function f(): Promise<void> {}\nexport const g = (): void => { f(); };",
   "typescript(no-misused-promises)":
     "declare const g: () => Promise<void>;\nexport const f = (a: number[]): void => { a.forEach(async () => g()); };",
@@ -26,41 +23,59 @@ const BAD: Readonly<Record<string, string>> = {
   "eslint(prefer-const)": "let a = 1;\nexport const b = a;",
   "eslint(no-console)": "export const f = (): void => { console.log(1); };",
   "eslint(max-lines-per-function)": LONG_FUNCTION,
+  "eslint(max-lines)": "void 0;\n".repeat(501),
+  "eslint(no-warning-comments)": "export const a = 1; // one more TODO",
+  "typescript(ban-ts-comment)": "// @ts\u002Dexpect-error\nexport const a: string = 1;",
+  "typescript(no-namespace)": "export namespace A { export const b = 1; }",
+  "typescript(no-require-imports)": 'export const a: unknown = require("pino");',
+  "import(no-dynamic-require)": "export const f = (name: string): Promise<unknown> => import(name);",
+  "unicorn(prefer-node-protocol)": 'import "fs";',
+};
+
+const FORBIDDEN_IMPORTS = [
+  ["src/base/node.ts", 'import "node:fs";'],
+  ["src/ports/type.ts", 'import type { Logger } from "pino";\nexport type A = Logger;'],
+  ["src/node/express.ts", 'import "express";'],
+  ["src/main.ts", 'import "pino/file";'],
+  ["src/config/lazy.ts", 'export const a = import("@kubernetes/client-node");'],
+  ["src/api/unknown.ts", 'import "lodash";'],
+  ["src/ops/express.ts", 'export * from "express";'],
+  ["src/kubernetes/pino.ts", 'import "pino";'],
+] as const;
+
+const ALLOWED = [
+  ["src/cli/print.ts", "export const f = (): void => { console.log(1); };"],
+  ["src/api/packages.ts", 'import "express";\nimport "valibot";\nimport "node:fs/promises";\nimport "../cli/print.ts";'],
+  ["src/node/documented.ts", `${"// A comment.\n".repeat(501)}export const a = 1;`],
+] as const;
+
+const TYPE_CYCLE = {
+  "src/node/a.ts": 'import type { B } from "./b.ts";\nexport type A = B[];',
+  "src/node/b.ts": 'import type { A } from "./a.ts";\nexport type B = A[];',
 };
 
 describe("lint configuration", () => {
-  let project = "";
-  let output = "";
+  let errors: LintErrors;
   const fileOf = (rule: string): string => `src/node/${rule.replaceAll(/\W/gu, "-")}.ts`;
 
   beforeAll(() => {
-    project = mkdtempSync(join(tmpdir(), "tenure-lint-"));
-    for (const name of [".oxlintrc.json", "tsconfig.json"]) copyFileSync(join(ROOT, name), join(project, name));
-    symlinkSync(join(ROOT, "node_modules"), join(project, "node_modules"));
-    const files = { ...BAD, "src/cli/a.ts": "export const f = (): void => { console.log(1); };" };
-    for (const [rule, text] of Object.entries(files)) {
-      const path = join(project, rule.startsWith("src/") ? rule : fileOf(rule));
-      mkdirSync(dirname(path), { recursive: true });
-      writeFileSync(path, `${text}\n`);
-    }
-    const oxlint = join(project, "node_modules", "oxlint", "bin", "oxlint");
-    const result = spawnSync(process.execPath, [oxlint, "--type-aware", "--format=unix", "src"], {
-      cwd: project,
-      encoding: "utf8",
-    });
-    output = result.stdout + result.stderr;
+    const violations = Object.entries(VIOLATIONS).map(([rule, text]) => [fileOf(rule), text] as const);
+    errors = lintExamples({ ...Object.fromEntries([...violations, ...FORBIDDEN_IMPORTS, ...ALLOWED]), ...TYPE_CYCLE });
   });
 
-  afterAll(() => {
-    rmSync(project, { recursive: true });
+  it.each(Object.keys(VIOLATIONS))("enforces %s", (rule) => {
+    expect(errors.get(fileOf(rule))).toContain(rule);
   });
 
-  it.each(Object.keys(BAD))("enforces %s", (rule) => {
-    const findings = output.split("\n").filter((line) => line.startsWith(fileOf(rule)));
-    expect(findings.join("\n"), output).toContain(`Error/${rule}`);
+  it.each(FORBIDDEN_IMPORTS)("rejects the import in %s", (path) => {
+    expect(errors.get(path)).toContain("eslint(no-restricted-imports)");
   });
 
-  it("allows console output in the CLI", () => {
-    expect(output.split("\n").filter((line) => line.startsWith("src/cli/"))).toEqual([]);
+  it("rejects a cycle of type imports", () => {
+    expect(errors.get("src/node/a.ts")).toContain("import(no-cycle)");
+  });
+
+  it.each(ALLOWED)("accepts %s", (path) => {
+    expect(errors.get(path)).toEqual([]);
   });
 });

@@ -1,88 +1,76 @@
 /**
- * The core is pure: what it does depends on its inputs alone, so the same seed gives the same bytes of trace.
+ * The core's behavior must depend only on its inputs, so that a simulation seed always reproduces the same trace.
+ * .oxlintrc.json enforces this by directory. These tests fail if a core directory moves or the rules stop covering it.
  */
-import { describe, expect, it } from "vitest";
-import { importsOf } from "./support/imports.ts";
+import { beforeAll, describe, expect, it } from "vitest";
+import { type LintErrors, lintExamples } from "./support/lint.ts";
 import { mask } from "./support/mask.ts";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { filesOf, readTree } from "./support/tree.ts";
 
-const PURE = /^src\/(?:raft|lease|lock-protocol)\/.*\.ts$/u;
+const CORE = ["src/lease", "src/raft", "src/lock-protocol"];
 
-/** Clocks, timers, randomness, the process, promises, output, and what the garbage collector or the locale decide. */
+const GLOBALS = "eslint(no-restricted-globals)";
+const PROPERTIES = "eslint(no-restricted-properties)";
+const IMPORTS = "eslint(no-restricted-imports)";
+
+/** Impure code, and the rule that must reject it. */
 const IMPURE = [
-  "Date",
-  "Intl",
-  "performance",
-  "setTimeout",
-  "setInterval",
-  "setImmediate",
-  "queueMicrotask",
-  "crypto",
-  "process",
-  "globalThis",
-  "console",
-  "fetch",
-  "Promise",
-  "async",
-  "await",
-  "WeakRef",
-  "FinalizationRegistry",
-  "require",
-  "Buffer",
-];
-const FORBIDDEN = new RegExp(
-  [
-    String.raw`(?<![.\w$#])(?:${IMPURE.join("|")})\b`,
-    String.raw`\bMath\s*\.\s*random\b`,
-    String.raw`\bimport\s*\.\s*meta\b`,
-    String.raw`\.then\s*\(`,
-    String.raw`\.(?:localeCompare|toLocale\w+)\b`,
-  ].join("|"),
-  "gu",
-);
+  ["export const a = Date.now();", GLOBALS],
+  ["export const a = performance.now();", GLOBALS],
+  ["setTimeout(() => 1, 1);", GLOBALS],
+  ["queueMicrotask(() => 1);", GLOBALS],
+  ["export const a = process.env;", GLOBALS],
+  ["export const a = crypto.randomUUID();", GLOBALS],
+  ["export const a = globalThis;", GLOBALS],
+  ["export const a = Promise.resolve();", GLOBALS],
+  ["console.log(1);", GLOBALS],
+  ["export const a = Math.random();", PROPERTIES],
+  ['export const a = "a".localeCompare("b");', PROPERTIES],
+  ["export const f = (a: PromiseLike<1>): unknown => a.then(() => 1);", PROPERTIES],
+  ["export type A = Promise<void>;", "typescript(no-restricted-types)"],
+  ["export const a = async () => 1;", "oxc(no-async-await)"],
+  ["export const a = await 1;", "node(no-top-level-await)"],
+  ['import "node:fs";', IMPORTS],
+  ['import "valibot";', IMPORTS],
+] as const;
 
-export function faultsOfPurity(tree: Tree): readonly Finding[] {
-  return filesOf(tree, PURE).flatMap(([path, text]) => {
-    const words = [...mask(text).matchAll(FORBIDDEN)].map(({ index, 0: concat }) => ({ offset: index, what: concat }));
-    const imports = importsOf(text)
-      .filter(({ specifier }) => specifier?.startsWith(".") !== true)
-      .map(({ specifier, offset }) => ({ offset, what: `imports ${specifier ?? "a computed name"}` }));
-    return words.concat(imports).map(({ offset, what }) => `${at(path, text, offset)}: ${what}`);
-  });
-}
+const PURE = '/** A Promise. */\nexport const voterPromise = { process: "Date" }.process;';
 
-describe("the core", () => {
-  it("uses no clock, timer, randomness, promise, output or package", () => {
-    const tree = readTree();
-    expect(filesOf(tree, PURE).length).toBeGreaterThan(0);
-    expect(faultsOfPurity(tree)).toEqual([]);
+describe.each(CORE)("%s", (directory) => {
+  let errors: LintErrors;
+  // The examples are in a subdirectory to check that the rules apply recursively.
+  const pathOf = (index: number): string => `${directory}/nested/${index}.ts`;
+  const examples = IMPURE.map(([code, rule], index) => ({ path: pathOf(index), code, rule }));
+  const sources = filesOf(readTree(), new RegExp(String.raw`^${directory}/.*\.ts$`, "u"));
+
+  beforeAll(() => {
+    errors = lintExamples({
+      ...Object.fromEntries(examples.map(({ path, code }) => [path, code])),
+      [`${directory}/impure.ts`]: "export const a = Date.now();",
+      [`${directory}/pure.ts`]: PURE,
+    });
   });
 
-  it.each([
-    "const now = Date.now();",
-    "const r = Math.random();",
-    "setTimeout(f, 1);",
-    "const t = performance.now();",
-    "if (process.env.A) f();",
-    "function f(): Promise<void> {}",
-    "const f = async () => {};",
-    "console.log(1);",
-    "const id = crypto.randomUUID();",
-    "queueMicrotask(f);",
-    "value.then(f);",
-    "const g = globalThis;",
-    'import { readFileSync } from "node:fs";',
-    'import * as v from "valibot";',
-    "const s = `${Date.now()}`;",
-  ])("is refused: %s", (line) => {
-    const findings = faultsOfPurity(treeOf({ "src/lease/a.ts": `\n${line}` }));
-    expect(findings).toHaveLength(1);
-    expect(findings[0]).toMatch(/^src\/lease\/a\.ts:2: /u);
+  it("exists", () => {
+    expect(sources).not.toEqual([]);
   });
 
-  it("may say such words in comments, strings, members and longer names", () => {
-    const text = '/** A Promise. */ const a = "Date"; b.process(); const voterPromise = c.crypto; type Dates = 1;';
-    expect(faultsOfPurity(treeOf({ "src/raft/a.ts": text, "src/node/b.ts": "Date.now();" }))).toEqual([]);
+  it("uses no clock, timer, randomness, promise, output or package without failing the linter", () => {
+    expect(errors.get(`${directory}/impure.ts`)).toContain(GLOBALS);
+    for (const { path, code, rule } of examples) expect.soft(errors.get(path), code).toContain(rule);
+  });
+
+  it("may use the restricted names in comments, strings and properties", () => {
+    expect(errors.get(`${directory}/pure.ts`)).toEqual([]);
+  });
+
+  it("does not suppress lint rules", () => {
+    expect(sources.filter(([, text]) => /lint-disable/u.test(text)).map(([path]) => path)).toEqual([]);
+  });
+
+  // oxlint has no rule for this.
+  it("does not use import.meta", () => {
+    const offenders = sources.filter(([, text]) => /\bimport\s*\.\s*meta\b/u.test(mask(text)));
+    expect(offenders.map(([path]) => path)).toEqual([]);
   });
 });

@@ -1,100 +1,39 @@
-/** Rules that the linter does not know, or that must hold even where it is switched off. */
+/** The style rules that oxlint cannot express: each source file has a header, and each suppression has a reason. */
 import { describe, expect, it } from "vitest";
-import { mask } from "./support/mask.ts";
 import type { Finding, Tree } from "./support/tree.ts";
 import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
-interface Rule {
-  readonly description: string;
-  readonly files: RegExp;
-  /** What is refused, in the masked code or in the whole text. */
-  readonly pattern: RegExp;
-  readonly within: "code" | "text";
-}
-
-/** Not the declarations of packages that have none of their own: they say what is there, not what we want. */
+/** Declaration files describe third-party packages, so they need no header. */
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;
-const concat = (...parts: readonly string[]): string => parts.join("");
-
-const RULES: readonly Rule[] = [
-  {
-    description: "a default export",
-    files: SOURCE,
-    within: "code",
-    pattern: /\bexport\s+default\b|\bas\s+default\b/gu,
-  },
-  { description: "the type `any`", files: CODE, within: "code", pattern: /(?<![.\w$])any\b(?!\s*[(:?])/gu },
-  { description: "a non-null assertion", files: CODE, within: "code", pattern: /[\w$)\]]!(?!=)/gu },
-  { description: "an enum or a namespace", files: CODE, within: "code", pattern: /\b(?:enum|namespace)\s+\w+\s*\{/gu },
-  {
-    description: "a note to do something later",
-    files: CODE,
-    within: "text",
-    pattern: new RegExp(String.raw`\b(?:${concat("TO", "DO")}|${concat("FIX", "ME")}|${concat("X", "XX")})\b`, "gu"),
-  },
-  {
-    description: "a check switched off without a reason (`-- because …`)",
-    files: CODE,
-    within: "text",
-    pattern: /(?:(?:eslint|oxlint)-disable|@ts-(?:ignore|expect-error|nocheck))(?![^\n]*-- \S.{9})/gu,
-  },
-];
-
-/** The first thing in a file, after a shebang: what it does. */
 const HEADER = /^(?:#!.*\n)?\/\*\*[^]*?\*\//u;
+const UNEXPLAINED_SUPPRESSION = /(?:eslint|oxlint)-disable(?![^\n]*-- \S.{9})/gu;
 
 export function findStyleProblems(tree: Tree): readonly Finding[] {
-  const findings: Finding[] = [];
-  for (const { description, files, pattern, within } of RULES) {
-    for (const [path, text] of filesOf(tree, files)) {
-      for (const { index } of (within === "code" ? mask(text) : text).matchAll(pattern)) {
-        findings.push(`${at(path, text, index)}: ${description}`);
-      }
-    }
-  }
-  for (const [path, text] of filesOf(tree, SOURCE)) {
-    if (!HEADER.test(text)) findings.push(`${path}:1: does not begin with a comment that says what it does`);
-  }
-  return findings;
+  const suppressions = filesOf(tree, CODE).flatMap(([path, text]) =>
+    [...text.matchAll(UNEXPLAINED_SUPPRESSION)].map(
+      ({ index }) => `${at(path, text, index)}: suppresses a rule without a reason; add "-- REASON"`,
+    ),
+  );
+  const headers = filesOf(tree, SOURCE)
+    .filter(([, text]) => !HEADER.test(text))
+    .map(([path]) => `${path}:1: must start with a comment that describes the file`);
+  return [...suppressions, ...headers];
 }
 
-const HEADED = "/** A. */\n";
-
 describe("style", () => {
-  it("is kept", () => {
+  it("is followed in the repository", () => {
     expect(findStyleProblems(readTree())).toEqual([]);
   });
 
-  it.each([
-    ["export default 1;", "a default export"],
-    ["export { a as default };", "a default export"],
-    ["const a: any = 1;", "the type `any`"],
-    ["const a = b as any;", "the type `any`"],
-    ["const a: Map<string, any>;", "the type `any`"],
-    ["a!.b();", "a non-null assertion"],
-    ["f(a[0]!);", "a non-null assertion"],
-    ["enum A { B }", "an enum or a namespace"],
-    [concat("// TO", "DO: later"), "a note to do something later"],
-    [concat("// oxlint-", "disable-next-line no-console"), "a check switched off"],
-    [concat("// @ts", "-expect-error"), "a check switched off"],
-  ])("refuses: %s", (line, expected) => {
-    expect(findStyleProblems(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([
-      expect.stringMatching(new RegExp(`^src/a.ts:2: ${expected}`, "u")),
-    ]);
+  it("requires a reason for each suppression", () => {
+    // The directive is split so that this file does not contain it.
+    const directive = ["// oxlint", "disable-next-line no-console"].join("-");
+    const tree = treeOf({ "test/a.ts": directive, "test/b.ts": `${directive} -- this command prints its result` });
+    expect(findStyleProblems(tree)).toEqual([expect.stringContaining("test/a.ts:1: suppresses a rule")]);
   });
 
-  it.each([
-    "if (a !== b || !c) f(); // any of them!",
-    "expect.any(Number); const s = 'a!.b any';",
-    "// oxlint-disable-next-line no-console -- the person asked for it",
-  ])("allows: %s", (line) => {
-    expect(findStyleProblems(treeOf({ "src/a.ts": `${HEADED}${line}` }))).toEqual([]);
-  });
-
-  it("refuses a source file without a header", () => {
-    const late = "import a;\n/** A. */";
-    expect(findStyleProblems(treeOf({ "src/a.ts": late, "src/b.ts": HEADED, "src/c.d.ts": "" }))).toEqual([
-      "src/a.ts:1: does not begin with a comment that says what it does",
-    ]);
+  it("requires a header in each source file", () => {
+    const tree = treeOf({ "src/a.ts": "import a;\n/** A. */", "src/b.ts": "/** A. */", "src/c.d.ts": "" });
+    expect(findStyleProblems(tree)).toEqual(["src/a.ts:1: must start with a comment that describes the file"]);
   });
 });
