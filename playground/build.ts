@@ -87,14 +87,10 @@ export const PLAYGROUND = join(ROOT, "docs", "playground.html");
 /**
  * @param run A simulation run packed by replay.ts. If it is empty, the page is interactive and offers the scenarios.
  */
-export async function buildPlayground(path: string, run = ""): Promise<string> {
+export async function writePlayground(path: string, run = ""): Promise<void> {
   const script = await buildScript(relative(dirname(resolve(path)), join(ROOT, "docs")) || ".");
   const page = await assemble("playground/index.html", "playground/style.css", script);
-  return page.replace("run here", run);
-}
-
-export async function writePlayground(path: string, run = ""): Promise<void> {
-  await writeFile(path, await buildPlayground(path, run));
+  await writeFile(path, page.replace("run here", run));
 }
 
 if (import.meta.main) {

@@ -1,6 +1,6 @@
 /**
  * Records a release for the compatibility tests of later versions. Once a version is final, `node scripts/release.ts
- * --write` writes test/compat/released/<version>.
+ * --write` writes test/compat/released/<version> and regenerates docs/playground.html.
  *
  * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
  */
@@ -10,6 +10,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync,
 import { copyFile, cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { brotliCompressSync } from "node:zlib";
+import { PLAYGROUND, writePlayground } from "../playground/build.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
 import { readTree } from "../test/tidy/support/tree.ts";
 import { buildDist } from "./build.ts";
@@ -79,7 +80,7 @@ if (import.meta.main) {
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { readonly version: string };
   const folder = join(RELEASED, version);
   if (!process.argv.includes("--write")) {
-    console.log(`run with --write to create ${folder}`);
+    console.log(`run with --write to create ${folder} and regenerate the playground`);
   } else if (existsSync(folder)) {
     console.error(`${folder} already exists, and a recorded release must not change; increase the version`);
     process.exitCode = 1;
@@ -87,9 +88,10 @@ if (import.meta.main) {
     // Write to a temporary directory and rename it, so that a failure leaves no partial release.
     const unfinished = mkdtempSync(join(RELEASED, "unfinished-"));
     process.once("exit", () => rmSync(unfinished, { recursive: true, force: true }));
+    await writePlayground(PLAYGROUND);
     await writeRelease(unfinished);
     renameSync(unfinished, folder);
     writeFileSync(CHECKSUMS, `${JSON.stringify({ ...checksums(), [version]: checksumOf(folder) }, null, 2)}\n`);
-    console.log(`wrote ${folder}`);
+    console.log(`wrote ${folder} and ${PLAYGROUND}`);
   }
 }

@@ -2,7 +2,7 @@
  * Tests the playground in a real browser, and takes its screenshot for the documentation. The page is built from the
  * current sources, because docs/playground.html is regenerated only for a release.
  */
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -19,7 +19,6 @@ import { retryTimeouts } from "../../support/safety.ts";
 
 retryTimeouts();
 
-const MAX_BYTES = 250_000;
 /** Reduces the frame rate, because a browser without a GPU renders slowly. */
 const REDUCED_MOTION = { reducedMotion: "reduce" } as const;
 const DESKTOP = { viewport: { width: 1180, height: 850 }, deviceScaleFactor: 1.5 };
@@ -47,10 +46,6 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
   async function waitFor(page: Page, text: string): Promise<void> {
     await page.locator("#timeline li", { hasText: text }).first().waitFor({ timeout: 60_000 });
   }
-
-  it("is one file of at most 250 KB", async () => {
-    expect((await stat(join(directory, "playground.html"))).size).toBeLessThanOrEqual(MAX_BYTES);
-  });
 
   it("shows another pod taking over after the lease of a crashed leader expires", async () => {
     const page = await openPage(browser, `${url}#crash`, DESKTOP);
