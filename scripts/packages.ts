@@ -8,8 +8,9 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 
-const ROOT = dirname(import.meta.dirname);
+const ROOT = dirname(fileURLToPath(new URL("../package.json", import.meta.url)));
 const PACKAGES = join(ROOT, "dist", "packages");
 const LINK = /\[(?<text>[^\]]+)\]\((?<target>(?!https?:|#)[^)\s]+)\)/gu;
 

@@ -1,6 +1,7 @@
 /**
- * Records a release for the compatibility tests of later versions. Once a version is final, `node scripts/release.ts
- * --write` writes test/compat/released/<version> and regenerates docs/playground.html.
+ * Records a release for the compatibility tests of later versions. Once a version is final, run
+ * `node scripts/release.ts --write` to write test/compat/released/<version> and regenerate
+ * docs/playground.html.
  *
  * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
  */
@@ -9,6 +10,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { copyFile, cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
 import { PLAYGROUND, writePlayground } from "../playground/build.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
@@ -16,7 +18,7 @@ import { readTree } from "../test/tidy/support/tree.ts";
 import { buildDist } from "./build.ts";
 import { surfaceOf } from "./surface.ts";
 
-const ROOT = dirname(import.meta.dirname);
+const ROOT = dirname(fileURLToPath(new URL("../package.json", import.meta.url)));
 export const RELEASED = join(ROOT, "test/compat/released");
 const CHECKSUMS = join(RELEASED, "checksums.json");
 const MAIN = join(ROOT, "dist/main.js");

@@ -2,8 +2,8 @@
  * Extracts the public interface of a version as a list of facts. The sources are the reference pages, openapi.yaml, the
  * chart and its alerting rules, the Dockerfile and the clients, all of which other tests compare with the code.
  *
- * scripts/release.ts records the facts of each release, and test/compat/released checks the current version against
- * them. The wording of each subject is therefore a stored format and must not change.
+ * scripts/release.ts records the facts of each release, and test/compat/released checks the current
+ * version against them. The wording of each subject is therefore a stored format and must not change.
  */
 import { parse } from "yaml";
 import { httpFacts } from "./surface-http.ts";
