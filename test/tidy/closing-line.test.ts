@@ -16,7 +16,7 @@ const TESTS: Readonly<Record<string, string>> = {
   mixed: `
     it("passes", () => { expect(1).toBe(1); });
     it("fails", () => { expect(1).toBe(2); });
-    it("looks first", (context) => { context.skip("no nft here"); });
+    it("skips itself", (context) => { context.skip("no nft here"); });
     it.skipIf(true)("cuts the wire (needs nft)", () => {});
   `,
   broken: 'throw new Error("on import");',
@@ -63,7 +63,7 @@ describe("SummaryReporter", () => {
       failed: 1,
       failures: [{ project: "", file: "test/mixed.test.mjs", title: ["fails"] }],
       skipped: [
-        { name: "test/mixed.test.mjs > looks first", reason: "no nft here" },
+        { name: "test/mixed.test.mjs > skips itself", reason: "no nft here" },
         { name: "test/mixed.test.mjs > cuts the wire (needs nft)", reason: null },
       ],
       files: [{ file: "test/mixed.test.mjs", seconds: expect.any(Number) as number }],

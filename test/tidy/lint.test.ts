@@ -45,7 +45,10 @@ const FORBIDDEN_IMPORTS = [
 
 const ALLOWED = [
   ["src/cli/print.ts", "export const f = (): void => { console.log(1); };"],
-  ["src/api/packages.ts", 'import "express";\nimport "valibot";\nimport "node:fs/promises";\nimport "../cli/print.ts";'],
+  [
+    "src/api/packages.ts",
+    'import "express";\nimport "valibot";\nimport "node:fs/promises";\nimport "../cli/print.ts";',
+  ],
   ["src/node/documented.ts", `${"// A comment.\n".repeat(501)}export const a = 1;`],
 ] as const;
 
