@@ -1,27 +1,27 @@
 /**
- * Assertions that stay on in production.
+ * Assertions that stay enabled in production.
  *
- * A failed assertion is a programmer's error. It is never caught and repaired: the process ends and the lease then
- * lapses by itself, which is the safe outcome. Operating errors (a refused connection, a full disk) are `TenureError`s
- * instead, see errors.ts.
+ * A failed assertion is a bug, and the program never tries to recover from one: the process exits and its lease
+ * expires, which is the safe outcome. Operational errors, such as a refused connection or a full disk, are reported as
+ * `TenureError` instead (see errors.ts).
  */
 
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Ends the current step with an `AssertionError` unless `condition` holds. State one fact per call. */
-export function assert(condition: boolean, fact: string): asserts condition {
-  if (!condition) throw new AssertionError(`assertion failed: ${fact}`);
+/** Throws an `AssertionError` unless `condition` holds. Each call should state a single expectation. */
+export function assert(condition: boolean, expectation: string): asserts condition {
+  if (!condition) throw new AssertionError(`assertion failed: ${expectation}`);
 }
 
-/** Closes a `switch` over a union: compiles only when every case is handled. */
+/** Exhaustiveness check for a `switch` over a union: compiles only if every case is handled. */
 export function unreachable(value: never): never {
   throw new AssertionError(`assertion failed: unexpected value ${JSON.stringify(value)}`);
 }
 
-/** Narrows away `undefined` where the surrounding code has made it impossible. */
-export function present<T>(value: T | undefined | null, fact: string): T {
-  assert(value !== undefined && value !== null, fact);
+/** Asserts that `value` is neither null nor undefined, and returns it. */
+export function present<T>(value: T | undefined | null, expectation: string): T {
+  assert(value !== undefined && value !== null, expectation);
   return value;
 }

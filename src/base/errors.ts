@@ -1,23 +1,21 @@
 /**
- * The closed set of error codes and the one error class of operating errors.
+ * All error codes, and the error class for operational errors.
  *
- * Every error that a user, a log line, a metric or a peer can see carries a code of `ERRORS`; the table in
- * docs/reference/errors.md is generated from it. A programmer's error is an `AssertionError` instead.
- *
- * `status` is that of an answer of the lock API; 0 means "never an HTTP answer".
+ * Every error that is visible to a user, in a log line, in a metric or to a peer carries a code from `ERRORS`. The
+ * table in docs/reference/errors.md is generated from it. Bugs are reported as `AssertionError` instead.
  */
 
 interface ErrorRow {
-  /** The status of an HTTP answer with this code; 0 where it never is one. */
+  /** The HTTP status that accompanies this code, or 0 if the code never appears in an HTTP response. */
   readonly status: number;
-  /** What it means and what to do, for the reference. */
+  /** The cause and the remedy, as printed in the reference documentation. */
   readonly meaning: string;
 }
 
 export const ERRORS = {
-  // Configuration and start
+  // Configuration and startup
   config_invalid: { status: 0, meaning: "A setting is missing or invalid. The process lists every error on standard error and exits with status 2." },
-  // Storage: each of these ends the process with status 1
+  // Storage: the process exits with status 1 on each of these
   storage_in_use: { status: 0, meaning: "Another process is using the data directory. Give each pod its own directory." },
   storage_unreadable: { status: 0, meaning: "A file in the data directory cannot be opened, read or written. Check the mount, its permissions and its free space." },
   storage_corrupt: { status: 0, meaning: "A file in the data directory is corrupt. Delete the pod; its replacement joins as a new member. Never restore the directory from a copy." },
@@ -74,7 +72,7 @@ export const ERRORS = {
 
 export type ErrorCode = keyof typeof ERRORS;
 
-/** An expected failure of the outside world: typed, coded, and with a message that says what to do next. */
+/** An operational error: an expected failure of the environment. The message should state how to resolve it. */
 export class TenureError extends Error {
   override readonly name = "TenureError";
   readonly code: ErrorCode;
@@ -85,12 +83,12 @@ export class TenureError extends Error {
   }
 }
 
-/** The message of anything that was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The `errno` name of a system error (`ENOENT`, `ECONNREFUSED` …), or null. */
+/** Returns the `errno` name of a system error, such as `ENOENT`, or null for any other value. */
 export function systemCodeOf(error: unknown): string | null {
   if (error instanceof Error && "code" in error && typeof error.code === "string") return error.code;
   return null;

@@ -1,102 +1,101 @@
 /**
- * Every bound of the program, with its name and its reason.
+ * All resource limits and fixed timeouts, each with its rationale.
  *
- * A queue, list, frame, body, connection count, retry delay or log line that could grow has its bound here.
+ * Every queue, list, frame, body, connection count, retry delay and log line that could otherwise grow without bound
+ * has its limit here.
  */
 
-/** The longest frame between peers. The largest legal one is an append of MAX_APPEND_ENTRIES small entries. */
+/** Maximum size of a peer frame. The largest valid frame is an append of MAX_APPEND_ENTRIES small entries. */
 export const MAX_FRAME_BYTES = 1_048_576;
-/** With more frames in one chunk, other connections come first: it is a flood. A member sends a few in each round. */
+/**
+ * Frames processed from one chunk before yielding to other connections. A member sends only a few per round, so more
+ * than this indicates a flood.
+ */
 export const MAX_FRAMES_AT_ONCE = 256;
-/** Entries in one append: a follower far behind is caught up in steps, so that no frame comes near its limit. */
+/** Maximum entries per append. A lagging follower catches up in batches, which keeps frames well below their limit. */
 export const MAX_APPEND_ENTRIES = 128;
 /**
- * The text of the entries in one append: below MAX_FRAME_BYTES by far, because a configuration of MAX_MEMBERS long
- * names takes 40 KiB and an append could have a hundred of them.
+ * Maximum serialized length of the entries in one append, well below MAX_FRAME_BYTES. The entry count alone is not
+ * enough: a configuration of MAX_MEMBERS long names takes 40 KiB, and an append could contain a hundred of them.
  */
 export const MAX_APPEND_CHARACTERS = 262_144;
 /**
- * Committed entries in the log before a snapshot stands for them: the log on disk and what a restart reads stay small,
- * and a snapshot (two syncs) is written once in so many changes of holder.
+ * Number of committed entries at which the log is compacted into a snapshot. This keeps the WAL small and restarts
+ * fast, while amortizing the two syncs of a snapshot over many changes of holder.
  */
 export const COMPACT_AFTER_ENTRIES = 256;
-/** Bytes that may wait for one slow peer before further messages to it are dropped; the protocol sends again. */
+/** Maximum send queue for a slow peer. Further messages are dropped, and the protocol retransmits them. */
 export const MAX_PEER_QUEUE_BYTES = 4 * MAX_FRAME_BYTES;
-/** The longest frame before the handshake is done: a hello has four short names, and strangers get no more memory. */
+/**
+ * Maximum frame size before the handshake completes, which limits the memory that an unauthenticated client can
+ * consume. A hello frame contains only four short names.
+ */
 export const MAX_HANDSHAKE_FRAME_BYTES = 4_096;
-/** Handshaken connections on the peer port: room for each of 50 replicas twice over, and for a flood to be refused. */
+/** Maximum established connections on the peer port: two for each of 50 replicas, plus headroom to reject a flood. */
 export const MAX_PEER_CONNECTIONS = 128;
 /**
- * Connections on the peer port that have not finished the handshake, on top of those that have: room for a whole group
- * that starts at once. A stranger that says nothing takes one of these, never one of a peer's.
+ * Maximum connections on the peer port that are still in the handshake; enough for a whole group that starts at the
+ * same time. They are counted separately, so an idle unauthenticated client cannot displace an established peer.
  */
 export const MAX_PEER_PENDING = 64;
-/** Connections that the kernel holds until they are accepted: a burst of strangers must not make it drop a peer's. */
+/** Listen backlog of the peer port. A burst of other clients must not make the kernel drop a peer's connection. */
 export const PEER_BACKLOG = 2_048;
 /**
- * Bytes read from the other end before TLS is done: a hello of 1.6 KB, a chain of certificates, its signature. Each
- * 1.4 KB of an invented chain cost 8 ms of CPU.
+ * Maximum bytes read before the TLS handshake completes: a 1.6 KB hello, a certificate chain and a signature. Verifying
+ * a forged chain was measured to cost 8 ms of CPU per 1.4 KB.
  */
 export const MAX_TLS_HANDSHAKE_BYTES = 8_192;
-/** The certificates of tls.crt together: what the above leaves for them. */
+/** Maximum total size of the certificates in tls.crt, so that they fit within MAX_TLS_HANDSHAKE_BYTES. */
 export const MAX_CERTIFICATE_CHAIN_BYTES = 5_632;
-/** The part of the time that TLS handshakes of strangers may take: heartbeats and answers need the rest. */
+/** Fraction of time that TLS handshakes with unauthenticated clients may use. Heartbeats and requests need the rest. */
 export const PEER_HANDSHAKE_SHARE = 0.2;
-/** Handshakes may take this long before that part counts: a group of 50 that starts at once does not wait. */
+/** Burst allowance of the handshake rate limiter, so that 50 pods that start together are not throttled. */
 export const PEER_HANDSHAKE_BURST_MS = 100;
-/** The most that one step of a handshake counts: a pause of the process must not keep peers apart for long after it. */
+/** Maximum time charged for one handshake step, so that a process pause does not throttle peers long afterwards. */
 export const PEER_HANDSHAKE_STEP_MS = 250;
-/** Addresses whose wasted handshakes are remembered: many times the pods that a stranger runs. */
+/** Maximum addresses whose failed handshakes the rate limiter tracks; far more pods than an attacker would run. */
 export const MAX_RATIONED_ADDRESSES = 1_024;
-/** How long a new connection may take to finish TLS and the handshake, either side. */
+/** Timeout for completing both the TLS and the protocol handshake, on either side of a connection. */
 export const PEER_HANDSHAKE_TIMEOUT_MS = 2_000;
-/**
- * How long a dialled address may take to accept: with the longest backoff below 2 s, so that a dead one is soon left.
- */
+/** TCP connect timeout. Added to the maximum backoff it stays below 2 s, so a dead address is abandoned quickly. */
 export const PEER_CONNECT_TIMEOUT_MS = 700;
 /**
- * Questions who listens at an address: how many at once, and how long each may take. A pod that starts calls every
- * address that the service lists before it founds a group.
+ * Concurrency limit and timeout for probes, which identify the peer at an address. A starting pod probes every address
+ * of the Service before it bootstraps a group.
  */
 export const MAX_CONCURRENT_PROBES = 64;
 export const PROBE_TIMEOUT_MS = 1_000;
-/** Peers whose last address is remembered: above any real group. Others have the one in the configuration. */
+/** Size of the peer address cache; larger than any real group. Other peers use the address in the configuration. */
 export const MAX_KNOWN_PEERS = 256;
-/** How long an orderly close may take to flush what was sent before the connection is cut. */
+/** Time allowed for a graceful close to flush pending data before the connection is destroyed. */
 export const PEER_CLOSE_TIMEOUT_MS = 500;
 /**
- * The first and the longest wait before a peer is dialled again. 1 s keeps "found again within 2 s of a right record".
+ * Minimum and maximum reconnect backoff. With 1 s, a peer is reconnected within 2 s of its DNS record being correct.
  */
 export const PEER_BACKOFF_MIN_MS = 20;
 export const PEER_BACKOFF_MAX_MS = 1_000;
-/**
- * A connection is pinged this often, and closed when it was silent for PEER_SILENCE_MS: no FIN comes from a dead host.
- */
+/** Ping interval, and the time without a response after which a connection is closed. A dead host sends no FIN. */
 export const PEER_PING_INTERVAL_MS = 1_500;
 export const PEER_SILENCE_MS = 2_500;
 /**
- * How often the certificate files are compared with those in use; kubelet updates a mounted secret about once a
- * minute.
+ * How often the certificate files are checked for changes. The kubelet updates a mounted Secret about once a minute.
  */
 export const TLS_RELOAD_INTERVAL_MS = 5_000;
 
-/**
- * How long one DNS query may take, and how often it is tried: two tries stay below the 2 s within which peers are
- * found again.
- */
+/** Timeout and number of attempts for a DNS query. Both attempts fit within the 2 s target for rediscovering a peer. */
 export const DNS_TIMEOUT_MS = 700;
 export const DNS_TRIES = 2;
-/** Addresses taken from DNS: above any real group; the rest of a poisoned answer is dropped. */
+/** Maximum addresses accepted from DNS; more than any real group has. The rest of a poisoned response is dropped. */
 export const MAX_DNS_RECORDS = 256;
-/** Names asked for at once: one answer of 4,000 addresses takes some ms of the event loop. */
+/** Maximum concurrent DNS queries. Processing a response of 4,000 addresses blocks the event loop for several ms. */
 export const MAX_DNS_QUERIES = 2;
 
-/** The longest body of a request to the lock API: its largest legal body is one pod name. */
+/** Maximum request body size of the lock API. The largest valid body contains one pod name. */
 export const MAX_BODY_BYTES = 4_096;
-/** Long polls and watchers of the default lock at once. */
+/** Maximum concurrent long polls and event streams on the default lock. */
 export const MAX_WAITERS = 1_024;
 /**
- * Pending requests for named locks and shares at once. They have their own limit so that they cannot crowd out
+ * Maximum pending requests for named locks and shares. They have their own limit so that they cannot crowd out
  * `/leader`, and both limits together leave a quarter of MAX_HTTP_CONNECTIONS for requests that do not wait.
  */
 export const MAX_LOCK_WAITERS = 2_048;
@@ -105,56 +104,56 @@ export const MAX_LOCK_WAITERS = 2_048;
  * least recently used name counts as disconnected.
  */
 export const MAX_CLIENTS_PER_CONNECTION = 64;
-/** Requests of one connection that wait for the answer before theirs: no client of these APIs sends more than a few. */
+/** Maximum pipelined requests queued on one connection. Legitimate clients send no more than a few. */
 export const MAX_PIPELINED_REQUESTS = 64;
-/** The longest `wait` of a long poll, and the one taken when none is given. */
+/** Maximum and default value of the `wait` parameter of a long poll. */
 export const MAX_WAIT_MS = 300_000;
 export const DEFAULT_WAIT_MS = 30_000;
-/** A watcher that has not read this much is cut off. */
+/** An event stream is disconnected when this much output is unread. */
 export const MAX_WATCH_QUEUE_BYTES = 65_536;
-/** A comment line is sent to watchers this often, so that both ends notice a dead connection. */
+/** Interval of the keep-alive comment on event streams, which lets both ends detect a dead connection. */
 export const WATCH_COMMENT_INTERVAL_MS = 15_000;
-/** Connections to the lock API; those above are closed at once. An idle one costs 13 KiB. */
+/** Maximum connections to the lock API; excess connections are closed immediately. An idle connection costs 13 KiB. */
 export const MAX_HTTP_CONNECTIONS = 4_096;
-/** Connections to the operations port, which the whole cluster can reach: scrapers and probes, many times over. */
+/** Maximum connections to the operations port, which is reachable cluster-wide. Ample for scrapers and probes. */
 export const MAX_OPS_CONNECTIONS = 512;
-/** What is read of a request to that port at once: a dozen of the shortest requests, half a ms. */
+/** Bytes parsed at a time on the operations port: at most a dozen minimal requests, or about 0.5 ms of work. */
 export const HTTP_PIECE_BYTES = 256;
-/** How long a client of that port may take to send its request and to read the answer. */
+/** Time allowed for a client of the operations port to send its request and read the response. */
 export const OPS_EXCHANGE_TIMEOUT_MS = 10_000;
-/** For so long, `/readyz?wait` waits for a pod that starts: an answer of "not yet" is a warning event of the pod. */
+/** How long `/readyz?wait` waits for startup to finish. Each failed probe creates a warning Event on the pod. */
 export const READY_WAIT_MS = 8_000;
-/** Metrics are written at most this often, a few ms each: scrapes that come in between share one text. */
+/** Minimum interval between metric renderings, which take a few ms each. Scrapes in between share one result. */
 export const SCRAPE_INTERVAL_MS = 100;
-/** How long an idle kept-alive HTTP connection stays: longer than the usual scrape and poll intervals. */
+/** Idle timeout of an HTTP keep-alive connection; longer than typical scrape and poll intervals. */
 export const HTTP_KEEP_ALIVE_TIMEOUT_MS = 65_000;
-/** How long a client may take to send a whole request, body included. It does not touch the wait for an answer. */
+/** Time allowed to receive a complete request, including its body. Does not limit the wait for a response. */
 export const HTTP_REQUEST_TIMEOUT_MS = 10_000;
-/** How often connections are checked against the timeouts above: what a slow client can add to them. */
+/** How often the HTTP timeouts are checked, and therefore how far a slow client can exceed them. */
 export const HTTP_TIMEOUT_CHECK_MS = 5_000;
-/** The longest headers of a request: no client of these APIs sends a tenth of it. */
+/** Maximum size of the request headers. Legitimate clients send less than a tenth of this. */
 export const MAX_HTTP_HEADER_BYTES = 8_192;
-/** How long a closing HTTP port waits for answers that are on their way; the connections are cut after it. */
+/** How long a closing HTTP server waits for in-flight responses before it destroys the connections. */
 export const HTTP_CLOSE_GRACE_MS = 1_000;
 
-/** How long a command waits for an answer that waits for nothing: far above any pause of a healthy sidecar. */
+/** Timeout of a non-blocking CLI request; far longer than any pause of a healthy sidecar. */
 export const COMMAND_TIMEOUT_MS = 5_000;
-/** The longest answer that a command reads: `/cluster` of MAX_MEMBERS with the longest names is a tenth of it. */
+/** Maximum response size that the CLI reads. `/cluster` with MAX_MEMBERS long names is a tenth of this. */
 export const MAX_COMMAND_ANSWER_BYTES = 1_048_576;
-/** How long a command looks out for the next holder after a release, on top of three lease durations. */
+/** How long the CLI waits for the next holder after a release, in addition to three lease durations. */
 export const SUCCESSOR_WATCH_MS = 5_000;
 
-/** Past tenures kept for `/history`. */
+/** Number of past tenures retained for `/history`. */
 export const MAX_HISTORY = 128;
-/** The longest group or pod name: that of a DNS label or subdomain in Kubernetes. */
+/** Maximum length of a group or pod name, equal to that of a DNS subdomain in Kubernetes. */
 export const MAX_NAME_LENGTH = 253;
-/** The name that a process of a pod gives itself: its program, its pid and 128 random bits fit twice. */
+/** Maximum length of a client ID; about twice what a program name, a PID and 128 random bits need. */
 export const MAX_CLIENT_LENGTH = 64;
-/** Voters of a group: five survive two failures, and more only make each commit slower. The rest are learners. */
+/** Maximum voters. Five tolerate two failures, and more would only slow down commits. Other members are learners. */
 export const MAX_VOTERS = 5;
 /**
- * A silent member is removed after this, and an even number of voters is made odd. A pod that is replaced in a rolling
- * update is back sooner, and the group need not change twice for it.
+ * Time after which an unresponsive member is removed and an even number of voters is made odd. A pod that is replaced
+ * in a rolling update returns sooner, so the group does not have to reconfigure twice.
  */
 export const MEMBER_EVICTION_TIMEOUT_MS = 60_000;
 /**
@@ -163,143 +162,151 @@ export const MEMBER_EVICTION_TIMEOUT_MS = 60_000;
  * five minutes. A successor group starts above it, which puts tokens at most one second ahead of the wall clock.
  */
 export const TOKEN_HEADROOM = 2 ** 22;
-/** The token range of a group whose Lease names no ceiling, because a version before 0.6.0 wrote it. */
+/** The token range of a group whose Lease has no ceiling, because a version before 0.6.0 wrote it. */
 export const LEGACY_TOKEN_RANGE = 2 ** 36;
-/** The largest token base: it leaves its group the legacy range below 2^53. */
+/** Maximum token base. It leaves space for a full legacy range below 2^53. */
 export const MAX_TOKEN_BASE = 2 ** 53 - LEGACY_TOKEN_RANGE;
-/** Voters and learners of one configuration together: as many as can be connected. */
+/** Maximum voters plus learners in a configuration, equal to the number of peers that can be connected. */
 export const MAX_MEMBERS = 128;
 /**
- * Removed incarnations that are remembered, so that one which comes back learns that it is out. A forgotten one is not
- * let in either: it stays alone until its directory is emptied.
+ * Number of removed incarnations that the group remembers, so that it can notify one that returns. An incarnation that
+ * was forgotten is not readmitted either: it stays isolated until its data directory is emptied.
  */
 export const MAX_REMOVED = 256;
-/** The longest version text of a peer, and the longest reason it may give for a refusal; both end up in logs. */
+/** Maximum lengths of a peer's version string and of its reason for rejecting a handshake. Both are logged. */
 export const MAX_VERSION_LENGTH = 64;
 export const MAX_REFUSAL_LENGTH = 512;
-/** Inputs waiting for the core. Peers are the only unbounded source; above this their messages are dropped. */
+/** Maximum inputs queued for the Raft core. Beyond it, messages from peers (the only unbounded source) are dropped. */
 export const MAX_INPUT_QUEUE = 4_096;
-/** Heartbeat rounds whose acknowledgement may still count; older ones cannot move a lease any more. */
+/** Maximum heartbeat rounds for which acknowledgements are accepted. Older rounds can no longer extend a lease. */
 export const MAX_OPEN_ROUNDS = 1_024;
-/** A fault that repeats is logged once at `warn`, then at `debug` until this long has passed. */
+/** A repeated error is logged once at `warn`, and then at `debug` until this much time has passed. */
 export const REPEATED_FAULT_QUIET_MS = 60_000;
-/** Faults told apart by the rule above: code and place. Beyond it the oldest is forgotten, and warns again. */
+/**
+ * Maximum (code, location) pairs tracked for that suppression. The oldest is evicted, and is logged at `warn` again.
+ */
 export const MAX_REPEATED_FAULTS = 256;
-/** Log lines that wait for a slow reader of stdout; beyond it lines are dropped, because an observer never blocks. */
+/** Maximum log output buffered for a slow stdout reader. Further lines are dropped, because observers never block. */
 export const MAX_LOG_BUFFER_BYTES = 1_048_576;
-/** The longest text of a log line that comes from outside (a message, an address); what is longer is cut. */
+/** External text in a log line, such as a message or an address, is truncated to this length. */
 export const MAX_LOG_TEXT_LENGTH = 1_024;
-/** Peers told apart in metrics between two scrapes: twice the largest group, for names that come and go. */
+/** Maximum distinct peer labels between two scrapes: twice the largest group, to allow for pods being replaced. */
 export const MAX_METRIC_PEERS = 100;
 /**
- * The longest that a member of a group sleeps. A stall of the process makes its timer late, and a metric shows that.
- * Each waking costs 0.2 ms of CPU; a shorter stall costs no lease.
+ * Maximum interval between a member's timer wakeups, so that a process stall shows up in the timer lag metric. Each
+ * wakeup costs 0.2 ms of CPU, and a stall shorter than this does not endanger the lease.
  */
 export const MAX_SLEEP_MS = 500;
 /**
- * A delay of the event loop is shown for this long. A scrape that timed out because of that very delay, or another
- * scraper's, must not take it along unseen.
+ * How long an event loop delay remains visible in the metrics. It must not be lost to a scrape that timed out because
+ * of that same delay, or be consumed by a different scraper.
  */
 export const LATENESS_WINDOW_MS = 120_000;
 
-/** The shortest lease duration: below it, timers and syncs of a busy machine cannot keep a lease. */
+/** Minimum lease duration. Below it, timer and disk latency on a busy machine make the lease unsustainable. */
 export const MIN_LEASE_DURATION_MS = 300;
-/** The longest lease duration: a crash would stop the application for as long. */
+/** Maximum lease duration. A crash of the holder stops the application for about this long. */
 export const MAX_LEASE_DURATION_MS = 3_600_000;
-/** The shortest group lease: a Lease object counts whole seconds, and a write at the API server may take one. */
+/** Minimum group lease duration. A Lease counts whole seconds, and a write to the API server can take a second. */
 export const MIN_GROUP_LEASE_DURATION_MS = 2_000;
-/** The longest group lease: nobody holds the lock for as long when all pods are lost at once. */
+/** Maximum group lease duration. If all pods are lost together, the lock has no holder for this long. */
 export const MAX_GROUP_LEASE_DURATION_MS = 3_600_000;
-/** The shortest heartbeat interval: below it, timers and syncs decide when heartbeats go out, not the setting. */
+/** Minimum heartbeat interval. Below it, timer and disk latency determine the rate instead of the setting. */
 export const MIN_HEARTBEAT_INTERVAL_MS = 10;
-/** The longest drain: an hour is far above the grace period of any pod (30 s unless it says otherwise). */
+/** Maximum drain timeout; far above a typical termination grace period, which defaults to 30 s. */
 export const MAX_DRAIN_TIMEOUT_MS = 3_600_000;
-/** The longest time that an application may be silent: ten of the longest leases, the default for these. */
+/** Maximum application idle timeout. The default is ten lease durations, so this covers the longest lease. */
 export const MAX_APPLICATION_TIMEOUT_MS = 10 * MAX_LEASE_DURATION_MS;
-/** The largest priority. Candidates share one election window, so finer steps could not be told apart in time. */
+/** Maximum priority. Candidates share one election window, so finer steps would be indistinguishable in time. */
 export const MAX_PRIORITY = 100;
 
-/** The longest name of a lock, in UTF-8: it is in each row. Schedulers name a lock after a function or a path. */
+/** Maximum UTF-8 length of a lock name, which every row repeats. Schedulers use function names or paths. */
 export const MAX_LOCK_NAME_BYTES = 128;
-/** Locks of a group that somebody has or asks for: a new leader hears all of them, in some tens of ms. */
+/** Maximum named locks per group that are held or requested. A new leader receives all of them within tens of ms. */
 export const MAX_LOCKS = 4_096;
 /**
- * A peer for whom more than this waits is told nothing of named locks: a full queue would drop heartbeats, and all of
- * it is said again.
+ * Named-lock messages to a peer are dropped while its send queue exceeds this, because a full queue would drop
+ * heartbeats. The lock protocol retransmits them.
  */
 export const MAX_QUEUE_BEFORE_LOCKS_BYTES = 262_144;
-/** Rows of a message about locks: with the longest names half a quarter of a frame, so that heartbeats get through. */
+/** Maximum rows per named-lock message: an eighth of a frame with the longest names, so heartbeats are not delayed. */
 export const MAX_LOCK_ROWS = 256;
-/** Processes of members that a leader knows of: all members, and as many that have restarted or left lately. */
+/** Maximum member sessions on a leader: one per member, and as many again for recent restarts and departures. */
 export const MAX_LOCK_PEERS = 2 * MAX_MEMBERS;
-/** Members waiting for one lock that a leader names to its successor: more cannot get it before they ask again. */
+/**
+ * Maximum waiters per lock that a leader transfers to its successor. The others resend their requests before their turn
+ * could come.
+ */
 export const MAX_TRANSFERRED_WAITERS = 4;
 /**
- * Entries of the log that are held ready as tokens: one is used when a lock moves, and one serves all locks. Half of
- * them last for the time of a commit.
+ * Log entries reserved in advance as fencing tokens. A lock consumes one when it changes holder, and different locks
+ * can use the same entry. Half of the reserve lasts for the duration of a commit.
  */
 export const LOCK_TOKEN_RESERVE = 128;
-/** A process that has not asked for so long waits for a lock no more: longer than any pause between two requests. */
+/** A client that has not polled for this long leaves the wait queue. Longer than any gap between two requests. */
 export const WAITER_TIMEOUT_MS = 2_000;
 /**
- * Who stands in line for a lock hears of other holders no sooner than this after it has asked. All of a long queue
- * would ask again each time the lock moves on.
+ * Minimum time after its request before a waiter is notified of a different holder. Otherwise every waiter in a long
+ * queue would poll again each time the lock changes holder.
  */
 export const WAITER_NOTIFY_DELAY_MS = 1_000;
-/** Into how many locks a set is shared out at most: a quarter of all, and some KiB in each answer. */
+/** Maximum partitions of a set: a quarter of MAX_LOCKS, and a few KiB in each response. */
 export const MAX_SHARED_LOCKS = 1_024;
 /**
- * A set is spread evenly once no process has come for so long, so that pods that start together cost no moves. Where
- * processes come all the time, it does not wait for longer than the second.
+ * A set is rebalanced once no client has joined for REBALANCE_DELAY_MS, so that pods that start together cause no
+ * reassignments. If clients keep joining, it is rebalanced after MAX_REBALANCE_DELAY_MS.
  */
 export const REBALANCE_DELAY_MS = 3_000;
 export const MAX_REBALANCE_DELAY_MS = 10_000;
-/** A lock that was given back is kept for nobody for an hour at most: longer than clocks differ. */
+/** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
 
-/** The longest path of a Unix socket: `sun_path` holds 108 bytes with its closing zero (unix(7)). */
+/** Maximum length of a Unix socket path: `sun_path` holds 108 bytes including the terminating NUL (unix(7)). */
 export const MAX_SOCKET_PATH_BYTES = 107;
-/** The longest path of a directory: PATH_MAX of Linux with its closing zero. */
+/** Maximum length of a directory path: Linux's PATH_MAX minus the terminating NUL. */
 export const MAX_PATH_BYTES = 4_095;
-/** The longest part of a faulty setting that a message repeats: enough to find it by. */
+/** Maximum length of an invalid setting value quoted in an error message; enough to identify it. */
 export const MAX_GIVEN_LENGTH = 120;
 
 /**
- * The log file is rewritten by the append that would make it longer than this, if it is then several times as long
- * as when it was last written whole. Only hard states and entries that were cut off get it there: a log that commits is
- * compacted long before. It is some ten thousand elections that nobody won, and a start reads it in some tens of ms.
+ * An append rewrites the WAL if the file would exceed both WAL_REWRITE_BYTES and WAL_REWRITE_FACTOR times its size
+ * after the last rewrite. Only hard states and truncated entries can grow it this far, because a log that commits is
+ * compacted much earlier. The size corresponds to tens of thousands of failed elections, and loads in tens of ms.
  */
 export const WAL_REWRITE_BYTES = 1_048_576;
 export const WAL_REWRITE_FACTOR = 4;
 /**
- * The longest record of the log on disk: the entries of one frame, written as JSON with every character escaped at
- * worst. A longer one that is read is damage.
+ * Maximum size of a WAL record: the entries of one frame as JSON, with every character escaped in the worst case. A
+ * longer record is treated as corruption.
  */
 export const MAX_WAL_RECORD_BYTES = 8 * MAX_FRAME_BYTES;
 
-/** The longest answer of the Kubernetes API server. We ask for single objects only, and they have a few KiB. */
+/** Maximum response size from the Kubernetes API server. Only single objects of a few KiB are requested. */
 export const MAX_KUBERNETES_ANSWER_BYTES = 1_048_576;
-/** An idle connection to the API server is closed after this long: before load balancers on the way forget it. */
+/** Idle timeout of a connection to the API server; shorter than that of load balancers along the path. */
 export const KUBERNETES_IDLE_MS = 30_000;
-/** A group makes at most one Event in each interval of this length: the API server keeps them for an hour. */
+/** Minimum interval between a group's Kubernetes Events. The API server retains each one for an hour. */
 export const EVENT_INTERVAL_MS = 10_000;
 
-/** The longest file with a group lease: its longest names take a fifth of it. */
+/** Maximum size of a group lease file. With the longest names, a record takes a fifth of this. */
 export const MAX_GROUP_FILE_BYTES = 4_096;
 
-/** A request to the API server has failed after this long: a busy one may keep it in its queue for 15 s. */
+/** Timeout of a request to the API server. A busy server can queue a request for 15 s. */
 export const KUBERNETES_TIMEOUT_MS = 20_000;
-/** One without an answer is sent again after this long, beside the first: it may be lost. Healthy servers need ms. */
+/** Delay before a hedged copy of a request is sent, in case the first was lost. A healthy server responds within ms. */
 export const KUBERNETES_REPEAT_MS = 3_000;
 
 /**
- * Certificates that the chart's Job makes are good for two years. It renews them twice a year, so that there is time to
- * notice when it fails.
+ * Validity of the certificates that the chart's Job issues: two years. The Job renews them twice a year, which leaves
+ * time to notice a failed renewal.
  */
 export const CERTIFICATE_LIFE_MS = 730 * 86_400_000;
-/** One that ends sooner, as that of an earlier version may, could end before the next renewal, 184 days later. */
+/**
+ * A certificate with less validity left, such as one issued by an older version, is rotated immediately. It could
+ * expire before the next scheduled renewal, which is up to 184 days away.
+ */
 export const CERTIFICATE_REST_MS = 200 * 86_400_000;
-/** New certificates are good from an hour ago: clocks of other nodes may be behind. */
+/** New certificates are backdated by this much, because the clocks of other nodes may be behind. */
 export const CLOCK_SKEW_MS = 3_600_000;
-/** After this long, every pod uses a changed Secret: kubelets need up to two minutes. */
+/** Time for a changed Secret to reach every pod. A kubelet needs up to two minutes. */
 export const SECRET_SPREAD_MS = 180_000;

@@ -1,8 +1,8 @@
 /**
- * The branded types that keep terms, indexes, identities, instants and tokens from being mixed up.
+ * Branded types that prevent terms, indexes, member IDs, timestamps and tokens from being confused with each other.
  *
- * A value of a branded type was checked once by its constructor here. Constructors assert, because bytes from outside
- * are validated before they get here (see the codecs).
+ * The constructors assert rather than report an error, because external input has already been validated against the
+ * schemas by the time it reaches them.
  */
 import { assert } from "./assert.ts";
 
@@ -12,37 +12,37 @@ type Brand<T, Name extends string> = T & { readonly [brand]: Name };
 /** A Raft term: an integer, 0 before the first election. */
 export type Term = Brand<number, "Term">;
 
-/** The position of a log entry: an integer, 1 for the first entry, 0 for "before the log". */
+/** The position of a log entry. The first entry has index 1, and 0 is the position before it. */
 export type LogIndex = Brand<number, "LogIndex">;
 
-/** The incarnation of a member: 128 random bits as 32 lower-case hexadecimal digits. */
+/** Identifies one incarnation of a member: 128 random bits, written as 32 lowercase hexadecimal digits. */
 export type MemberId = Brand<string, "MemberId">;
 
-/** An instant on this node's CLOCK_MONOTONIC in milliseconds (with fractions). Never compared between nodes. */
+/** A time on this node's CLOCK_MONOTONIC, in fractional milliseconds. Not comparable between nodes. */
 export type MonotonicMs = Brand<number, "MonotonicMs">;
 
 /**
- * An instant on this node's *holder clock* in milliseconds: the fastest of CLOCK_MONOTONIC and the boot-time clock,
- * so that a suspended machine does not stretch its own lease. Never compared with a `MonotonicMs`.
+ * A time on this node's *holder clock*, in milliseconds. That clock advances with the faster of CLOCK_MONOTONIC and the
+ * boot-time clock, so suspending the machine cannot extend a lease. Not comparable with a `MonotonicMs`.
  */
 export type HolderMs = Brand<number, "HolderMs">;
 
-/** A fencing token: a positive integer up to 2^53 - 1 that is larger for every later tenure. */
+/** A fencing token: a positive integer below 2^53 that increases with every tenure. */
 export type FencingToken = Brand<number, "FencingToken">;
 
-/** One reading of both clocks, taken together. Every input of the core carries one. */
+/** A simultaneous reading of both clocks. Every step of the Raft core receives one. */
 export interface Now {
-  /** For promises, waits and election timeouts. */
+  /** Used for promises, waits and election timeouts. */
   readonly monotonicMs: MonotonicMs;
-  /** For the holder's own lease only. */
+  /** Used only for the holder's own lease. */
   readonly holderMs: HolderMs;
 }
 
-/** One incarnation of a pod. The name is for people and for certificates; the id is the identity. */
+/** One incarnation of a pod. `id` is the identity; `name` is used for display and in certificates. */
 export interface Member {
   readonly id: MemberId;
   readonly name: string;
-  /** `host:port` of its peer port when it became a member: a hint, so that others need no DNS to find it. */
+  /** The `host:port` of the member's peer port when it joined. A hint that lets peers connect without DNS. */
   readonly address?: string;
 }
 
@@ -53,7 +53,7 @@ export function isMemberId(value: string): value is MemberId {
 }
 
 export function memberId(value: string): MemberId {
-  assert(isMemberId(value), "a member id is 32 lower-case hexadecimal digits");
+  assert(isMemberId(value), "a member ID is 32 lowercase hexadecimal digits");
   return value;
 }
 
@@ -68,12 +68,12 @@ export function logIndex(value: number): LogIndex {
 }
 
 export function monotonicMs(value: number): MonotonicMs {
-  assert(Number.isFinite(value), "a monotonic instant is a finite number");
+  assert(Number.isFinite(value), "a monotonic time is a finite number");
   return value as MonotonicMs;
 }
 
 export function holderMs(value: number): HolderMs {
-  assert(Number.isFinite(value), "an instant of the holder clock is a finite number");
+  assert(Number.isFinite(value), "a holder clock time is a finite number");
   return value as HolderMs;
 }
 

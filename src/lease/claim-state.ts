@@ -1,9 +1,11 @@
 /**
- * A leader's own claim: none, appended, secured, or held (L6 and L7).
+ * The state of a Raft leader's claim, the log entry under which it holds the default lock. A claim moves from none to
+ * appended, secured and held.
  *
- * What has lapsed or was revoked never comes back; holding again takes a new claim, and after a revocation somebody
- * else's word or vote.
- * The lease itself is compared at every use, by the caller.
+ * An expired claim is never resumed; holding the lock again requires a new claim (L6). After a revocation no further
+ * claim is possible until the node becomes leader again, by handover or election (L7).
+ *
+ * This class does not track the lease. The caller compares the lease with the clock at every use.
  */
 import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/types.ts";
@@ -14,17 +16,17 @@ export class ClaimState {
   #held = false;
   #revoked = false;
 
-  /** The claim that is appended or held; null when there is none. */
+  /** The log index of the current claim, or null if there is none. */
   get claim(): LogIndex | null {
     return this.#claim;
   }
 
-  /** Nobody else can ever claim at the same index, so the lock may be held once all else allows it. */
+  /** Whether the claim's token is known to be unique, because no other node can ever claim at the same index. */
   get isSecured(): boolean {
     return this.#secured;
   }
 
-  /** The lock was held under this claim at some moment, and the claim has neither lapsed nor been revoked since. */
+  /** Whether the lock was acquired under this claim, and the claim has not been expired or revoked since. */
   get held(): boolean {
     return this.#held;
   }
@@ -34,8 +36,8 @@ export class ClaimState {
   }
 
   appended(claim: LogIndex): void {
-    assert(!this.#revoked, "no claim after a revocation");
-    assert(this.#claim === null, "one claim at a time");
+    assert(!this.#revoked, "no claim is appended after a revocation");
+    assert(this.#claim === null, "there is at most one open claim");
     this.#claim = claim;
   }
 
@@ -45,20 +47,20 @@ export class ClaimState {
   }
 
   hold(): void {
-    assert(this.#secured, "only a claim whose token is its own is held");
+    assert(this.#secured, "only a secured claim is held");
     this.#held = true;
   }
 
-  /** The lease ran out (L6). */
-  lapse(): void {
+  /** Discards the claim, because its lease has expired or the lock was released (L6). */
+  expire(): void {
     this.#claim = null;
     this.#secured = false;
     this.#held = false;
   }
 
-  /** L7: irrevocably for as long as this node leads. */
+  /** Discards the claim and forbids new ones for the rest of this leadership (L7). */
   revoke(): void {
     this.#revoked = true;
-    this.lapse();
+    this.expire();
   }
 }

@@ -1,25 +1,26 @@
 /**
- * The holder's side of the lease: heartbeat rounds, their acknowledgements, and the end that follows (L1).
+ * The holder's side of the leader lease: tracks heartbeat rounds and their acknowledgements, and derives the lease
+ * expiry from them.
  *
- * `end` is counted from an instant noted *before* the round was handed to any socket, and only once a majority of the
- * given voters has acknowledged that round or a later one. Measured from the acknowledgement instead, the lease would
- * outlive its promises (hashicorp/raft#108).
+ * The lease starts at the time recorded *before* a round was sent, and only once a quorum of voters has acknowledged
+ * that round or a later one (L1). Measured from the acknowledgement instead, the lease would outlast the promises that
+ * back it (hashicorp/raft#108).
  */
 import { assert } from "../base/assert.ts";
 import { MAX_OPEN_ROUNDS } from "../base/limits.ts";
 import { type HolderMs, holderMs, type MemberId } from "../base/types.ts";
-import { newestOfMajority } from "./majority.ts";
+import { largestOfMajority } from "./majority.ts";
 
 interface Round {
   readonly number: number;
-  readonly notedAt: HolderMs;
+  readonly sentAt: HolderMs;
 }
 
-/** What a leader before this one has handed over with the term (L7). */
+/** The lease state that the previous leader passes on in a handover (L7). */
 export interface TransferredLease {
-  /** Its last round. */
+  /** The previous leader's last round. */
   readonly round: number;
-  /** How long its lease would have run; null: it was over. */
+  /** When the remainder of the previous leader's lease expires, or null if nothing remained. */
   readonly end: HolderMs | null;
 }
 
@@ -27,88 +28,89 @@ export class HolderLease {
   readonly #usableMs: number;
   readonly #self: MemberId;
   #lastRound: number;
-  /** Until a majority has acknowledged a round of this leader's own. */
-  #inheritedEnd: HolderMs | null;
+  /** The expiry of the transferred lease. Applies only until a quorum has acknowledged one of this leader's rounds. */
+  #transferredEnd: HolderMs | null;
   /** Rounds that may still be acknowledged, oldest first. */
-  readonly #open: Round[] = [];
+  readonly #openRounds: Round[] = [];
   readonly #ackedAt = new Map<MemberId, HolderMs>();
-  /** s* as last computed, and for which voters: every poll asks, only rounds and acks change it. */
-  #known: { readonly voters: readonly MemberId[]; readonly start: HolderMs | null } | null = null;
+  /** The last result of `start`. Every poll reads the lease, but only rounds and acknowledgements change it. */
+  #cachedStart: { readonly voters: readonly MemberId[]; readonly start: HolderMs | null } | null = null;
 
-  /** @param usableMs U, in ms */
-  constructor(self: MemberId, usableMs: number, inherited: TransferredLease) {
+  /** @param usableMs the part of the lease duration that the holder may use */
+  constructor(self: MemberId, usableMs: number, transferred: TransferredLease) {
     assert(usableMs > 0, "the usable lease is positive");
     this.#self = self;
     this.#usableMs = usableMs;
-    this.#lastRound = inherited.round;
-    this.#inheritedEnd = inherited.end;
+    this.#lastRound = transferred.round;
+    this.#transferredEnd = transferred.end;
   }
 
-  /** Notes the instant of a new round, before anything of it is sent. Self acknowledges at once (L3). */
+  /** Records the start of a round; call this before sending it. The leader acknowledges its own round (L3). */
   openRound(now: HolderMs): number {
-    const last = this.#open.at(-1);
-    assert(last === undefined || now >= last.notedAt, "rounds are noted in the order of time");
+    const last = this.#openRounds.at(-1);
+    assert(last === undefined || now >= last.sentAt, "rounds are opened in chronological order");
     this.#lastRound += 1;
-    this.#open.push({ number: this.#lastRound, notedAt: now });
-    if (this.#open.length > MAX_OPEN_ROUNDS) this.#open.shift();
+    this.#openRounds.push({ number: this.#lastRound, sentAt: now });
+    if (this.#openRounds.length > MAX_OPEN_ROUNDS) this.#openRounds.shift();
     this.#ackedAt.set(this.#self, now);
-    this.#known = null;
+    this.#cachedStart = null;
     return this.#lastRound;
   }
 
-  /** An accepted append of this term that echoes `round`. Unknown, forgotten and repeated rounds count for nothing. */
+  /** Records an accepted append of this term. Unknown, discarded and duplicate rounds are ignored. */
   acknowledge(member: MemberId, round: number): void {
-    const acked = this.#open.find((open) => open.number === round);
+    const acked = this.#openRounds.find((open) => open.number === round);
     if (acked === undefined) return;
-    const before = this.#ackedAt.get(member);
-    if (before !== undefined && acked.notedAt <= before) return;
-    this.#ackedAt.set(member, acked.notedAt);
-    this.#known = null;
+    const previous = this.#ackedAt.get(member);
+    if (previous !== undefined && acked.sentAt <= previous) return;
+    this.#ackedAt.set(member, acked.sentAt);
+    this.#cachedStart = null;
   }
 
-  /** When that round was opened; null for one that is unknown or forgotten. */
-  notedAt(round: number): HolderMs | null {
-    return this.#open.find((open) => open.number === round)?.notedAt ?? null;
+  /** Returns when the round was opened, or null if it is unknown or has been discarded. */
+  sentAt(round: number): HolderMs | null {
+    return this.#openRounds.find((open) => open.number === round)?.sentAt ?? null;
   }
 
-  /** When the newest round was noted that this member has acknowledged; null: none yet. */
+  /** Returns the send time of the newest round that the member has acknowledged, or null if there is none. */
   ackedAt(member: MemberId): HolderMs | null {
     return this.#ackedAt.get(member) ?? null;
   }
 
-  /** Drops rounds so old that they cannot move any lease. */
-  forgetBefore(instant: HolderMs): void {
-    while (this.#open.length > 1 && (this.#open[0]?.notedAt ?? instant) < instant) this.#open.shift();
+  /** Discards rounds that are too old to extend the lease. The newest round is always kept. */
+  discardRoundsBefore(cutoff: HolderMs): void {
+    while (this.#openRounds.length > 1 && (this.#openRounds[0]?.sentAt ?? cutoff) < cutoff) this.#openRounds.shift();
   }
 
   /**
-   * s*: the newest noted instant that a majority of `voters` has acknowledged; null while there is none.
+   * Returns the start of the lease: the send time of the newest round that a quorum has acknowledged, or null.
    *
-   * @param voters of the latest configuration; never changed in place, so the same array is the same voters
+   * @param voters the voters of the latest configuration. The array's identity is the cache key, so it must not be
+   * mutated.
    */
   start(voters: readonly MemberId[]): HolderMs | null {
-    if (this.#known?.voters !== voters) {
-      const start = newestOfMajority(voters.map((voter) => this.#ackedAt.get(voter) ?? null));
-      this.#known = { voters, start };
-      if (start !== null) this.#inheritedEnd = null;
+    if (this.#cachedStart?.voters !== voters) {
+      const start = largestOfMajority(voters.map((voter) => this.#ackedAt.get(voter) ?? null));
+      this.#cachedStart = { voters, start };
+      if (start !== null) this.#transferredEnd = null;
     }
-    return this.#known.start;
+    return this.#cachedStart.start;
   }
 
-  /** Everyone whose acknowledgement is kept, self included. */
+  /** The members with a recorded acknowledgement, including this node. */
   get acknowledged(): readonly MemberId[] {
     return [...this.#ackedAt.keys()];
   }
 
-  /** Forgets everyone else: members come and go while one leader stays. */
-  keepOnly(members: readonly MemberId[]): void {
+  /** Discards the acknowledgements of all other members, so that membership churn does not leak memory. */
+  retainMembers(members: readonly MemberId[]): void {
     for (const id of this.#ackedAt.keys()) if (!members.includes(id)) this.#ackedAt.delete(id);
-    this.#known = null;
+    this.#cachedStart = null;
   }
 
-  /** s* + U; until there is an s*, what was inherited. The lease holds strictly before it. */
+  /** Returns the exclusive end of the lease: `start` plus the usable lease, or else the transferred expiry. */
   end(voters: readonly MemberId[]): HolderMs | null {
     const start = this.start(voters);
-    return start === null ? this.#inheritedEnd : holderMs(start + this.#usableMs);
+    return start === null ? this.#transferredEnd : holderMs(start + this.#usableMs);
   }
 }

@@ -1,21 +1,20 @@
 /**
- * Majorities: the one rule on which commits and leases both rest.
+ * Quorum arithmetic, shared by log commitment and leases.
  *
- * Two majorities of the same voters share a member. An empty set has no majority.
+ * Any two majorities of the same voters intersect. An empty set of voters has no majority.
  */
 
-/** floor(n / 2) + 1. */
 export function majoritySize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** The largest value that a majority has reached, given each voter's value (null: none yet); null if there is none. */
-export function newestOfMajority<T extends number>(values: readonly (T | null)[]): T | null {
+/** Returns the largest value that a majority has reached, or null. `values` has one item per voter, null if unknown. */
+export function largestOfMajority<T extends number>(values: readonly (T | null)[]): T | null {
   const reached = values.filter((value) => value !== null).toSorted((a, b) => b - a);
   return reached[majoritySize(values.length) - 1] ?? null;
 }
 
-/** The smallest value that no voter of some majority exceeds; the rest as above. */
+/** Returns the smallest value that a majority does not exceed, or null. `values` has one item per voter, as above. */
 export function soonestOfMajority<T extends number>(values: readonly (T | null)[]): T | null {
   const known = values.filter((value) => value !== null).toSorted((a, b) => a - b);
   return known[majoritySize(values.length) - 1] ?? null;

@@ -1,15 +1,16 @@
 /**
- * A voter's promise to leaders, and what may still depend on it (L2 to L5, N10).
+ * The voter's side of the leader lease (L2 to L5, N10).
  *
- * The deadline never moves back. A candidate that wins with this node's vote waits until then, so safety does not rest
- * on refused votes.
+ * A voter that accepts an append promises the lease duration to the leaders of that term. The promise's deadline never
+ * decreases. The voter reports the remaining time with its vote and the winner waits for it, so safety does not depend
+ * on rejecting votes.
  *
  * Named locks outlive the promise that backs them by a multiple of the lease duration. After a rollout has shortened
  * that duration, grants made under the longer one may still be valid, possibly on a pod that no member can reach. This
  * class keeps an upper bound on their expiry, which leaders pass on to every follower (N10).
  *
- * Only the longest lease duration is persisted (by src/raft). After a restart it stands for everything that was
- * forgotten (L4), and a successor group inherits it. It always covers the bound, and falls as the bound runs down.
+ * Only the longest lease duration is persisted (by src/raft). A restart derives both the promise and the bound from it
+ * (L4), and a successor group inherits it. It always covers the bound, and decreases as the bound runs down.
  */
 import { assert } from "../base/assert.ts";
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
@@ -24,13 +25,13 @@ export class VoterPromise {
   #longGrantsEnd = monotonicMs(0);
 
   /**
-   * L4: a node that starts takes the longest promise it may have made as made just now.
+   * A restarted node has forgotten its promise, so it assumes that it has just made the longest one (L4).
    *
-   * @param known until when this process has promised in the group before
+   * @param knownDeadline the exact deadline, if this process made the promise itself in the previous group
    */
-  constructor(bootedAt: MonotonicMs, longestMs: number, known: MonotonicMs | null = null) {
-    assert(longestMs >= 0, "a promise is never negative");
-    this.#deadline = known ?? monotonicMs(bootedAt + longestMs);
+  constructor(bootedAt: MonotonicMs, longestMs: number, knownDeadline: MonotonicMs | null = null) {
+    assert(longestMs >= 0, "the persisted promise duration is not negative");
+    this.#deadline = knownDeadline ?? monotonicMs(bootedAt + longestMs);
     this.#longestMs = longestMs;
     this.#latestMs = longestMs;
   }
@@ -39,7 +40,7 @@ export class VoterPromise {
     return this.#deadline;
   }
 
-  /** The longest D that a restart has to take for promised; 0: none ever was. */
+  /** The lease duration that a restart must assume to have been promised, or 0 if no promise was ever made. */
   get longestMs(): number {
     return this.#longestMs;
   }
@@ -49,26 +50,26 @@ export class VoterPromise {
     return this.#longGrantsEnd;
   }
 
-  /** L2, L3: an accepted append, or the leader's own round. */
+  /** Extends the promise, for an accepted append (L2) or for the leader's own round (L3). */
   make(now: MonotonicMs, leaseDurationMs: number): void {
-    assert(leaseDurationMs > 0, "a promise lasts");
+    assert(leaseDurationMs > 0, "a promise has a positive duration");
     this.#deadline = monotonicMs(Math.max(this.#deadline, now + leaseDurationMs));
     // Counted from now, not from the latest promise: the previous leader may have continued without this node.
     if (leaseDurationMs < this.#latestMs) this.#extendLongGrants(now, namedLockTtlMs(this.#latestMs));
     this.#latestMs = leaseDurationMs;
     const neededMs = Math.max(leaseDurationMs, leaseCovering(this.#longGrantsEnd - now));
-    // Every change is a disk write, so the duration falls in steps.
+    // Every change is a disk write, so the duration is lowered in steps.
     const isWorthLowering = neededMs === leaseDurationMs || neededMs <= this.#longestMs - leaseDurationMs;
     if (neededMs > this.#longestMs || isWorthLowering) this.#longestMs = neededMs;
   }
 
-  /** N10: the leader reports that grants made under a longer lease may be valid for `remainingMs` more. */
+  /** Records the leader's report that grants made under a longer lease may be valid for `remainingMs` more (N10). */
   learnLongGrants(now: MonotonicMs, remainingMs: number): void {
     this.#extendLongGrants(now, remainingMs);
     this.#longestMs = Math.max(this.#longestMs, leaseCovering(remainingMs));
   }
 
-  /** L5: what a vote reply reports, in ms. */
+  /** Returns the remaining time of the promise, which a vote reply carries (L5). */
   remainingMs(now: MonotonicMs): number {
     return Math.max(0, this.#deadline - now);
   }

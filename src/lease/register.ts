@@ -1,10 +1,9 @@
 /**
- * The replicated state of the lock: who claimed it, under which token, and the tenures before.
+ * The replicated state machine of the default lock: the current tenure and a bounded history of previous ones.
  *
- * Tokens in the history strictly fall from newest to oldest; applying the same committed entries gives the same
- * register on every member.
- *
- * It does not say whether the holder's lease is still good. Only the holder's clock knows that.
+ * Tokens strictly decrease from the newest tenure to the oldest, and the same committed entries produce the same state
+ * on every member. The register does not know whether the holder's lease is still valid; only the holder can determine
+ * that, from its own clock.
  */
 import { assert } from "../base/assert.ts";
 import { MAX_HISTORY } from "../base/limits.ts";
@@ -19,7 +18,7 @@ export interface Tenure {
   readonly released: boolean;
 }
 
-/** As a snapshot carries it: newest first. */
+/** The tenures, newest first, as stored in a snapshot. */
 export type LockState = readonly Tenure[];
 
 export class LockRegister {
@@ -31,7 +30,7 @@ export class LockRegister {
     this.#tenures = state;
   }
 
-  /** The newest claim, released or not; null before the first. */
+  /** The newest tenure, released or not, or null before the first claim. */
   get latest(): Tenure | null {
     return this.#tenures[0] ?? null;
   }
@@ -46,20 +45,23 @@ export class LockRegister {
 
   claim(index: LogIndex, term: Term, holder: Member): Tenure {
     const token = this.tokenOf(index);
-    assert(this.latest === null || token > this.latest.token, "tokens rise");
+    assert(this.latest === null || token > this.latest.token, "tokens increase");
     const tenure: Tenure = { claim: index, term, holder, token, released: false };
     this.#tenures = [tenure, ...this.#tenures.slice(0, MAX_HISTORY - 1)];
     return tenure;
   }
 
-  /** A snapshot takes the place of everything applied so far. */
+  /** Replaces the state with that of a snapshot. */
   install(state: LockState): void {
     const [newest] = state;
-    assert(this.latest === null || (newest?.token ?? 0) >= this.latest.token, "a snapshot never goes back");
+    assert(
+      this.latest === null || (newest?.token ?? 0) >= this.latest.token,
+      "a snapshot is not older than the applied state",
+    );
     this.#tenures = state;
   }
 
-  /** Ends the newest tenure if it is the one named; a release of an older one changes nothing any more. */
+  /** Marks the tenure with this claim as released. Releasing an older tenure does not affect the current one. */
   release(claim: LogIndex): void {
     this.#tenures = this.#tenures.map((tenure) => (tenure.claim === claim ? { ...tenure, released: true } : tenure));
   }

@@ -1,23 +1,22 @@
 /**
- * The arithmetic of the lease: what voters promise, and what the holder may use of it.
+ * Lease arithmetic: the duration D that voters promise, and the shorter duration U that the holder may use.
  *
- * Two clocks whose rates are each off by at most `clockDrift` agree that the holder's U is over when a voter's D is,
- * in true time: U / (1 - drift) <= D / (1 + drift). (The margin is Gray & Cheriton's, SOSP 1989, as a rate.)
- *
- * Skew does not matter: every span is measured on one clock.
+ * If the rate of each clock is off by at most `clockDrift`, then U on the holder's clock ends no later in real time
+ * than D on a voter's clock: U / (1 - drift) <= D / (1 + drift). This is the safety margin of Gray and Cheriton (SOSP
+ * 1989), expressed as a rate. Clock offsets are irrelevant, because each duration is measured on a single clock.
  */
 import { assert } from "../base/assert.ts";
 
 export interface LeaseTiming {
-  /** D: how long voters promise, in ms, at least 300. */
+  /** How long a voter's promise lasts (D). At least 300 ms. */
   readonly leaseDurationMs: number;
   /** Bound on the rate error of any clock, as a fraction: 0 < drift < 0.5. */
   readonly clockDrift: number;
-  /** H: how often the leader renews, in ms; U must exceed 2 H. */
+  /** How often the leader renews its lease (H). The usable lease must exceed two intervals. */
   readonly heartbeatIntervalMs: number;
 }
 
-/** U = D (1 - drift) / (1 + drift): the part of a promise of `leaseDurationMs` that the holder may use, in ms. */
+/** Returns the usable lease U = D (1 - drift) / (1 + drift): the part of a promise that the holder may rely on. */
 export function usableLeaseMs(leaseDurationMs: number, clockDrift: number): number {
   assert(leaseDurationMs > 0, "a lease duration is positive");
   assert(clockDrift > 0 && clockDrift < 0.5, "the drift bound lies between 0 and 0.5");
@@ -25,8 +24,8 @@ export function usableLeaseMs(leaseDurationMs: number, clockDrift: number): numb
 }
 
 /**
- * S, in ms: the part that D plays for the group's own lock, S plays for named locks. It is long enough for them to
- * outlive their leader: its lease, an election, and a heartbeat of the next one.
+ * Returns the TTL of a named lock (S), the counterpart of the default lock's lease duration. It is long enough for a
+ * named lock to survive a leader failure: the old lease, an election, and one heartbeat of the new leader.
  */
 export function namedLockTtlMs(leaseDurationMs: number): number {
   return 2.5 * leaseDurationMs;

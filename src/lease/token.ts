@@ -10,15 +10,17 @@ import { assert } from "../base/assert.ts";
 import { LEGACY_TOKEN_RANGE, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { type FencingToken, fencingToken, type LogIndex } from "../base/types.ts";
 
-/** Claims per second of age that a base leaves room for. 2^22 x 2^31 s stays below 2^53 until 2093. */
+/** Tokens available per second of wall-clock time. 2^22 x 2^31 s stays below 2^53 until 2093. */
 const TOKENS_PER_SECOND = 2 ** 22;
 
 /**
- * @param seconds since 2025-01-01T00:00:00Z, by the latest founder's wall clock; with their fraction, so that a group
- * that forms, is lost whole and forms again within one second repeats no token
+ * Returns the token base that corresponds to a wall-clock time.
+ *
+ * @param seconds since 2025-01-01T00:00:00Z on the bootstrapping pod's clock. The fraction matters: a group that is
+ * bootstrapped, lost entirely and bootstrapped again within one second must not repeat a token.
  */
 export function tokenBaseOf(seconds: number): number {
-  assert(Number.isFinite(seconds) && seconds >= 0, "the seconds of a token base are no negative number");
+  assert(Number.isFinite(seconds) && seconds >= 0, "the time of a token base is finite and not negative");
   const base = Math.floor(seconds * TOKENS_PER_SECOND);
   assert(base <= MAX_TOKEN_BASE, "a token base leaves its tokens below 2^53");
   return base;
@@ -37,9 +39,10 @@ export function ceilingOf({ tokenBase, tokenCeiling = 0 }: TokenRange): number {
 }
 
 /**
- * The base of a new group: above every token of the groups before it, by what is known of them and by the wall clock.
+ * Returns the base of a new group: at least the ceiling of every known predecessor, and at least the base that
+ * corresponds to the wall clock.
  *
- * @param predecessors the ranges of earlier groups
+ * @param predecessors the token ranges of previous groups
  */
 export function tokenBaseAfter(predecessors: readonly TokenRange[], seconds: number): number {
   const base = Math.max(tokenBaseOf(seconds), ...predecessors.map(ceilingOf));
@@ -48,6 +51,6 @@ export function tokenBaseAfter(predecessors: readonly TokenRange[], seconds: num
 }
 
 export function tokenOf(tokenBase: number, claim: LogIndex): FencingToken {
-  assert(claim > 0, "a claim has an index");
+  assert(claim > 0, "a claim has a positive index");
   return fencingToken(tokenBase + claim);
 }

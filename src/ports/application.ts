@@ -1,6 +1,8 @@
 /**
- * What the node offers to the APIs: the application's side. `leader()` is computed from the clocks at every call, never
- * cached; a doubt is "not the leader".
+ * The interface that the node provides to the HTTP APIs for the default lock, and the response types.
+ *
+ * The status is computed from the clocks on every call and is never cached. Whenever leadership is uncertain, the
+ * status is "not the leader". The response types are serialized directly, so their field names are public.
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
@@ -20,7 +22,7 @@ export const REASONS = [
 ] as const;
 export type Reason = (typeof REASONS)[number];
 
-/** The answer of `/leader`. Field names and order are the public contract. */
+/** The response of `/leader`. The field names and their order are part of the public contract. */
 export interface LeaderResponse {
   readonly isLeader: boolean;
   /** The current holder as far as this node knows. */
@@ -29,14 +31,14 @@ export interface LeaderResponse {
   readonly group: string;
   readonly token: FencingToken | null;
   readonly term: Term;
-  /** What is left of the lease, rounded down to whole milliseconds; 0 unless leader. */
+  /** The remaining lease time, rounded down to whole milliseconds. 0 unless this node is the leader. */
   readonly remainingMs: number;
-  /** The end of the lease on this machine's CLOCK_MONOTONIC, in decimal digits; null unless leader. */
+  /** The lease expiry on this machine's CLOCK_MONOTONIC, as a decimal string. Null unless this node is the leader. */
   readonly deadlineMonotonicNs: string | null;
   readonly reason: Reason;
-  /** Counts the changes of this answer (not of remainingMs and the deadline) in this process. */
+  /** Increments whenever this response changes, ignoring the remaining time and the deadline. Local to the process. */
   readonly index: number;
-  /** The process of this pod that has the lock, if it has named itself. */
+  /** The client ID of the process in this pod that holds the lock, if it sent one. */
   readonly client: string | null;
 }
 
@@ -47,26 +49,26 @@ export interface ClusterMember {
   readonly voter: boolean;
   readonly self: boolean;
   readonly connected: boolean;
-  /** Since it was last heard of by this node; null when never. */
+  /** Time since this node last received a message from the member, or null if it never has. */
   readonly lastContactMs: number | null;
   readonly version: string | null;
-  /** Known by a leader only. */
+  /** Null unless this node is the Raft leader. */
   readonly matchIndex: number | null;
   readonly eligible: boolean | null;
 }
 
 export interface GroupLeaseState {
-  /** For how long this pod may still rely on its group, in ms; null: it has no group lease yet. */
+  /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly leftMs: number | null;
-  /** Why the group lease is not renewed, in plain words; null when all is well. */
+  /** A human-readable reason why the group lease is not being renewed, or null if it is healthy. */
   readonly trouble: string | null;
-  /** What `leftMs` is right after a renewal; null: nobody has written the group lease yet. */
+  /** The value of `leftMs` directly after a renewal, or null if the group lease has never been written. */
   readonly wholeMs?: number | null;
 }
 
-/** What keeps this pod and another one apart, until somebody mends it. */
+/** A persistent error that prevents this pod from connecting to a peer, and that an operator has to fix. */
 export interface PeerFault {
-  /** The name of the pod, or its address; for this pod's own certificates, their directory. */
+  /** The peer's pod name or address. For an error in this pod's own certificates, their directory. */
   readonly peer: string;
   readonly code: ErrorCode;
   readonly message: string;
@@ -80,16 +82,16 @@ export interface ClusterResponse {
   readonly term: Term;
   readonly leader: string | null;
   readonly holder: string | null;
-  /** For how long this node has known of the holder's tenure, in ms; null when it knows no holder. */
+  /** Time since this node learned of the current tenure, or null if it knows of no holder. */
   readonly holderForMs: number | null;
   readonly commitIndex: number;
   readonly lastIndex: number;
   readonly tokenBase: number | null;
   readonly leaseDurationMs: number;
   readonly groupLease: GroupLeaseState;
-  /** What stands in the way, in plain words; null when all is well. */
+  /** A human-readable diagnosis, or null if the group is healthy. */
   readonly trouble: string | null;
-  /** The present answer of `leader`, for people: it does not count as a question of the application. */
+  /** The status that `/leader` would return. Reading it here does not count as application activity. */
   readonly standing: LeaderResponse;
   readonly members: readonly ClusterMember[];
   /** Newest first. */
@@ -101,9 +103,9 @@ export interface PastTenure {
   readonly id: MemberId;
   readonly token: FencingToken;
   readonly term: Term;
-  /** How it ended, as the log knows it: "released", or "superseded" by a later claim; "current" for the newest. */
+  /** How the tenure ended according to the log: "released", or "superseded" by a later claim. Otherwise "current". */
   readonly end: "released" | "superseded" | "current";
-  /** How long ago this node first and last knew that it was current, in ms; null: never, since it is in the group. */
+  /** Time since this node first and last saw the tenure as current. Null if it has not since joining the group. */
   readonly firstSeenMs: number | null;
   readonly lastSeenMs: number | null;
 }
@@ -116,38 +118,40 @@ export interface HistoryResponse {
 
 export interface Application {
   /**
-   * The application asks. One that does not ask for long loses the lock to one that does.
+   * Returns the status and records application activity. A pod whose application stays idle loses the lock to one whose
+   * application polls.
    *
-   * @param client the name of the process that asks: a token is for the first that asks under it. Without one it
-   * gets the answer of the pod
+   * @param client the caller's client ID. A token belongs to the first client that polls during its tenure. Without an
+   * ID, the caller receives the status of the pod as a whole.
    */
   leader(client?: string | null): LeaderResponse;
-  /** A connection of that process is open until the returned function is called, once. */
+  /** Registers an open connection of the client. Call the returned function exactly once, when it closes. */
   connects(client: string): () => void;
-  /** A question waits for its answer until the returned function is called, once. */
+  /** Registers a pending long poll. Call the returned function exactly once, when it completes. */
   waits(client: string | null): () => void;
-  /** True once this node has been a member of a group and had a group lease; it then stays so. */
+  /** Becomes true once this node has joined a group and has had a group lease, and stays true. */
   ready(): boolean;
-  /** Calls back after each change of `leader().index`. Returns the end of the subscription. */
+  /** Calls the listener after each change of `leader().index`. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   /**
-   * "I have stopped; hand over." Every answer is "no" from the call on. Resolves once released. Rejects with
-   * `not_holder`, also when `token` is given and not the present one, `unknown_target` or `shutting_down`.
+   * Releases the lock on behalf of an application that has already stopped. The status is "not the leader" from this
+   * call on. Resolves once the lock is released. Rejects with `not_holder` (also if `token` is given and is not the
+   * current one), `unknown_target` or `shutting_down`.
    */
   resign(to: string | null, token: FencingToken | null): Promise<void>;
   /**
-   * "Hand over once the application has stopped." The holder drains first, then releases, and stays eligible. Resolves
-   * once released. Rejects with `not_holder`, `unknown_target` or `shutting_down`.
+   * Drains the application and then releases the lock; the pod stays eligible. Resolves once the lock is released.
+   * Rejects with `not_holder`, `unknown_target` or `shutting_down`.
    */
   transfer(to: string | null): Promise<void>;
-  /** Resolves once taken in; a holder made ineligible drains first. */
+  /** Resolves once the change has been applied. A holder that becomes ineligible drains first. */
   setEligible(eligible: boolean): Promise<void>;
   eligible(): boolean;
-  /** The present answer of `leader`, for people: it does not count as a question of the application. */
+  /** Returns the status without recording application activity, for display and monitoring. */
   standing(now?: Now): LeaderResponse;
 }
 
-/** The group as people look at it. */
+/** Read-only views of the group for operators. */
 export interface Overview {
   cluster(): ClusterResponse;
   history(): HistoryResponse;

@@ -1,6 +1,8 @@
 /**
- * Where pods of this service may listen. An address is a hint: it never adds, removes or counts a member. The handshake
- * decides who is there.
+ * Discovers the addresses at which pods of this Service may be listening.
+ *
+ * An address is only a hint. Discovery never adds, removes or counts members; the handshake establishes a peer's
+ * identity.
  */
 import type { HostPort as PeerAddress } from "../base/host-port.ts";
 
@@ -8,8 +10,8 @@ export type { PeerAddress };
 
 export interface Discovery {
   /**
-   * The addresses that the service lists now, at most MAX_DNS_RECORDS; empty when it lists none. Rejects with
-   * `discovery_failed` when the server does not answer.
+   * Resolves to the Service's current addresses, at most MAX_DNS_RECORDS and possibly none. Rejects with
+   * `discovery_failed` if the DNS server does not respond.
    */
   addresses(): Promise<readonly PeerAddress[]>;
   close(): void;

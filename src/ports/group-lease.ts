@@ -1,59 +1,65 @@
 /**
- * The one object that says which group of sidecars may have a holder: a Lease at the API server, or a file.
+ * The store of the group lease, which determines the group of sidecars that may have a holder. It is a Kubernetes Lease
+ * or a file, and is updated by compare-and-swap.
  *
- * It decides nothing about the lock. It is read and written every few minutes or seconds, and the rules that rest on it
- * are in src/node/group-lease.
+ * The store does not decide which pod holds the lock. It is accessed only every few seconds or minutes, according to
+ * the rules in src/node/group-lease. The field names of `GroupRecord` and `Pair` are the file format.
  */
 
-/** Two voters, of whom either may found the next group when it has lost the other one; or `only` that one. */
+/**
+ * The tiebreaker of a two-voter group. Either voter may bootstrap the next group after losing contact with the other,
+ * unless `only` restricts that to one of them.
+ */
 export interface Pair {
   readonly voters: readonly string[];
   readonly only: string | null;
 }
 
 export interface GroupRecord {
-  /** The group that has the object: 32 hexadecimal digits. */
+  /** The group that owns the lease: 32 hexadecimal digits. */
   readonly groupId: string;
-  /** Tokens of this group are above it. It rises with every group. */
+  /** All tokens of this group are greater than this. It increases with every group. */
   readonly tokenBase: number;
   /**
    * The group issues no token above it, and raises it with its renewals (G8). Absent if a version before 0.6.0 wrote
    * the record; `ceilingOf` in src/lease/token.ts then supplies the fixed range of those versions.
    */
   readonly tokenCeiling?: number;
-  /** The last member has left in order: a new group may be founded at once. */
+  /** The last member shut down gracefully, so a new group may be bootstrapped immediately. */
   readonly isReleased: boolean;
   /**
    * Only in a released record: the longest lease duration on which a named lock of this group may still depend, in ms.
    * A removed member that was partitioned can hold one beyond the release (N10). Versions before 0.6.0 do not write it.
    */
   readonly longestLeaseMs?: number;
-  /** How long others must see no new version before they found a group, in ms: whole seconds. */
+  /** How long other pods must observe an unchanged version before they bootstrap a group. A multiple of 1,000. */
   readonly durationMs: number;
-  /** `host:port` of the leader's peer port, so that a newcomer finds it before DNS knows it; null: unknown. */
+  /** The leader's peer address, so that a new pod can find it before DNS lists it. Null if unknown. */
   readonly leader: string | null;
-  /** Who holds the lock. For people and tools: no rule reads it. */
+  /** The current holder of the default lock. Informational only; the protocol never reads it. */
   readonly holder: { readonly name: string; readonly token: number } | null;
-  /** Null or missing: nobody. Releases before 0.3.0 know nothing of it. */
+  /** Null or absent if no voter may fail over by itself. Versions before 0.3.0 ignore this field. */
   readonly pair?: Pair | null;
 }
 
 export interface GroupObject {
-  /** Changes with every write of anybody; never the same again after the object was deleted. */
+  /** Changes with every write, and never repeats, even after the object has been deleted. */
   readonly version: string;
-  /** Null: the object was made by hand, or emptied. */
+  /** Null if the object was created manually or has been cleared. */
   readonly record: GroupRecord | null;
 }
 
 export interface GroupLeaseStore {
   /**
-   * The object as it is now, never an older state than an earlier read has seen; null: there is none. Rejects with
-   * `group_lease_unavailable`, or with `group_lease_foreign` when the object belongs to somebody else's election.
+   * Resolves to the current object, or to null if none exists. Never returns an older state than a previous read.
+   * Rejects with `group_lease_unavailable`, or with `group_lease_foreign` if another program's election owns the
+   * object.
    */
   read(): Promise<GroupObject | null>;
   /**
-   * Writes if the object is still at `version` (null: still missing). Resolves to the new version, or to null where
-   * somebody else was first. After a rejection nobody knows: the write may have happened, or may still happen.
+   * Writes the record if the object is still at `version`, or still does not exist if `version` is null. Resolves to
+   * the new version, or to null on a conflict. After a rejection the outcome is unknown: the write may have been
+   * applied, or may be applied later.
    */
   write(record: GroupRecord, version: string | null): Promise<string | null>;
   close(): void;

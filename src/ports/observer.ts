@@ -1,6 +1,8 @@
 /**
- * What the node reports to people and to metrics: one observer logs, another counts. An observer never throws and never
- * blocks; nothing it does can change what the node does.
+ * The events and samples that the node reports for logs and metrics.
+ *
+ * An observer never throws, never blocks, and cannot affect the node's behavior. Event kinds and fields appear in log
+ * lines, so their names are public.
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
@@ -9,30 +11,30 @@ import { ROLES, type Role } from "../raft/effect.ts";
 export { ROLES, type Role };
 
 export const ELECTION_OUTCOMES = ["won", "lost", "refused"] as const;
-/** `refused`: the PreVote found no majority, so no term was spent. */
+/** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
 export type ElectionOutcome = (typeof ELECTION_OUTCOMES)[number];
 
 export type NodeEvent =
   | { readonly kind: "started"; readonly member: string; readonly incarnation: string; readonly version: string }
-  /** A setting that this version does not have any more was given; `instead`: what took its place. */
+  /** A setting that has been removed from this version was provided. `instead` describes its replacement. */
   | { readonly kind: "settingIgnored"; readonly setting: string; readonly instead: string }
-  /** `why`: what keeps this pod from being in a group, in plain words. */
+  /** `why` is a human-readable reason why this pod is not in a group yet. */
   | { readonly kind: "waitingForGroup"; readonly why: string }
-  /** This pod has written a new group into the group lease, and is its first member. */
+  /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
   | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }
   | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
-  /** The leader of the term as this node sees it; null: none known. */
+  /** `leader` is the Raft leader of the term as seen by this node, or null if unknown. */
   | { readonly kind: "leaderChanged"; readonly leader: string | null; readonly term: Term }
   | { readonly kind: "electionEnded"; readonly outcome: ElectionOutcome; readonly term: Term }
-  /** Won; waits this long for the promises of earlier leaders to run out. */
+  /** This node won the election, and waits `waitMs` for the promises made to previous leaders to expire. */
   | { readonly kind: "waiting"; readonly term: Term; readonly waitMs: number }
   /** This node holds the lock. */
   | { readonly kind: "holding"; readonly term: Term; readonly token: FencingToken }
   | { readonly kind: "renewed" }
   | { readonly kind: "lapsed"; readonly term: Term; readonly token: FencingToken }
   | { readonly kind: "released"; readonly term: Term; readonly token: FencingToken }
-  /** This node knows a new holder. `leaderlessMs`: how long it had known none; null for the first since its start. */
+  /** This node learned of a new holder after knowing of none for `leaderlessMs` (null for the first since startup). */
   | {
       readonly kind: "tenureSeen";
       readonly holder: string;
@@ -40,10 +42,10 @@ export type NodeEvent =
       readonly leaderlessMs: number | null;
       readonly handover: boolean;
     }
-  /** A process of this pod has the named lock, for which it has waited so long. */
+  /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
   | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken }
-  /** Named locks of this pod that were not renewed in time; `names` has some of them. */
+  /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] }
   | { readonly kind: "transferStarted"; readonly target: string; readonly term: Term }
   | { readonly kind: "transferFailed"; readonly term: Term }
@@ -57,23 +59,23 @@ export type NodeEvent =
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }
   /** The log up to `index` was replaced by a snapshot, this node's own or the leader's. */
   | { readonly kind: "snapshotTaken"; readonly index: number; readonly from: "self" | "leader" }
-  /** This incarnation was taken into a group that exists. */
+  /** This incarnation was admitted to an existing group. */
   | { readonly kind: "joined"; readonly groupId: string; readonly term: Term; readonly index: number }
-  /** A committed configuration has left this incarnation out. */
+  /** A committed configuration no longer includes this incarnation. */
   | { readonly kind: "removed" }
-  /** The group lease belongs to a newer group: this incarnation forgets the old one and joins as a new member. */
+  /** The group lease belongs to a newer group. The node discards its state and joins as a new member. */
   | { readonly kind: "groupOver"; readonly groupId: string }
-  /** `leftMs`: for how long this pod may now rely on its group. */
+  /** `leftMs` is the remaining validity of the group lease on this pod. */
   | { readonly kind: "groupLeaseRenewed"; readonly leftMs: number }
   | { readonly kind: "peerConnected"; readonly peer: string; readonly incarnation: string; readonly version: string }
   | { readonly kind: "peerDisconnected"; readonly peer: string }
   | { readonly kind: "peerRoundTrip"; readonly peer: string; readonly durationMs: number }
   | { readonly kind: "storageSynced"; readonly durationMs: number }
   | { readonly kind: "storageTailCut"; readonly bytes: number }
-  /** An expected failure of the outside world: counted by code; `where` is a peer, an address or a path. */
+  /** An operational error, counted by code. `where` is a peer, an address or a path. */
   | { readonly kind: "fault"; readonly code: ErrorCode; readonly where: string; readonly message: string }
   | { readonly kind: "listening"; readonly api: number; readonly ops: number; readonly peers: number }
-  /** The process ends with status 1; `stack` of a fault of tenure itself, else null. */
+  /** The process exits with status 1. `stack` is set only for a bug in tenure itself. */
   | { readonly kind: "fatal"; readonly code: ErrorCode; readonly message: string; readonly stack: string | null }
   | { readonly kind: "stopping"; readonly signal: string }
   | { readonly kind: "stopped" };
@@ -82,32 +84,31 @@ export interface Observer {
   observe(event: NodeEvent): void;
 }
 
-/** `wanted`: somebody waits, and nobody has it. `kept`: nobody may have it yet. */
+/** `wanted`: the lock is free and has waiters. `kept`: the lock is unavailable until its keep time has elapsed. */
 export const LOCK_STATES = ["held", "kept", "wanted"] as const;
 export type LockState = (typeof LOCK_STATES)[number];
 
-/** What a scrape reads; sampled when asked, so that nothing is counted while nobody looks. */
+/** Gauge values, sampled on each scrape so that they cost nothing in between. */
 export interface NodeSample {
   readonly isLeader: boolean;
   readonly token: number;
   readonly leaseRemainingMs: number;
-  /** For how long this pod may still rely on its group; null: it has no group lease yet. */
+  /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly groupLeaseLeftMs: number | null;
   readonly term: number;
   readonly role: Role | "learner" | "none";
   readonly commitIndex: number;
   readonly lastIndex: number;
   readonly members: { readonly voter: number; readonly learner: number };
-  /** By peer name. */
   readonly peers: readonly { readonly name: string; readonly connected: boolean }[];
-  /** Total time, in ms, in which this node knew no holder. */
+  /** Total time during which this node knew of no holder. */
   readonly leaderlessMs: number;
   readonly eligible: boolean;
   readonly draining: boolean;
-  /** How long ago the application asked, in ms; 0 while it waits for an answer. */
+  /** Time since the application's last request, or 0 while it has a long poll pending. */
   readonly applicationSilentMs: number;
-  /** Named locks that processes of this pod have. */
+  /** The number of named locks that clients in this pod hold. */
   readonly locksHeld: number;
-  /** All named locks of the group, by state; null unless this pod leads. */
+  /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
   readonly locks: Readonly<Record<LockState, number>> | null;
 }

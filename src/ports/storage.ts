@@ -1,8 +1,8 @@
 /**
- * What outlives the process.
+ * The node's durable storage.
  *
- * When the promise of a writing call resolves, the data survives a power loss. A call that rejects leaves the port
- * unusable: the process must end and read the directory again (a failed fsync is never retried).
+ * Once a write has resolved, its data survives a power loss. After a rejected write the storage is unusable: a failed
+ * fsync is never retried, so the process must exit and reload the directory.
  */
 import type { MemberId } from "../base/types.ts";
 import type { Append, HardState } from "../raft/effect.ts";
@@ -10,24 +10,26 @@ import type { CoreSnapshot, Entry } from "../raft/entry.ts";
 
 export type { Append, HardState } from "../raft/effect.ts";
 
-/** Who this data directory is: made once, with an empty directory. */
+/** The member that a data directory belongs to. Generated once, when the directory is empty. */
 export interface Identity {
   readonly id: MemberId;
   readonly name: string;
-  /** Of the pod that made it. A pod with another UID is somebody else; null outside of Kubernetes. */
+  /**
+   * The UID of the pod that created the directory; a different UID means a different member. Null outside Kubernetes.
+   */
   readonly podUid: string | null;
 }
 
-/** The state that the log starts from. That of a new group has one voter, index 0 and term 0. */
+/** The state that precedes the log. The snapshot of a new group has one voter, index 0 and term 0. */
 export interface Snapshot extends CoreSnapshot {
   readonly groupId: string;
   readonly tokenBase: number;
 }
 
-/** The last group of a directory that an earlier version wrote. It is over, and nobody else may know of it. */
+/** The last group recorded in a directory of an older format. It has ended, and this may be the only record of it. */
 export interface LegacyGroup {
   readonly tokenBase: number;
-  /** The longest time for which its lock was promised. */
+  /** The longest lease duration that was promised in that group. */
   readonly promiseMs: number;
 }
 
@@ -36,26 +38,29 @@ export interface StoredState {
   readonly identity: Identity | null;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
-  /** Contiguous, beginning right after the snapshot (or empty). */
+  /** Contiguous, and starting directly after the snapshot. May be empty. */
   readonly entries: readonly Entry[];
 }
 
 export interface Storage {
-  /** Reads and checks everything; cuts off a torn tail. Throws `storage_*`. To be called once, first. */
+  /**
+   * Reads and verifies the state, truncating a torn final write. Call once, before any other method. Rejects with a
+   * `storage_*` error.
+   */
   load(): Promise<StoredState>;
   saveIdentity(identity: Identity): Promise<void>;
   /** Replaces the snapshot atomically, and drops log entries up to its index. */
   saveSnapshot(snapshot: Snapshot): Promise<void>;
   append(batch: Append): Promise<void>;
   /**
-   * Becomes an empty directory again, for an incarnation that was removed from its group. A crash at any point of it
-   * leaves the member as it was or nothing at all.
+   * Erases the state of an incarnation that was removed from its group. A crash during the call leaves either the
+   * previous state or an empty directory.
    */
   wipe(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Tells how long each sync took, in ms, and of a tail that was cut. */
+/** Receives the duration of each sync, and the size of a torn write that was truncated. */
 export interface StorageObserver {
   synced(durationMs: number): void;
   tailCut(bytes: number): void;

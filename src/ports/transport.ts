@@ -1,9 +1,9 @@
 /**
- * Messages between members.
+ * Message delivery between members.
  *
- * A message that arrives came, whole and once per send, from the member named with it: the handshake has checked
- * version, group, name and incarnation of both ends. Messages of one sender on one connection keep their order.
- * Messages may be lost: nothing is queued for a peer that is not connected.
+ * A delivered message is complete, is delivered once per send, and comes from the stated member: the handshake has
+ * verified the version, group, name and incarnation of both ends. Messages on one connection stay in order. Messages
+ * can be lost, and none are queued for a disconnected peer.
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { MemberId } from "../base/types.ts";
@@ -14,96 +14,96 @@ import type { PeerAddress } from "./discovery.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**
- * How an incarnation gets into a group that exists, and how it learns that it is out of one. It may be said before both
- * ends are members of the same group.
+ * Messages for joining an existing group and for reporting a removal. Unlike Raft messages, they can be exchanged by
+ * nodes that are not in the same group.
  */
 export type MembershipMessage =
-  /** "Take me in": from a node that has no group, or is in no configuration of it. */
+  /** A request for admission, from a node that has no group or is not in its group's configuration. */
   | { readonly kind: "joinRequest" }
-  /** From a member that does not lead: ask this one instead. */
+  /** A redirect from a member that is not the leader. */
   | { readonly kind: "joinElsewhere"; readonly leader: Member }
-  /** From the leader: a committed configuration names the receiver, and this is the state of the group. */
+  /** The leader's confirmation that a committed configuration includes the receiver, with the group's state. */
   | { readonly kind: "joinAccepted"; readonly snapshot: Snapshot }
-  /** From a member: a committed configuration of this group has left this incarnation out. */
+  /** A notice from any member that a committed configuration of the group has removed this incarnation. */
   | { readonly kind: "removed"; readonly groupId: string; readonly member: MemberId };
 
 export type PeerMessage = Message | LockMessage | MembershipMessage;
 
-/** Who this node is, in every handshake from now on. */
+/** The identity that this node presents in handshakes. */
 export interface LocalPeer {
   readonly group: string;
-  /** Null while this node is a member of no group. */
+  /** Null while this node is not in a group. */
   readonly groupId: string | null;
   /** Without its address, which the transport adds. */
   readonly self: Member;
   readonly version: string;
 }
 
-/** From this revision on, a release knows the rule of two voters (src/raft/two-voters.ts). */
+/** The first protocol revision that implements the two-voter rules (src/raft/two-voters.ts). */
 export const MIN_REVISION_TWO_VOTERS = 2;
-/** From these on, it gets messages about named locks, and about shares of their sets. */
+/** The first protocol revisions that support named locks and shares, respectively. */
 export const MIN_REVISION_LOCKS = 2;
 export const MIN_REVISION_SHARES = 3;
 
 export interface TransportHandlers {
   /**
-   * `groupId` is the one both ends agreed on in the handshake, null while either has none; raft messages arrive only
-   * with a group id that is the node's own. `revision`: what the release of the sender knows (see wire.ts).
+   * `groupId` is the group that both ends agreed on in the handshake, or null if either has none. Raft messages are
+   * delivered only with this node's own group ID. `revision` is the sender's protocol revision (see wire.ts).
    */
   message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
-  /** A connection *to* this peer became usable. */
+  /** The *outbound* connection to this peer is ready. */
   connected(peer: Member, groupId: string | null, version: string, revision: number): void;
   disconnected(name: string): void;
-  /** A fault that a person should be able to see: counted and logged. `peer` is a name or an address. */
+  /** An error that should be logged and counted. `peer` is a name or an address. */
   fault(code: ErrorCode, peer: string, message: string): void;
   roundTrip(name: string, durationMs: number): void;
-  /** This peer has asked who is here, or has answered such a question. */
+  /** This peer has probed this node, or has responded to a probe. */
   met?(peer: Member): void;
-  /** The pod of this name speaks another protocol, and says that it is in no group. */
+  /** The named pod uses an incompatible protocol version, and reports that it is not in a group. */
   outsider?(name: string): void;
   /**
-   * For how long this node founds no group yet, in ms, because a pod of another protocol may hold the lock. Peers that
-   * ask learn it: they may have started too late to hear that pod.
+   * Returns how long this node must still delay bootstrapping, because a pod with an incompatible protocol may hold the
+   * lock. Probe responses carry the value, since the prober may have started too late to encounter that pod.
    */
   waitMs?(): number;
 }
 
-/** Who listens at an address that was asked. */
+/** The result of probing an address. */
 export type ProbeResult =
   | {
       readonly kind: "peer";
       readonly member: Member;
       readonly groupId: string | null;
-      /** See TransportHandlers. */
+      /** The peer's remaining bootstrap delay; see `TransportHandlers.waitMs`. */
       readonly waitMs?: number | undefined;
     }
-  /** A peer that speaks another version of the protocol. `name`: of its pod, if it says so. */
+  /** A peer with an incompatible protocol version. `name` is its pod name, if it reported one. */
   | { readonly kind: "otherProtocol"; readonly name: string | null }
-  /** No answer in time, or none that makes sense: anybody may be there. */
+  /** The probe timed out or the response was invalid, so a peer may or may not be there. */
   | { readonly kind: "unclear" };
 
 export interface Transport {
-  /** `host:port` at which others reach this node; after `start`. */
+  /** The `host:port` at which peers reach this node. Valid after `start`. */
   readonly address: string;
-  /** Listens and starts dialling. Throws when the port cannot be had. */
+  /** Starts listening and dialling. Rejects if the port cannot be bound. */
   start(local: LocalPeer, handlers: TransportHandlers): Promise<void>;
-  /** Changes what is said in handshakes; every connection is closed and made again. */
+  /** Changes the identity presented in handshakes. All connections are closed and re-established. */
   setLocal(local: LocalPeer): void;
   /**
-   * Whom to keep a connection to, this node not among them. Each is dialled at the address that it last called from or
-   * named itself, else at the one given here.
+   * Sets the peers to stay connected to, excluding this node. Each is dialled at the address that it last connected
+   * from or advertised, and otherwise at the address given here.
    */
   setPeers(peers: readonly Member[]): void;
   /**
-   * Asks who listens there, and remembers where that peer is. Null: nobody, or nobody of this service whose group could
-   * be this node's. Never rejects.
+   * Probes an address and records the location of the peer found there. Resolves to null if nothing is listening, or if
+   * the listener belongs to another Service or could not be in this node's group. Never rejects.
    */
   ask(address: PeerAddress): Promise<ProbeResult | null>;
-  /** Sends to the peer that is connected under that name. Returns false when the message was dropped. */
+  /** Sends to whichever incarnation is connected under that name. Returns false if the message was dropped. */
   sendTo(name: string, message: MembershipMessage): boolean;
   /**
-   * Sends only if the connected peer is that very incarnation. Returns false when it was dropped: also a message about
-   * named locks for a peer that does not know them, or that has much to read already.
+   * Sends only if the connected peer is that exact incarnation. Returns false if the message was dropped. A named-lock
+   * message is also dropped if the peer does not support it or has a long send queue.
    */
   send(to: Member, message: Message | LockMessage): boolean;
   /** The incarnation connected under that name, or null. */

@@ -1,10 +1,11 @@
 /**
- * Campaigns: PreVote, then the vote, then the wait that the voters' promises ask for.
+ * The candidate's side of an election: a PreVote, the vote itself, and the computation of how long the winner waits.
  *
- * A term is spent only after a majority said it would vote. Ballots count once per voter of the latest configuration,
- * and only in the campaign they answer.
+ * The term is incremented only after a quorum has granted the PreVote. Each voter of the latest configuration counts
+ * once, and only in the campaign that it replied to.
  *
- * A candidate does not back off from a lease. It may win at any time; it may not *hold* before its wait is over.
+ * An existing lease does not prevent a candidate from winning. Instead, the winner does not hold the lock until the
+ * promises reported with the votes have expired (L5).
  */
 import { assert, present } from "../base/assert.ts";
 import { type Member, type MemberId, type MonotonicMs, monotonicMs, type Now, term } from "../base/types.ts";
@@ -13,45 +14,47 @@ import { becomeLeader } from "./leader.ts";
 import type { PreVoteReply, VoteReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Campaign, CoreState } from "./state.ts";
-import { becomeFollower, endUnwonCampaign, giveUpTransfer } from "./step-down.ts";
+import { becomeFollower, reportFailedCampaign, failPendingTransfer } from "./step-down.ts";
 
-/** Tries of an election that an ineligible node leaves to the others: about two lease durations. */
-const TRIES_LEFT_TO_OTHERS = 5;
+/** Election timeouts that an ineligible node skips in favor of other nodes: about two lease durations in total. */
+const INELIGIBLE_SKIPPED_ATTEMPTS = 5;
 
-/** Tries after a lost leader that may follow each other closely. */
-const QUICK_TRIES = 3;
+/** The number of attempts after the loss of a leader that are retried with a short delay. */
+const FAST_RETRY_ATTEMPTS = 3;
 
-/** The election timer ran out: ask first (dissertation, 9.6). Keeps term and vote as they are. */
+/** Starts a PreVote after an election timeout (dissertation, 9.6). The term and the vote stay unchanged. */
 export function startPreVote(state: CoreState, now: Now, out: Outbox): void {
   assert(state.leadership === null, "a leader does not campaign");
   state.attempts += 1;
-  giveUpTransfer(state, out);
-  state.electionDeadline = state.drawNextTry(now.monotonicMs, state.timing.heartbeatIntervalMs);
+  failPendingTransfer(state, out);
+  state.electionDeadline = state.nextAttemptAt(now.monotonicMs, state.timing.heartbeatIntervalMs);
   state.leaderHolding = null;
   if (!mayCampaign(state)) return becomeFollower(state, state.term, null, now, out);
-  endUnwonCampaign(state, out);
+  reportFailedCampaign(state, out);
   state.setRole("preCandidate", out);
   state.setLeader(null, out);
   state.campaign = newCampaign();
   state.campaign.granted.set(state.self.id, now.monotonicMs);
-  if (wonBy(state, state.campaign)) return startCampaign(state, now, out);
+  if (hasWon(state, state.campaign)) return startCampaign(state, now, out);
   const { lastIndex, lastTerm } = state.log;
-  const asked = term(state.term + 1);
-  for (const voter of others(state)) {
-    out.send(voter, { kind: "preVoteRequest", term: asked, lastIndex, lastTerm, priority: state.priority });
+  const proposedTerm = term(state.term + 1);
+  for (const voter of otherVoters(state)) {
+    out.send(voter, { kind: "preVoteRequest", term: proposedTerm, lastIndex, lastTerm, priority: state.priority });
   }
 }
 
 /**
- * An ineligible voter stays back for its first tries. Then it runs, because it may be the only one with all committed
- * entries; as leader it does not claim, brings another one up to date and hands over.
+ * An ineligible voter skips its first attempts. After that it campaigns, because it may be the only voter with all
+ * committed entries. As leader it does not claim the lock; it brings another voter up to date and hands over.
  */
 function mayCampaign(state: CoreState): boolean {
   const isOnlyVoter = state.voters.length === 1;
-  return state.isVoter(state.self.id) && (state.eligible || isOnlyVoter || state.attempts > TRIES_LEFT_TO_OTHERS);
+  return (
+    state.isVoter(state.self.id) && (state.eligible || isOnlyVoter || state.attempts > INELIGIBLE_SKIPPED_ATTEMPTS)
+  );
 }
 
-/** Raft paper, 5.2: a new term, a vote for oneself, a request to everyone. */
+/** Increments the term, votes for this node, and requests votes from the other voters (Raft paper, 5.2). */
 export function startCampaign(state: CoreState, now: Now, out: Outbox): void {
   state.enterTerm(term(state.term + 1));
   state.votedFor = state.self.id;
@@ -59,56 +62,58 @@ export function startCampaign(state: CoreState, now: Now, out: Outbox): void {
   state.setRole("candidate", out);
   state.setLeader(null, out);
   state.leaderHolding = null;
-  // Two syncs and a round trip: on a slow disk far more than H, and a new term too early would starve all.
-  state.electionDeadline = state.drawNextTry(now.monotonicMs, state.leaderLeaseMs / 2);
+  // An election takes two syncs and a round trip, which on a slow disk is far longer than a heartbeat interval.
+  // Starting the next term too early would starve every candidate.
+  state.electionDeadline = state.nextAttemptAt(now.monotonicMs, state.leaderLeaseMs / 2);
   state.campaign = newCampaign();
-  // L5: the candidate counts its own promise like everyone's (braft#463).
-  state.campaign.granted.set(state.self.id, waitUntil(now, state.promise.remainingMs(now.monotonicMs)));
-  if (wonBy(state, state.campaign)) return win(state, state.campaign, now, out);
+  // The candidate's own promise counts like that of any other voter (L5, braft#463).
+  state.campaign.granted.set(state.self.id, promiseExpiry(now, state.promise.remainingMs(now.monotonicMs)));
+  if (hasWon(state, state.campaign)) return win(state, state.campaign, now, out);
   const { lastIndex, lastTerm } = state.log;
-  for (const voter of others(state)) out.send(voter, { kind: "voteRequest", term: state.term, lastIndex, lastTerm });
+  for (const voter of otherVoters(state))
+    out.send(voter, { kind: "voteRequest", term: state.term, lastIndex, lastTerm });
 }
 
 export function onPreVoteReply(state: CoreState, from: Member, reply: PreVoteReply, now: Now, out: Outbox): void {
   if (!reply.granted && reply.term > state.term) return becomeFollower(state, reply.term, null, now, out);
   if (state.role !== "preCandidate" || state.campaign === null) return;
   if (reply.granted && reply.term !== state.term + 1) return;
-  if (!count(state.campaign, from, reply.granted, now.monotonicMs)) return;
-  if (wonBy(state, state.campaign)) return startCampaign(state, now, out);
-  if (lostBy(state, state.campaign)) return giveUp(state, now, out);
-  if (reply.granted || state.attempts > QUICK_TRIES) return;
-  // Who has not answered may be the leader that died, and never will.
-  state.electionDeadline = monotonicMs(Math.min(state.electionDeadline, state.drawRetry(now.monotonicMs)));
+  if (!recordVote(state.campaign, from, reply.granted, now.monotonicMs)) return;
+  if (hasWon(state, state.campaign)) return startCampaign(state, now, out);
+  if (hasLost(state, state.campaign)) return concede(state, now, out);
+  if (reply.granted || state.attempts > FAST_RETRY_ATTEMPTS) return;
+  // The missing reply may be from the failed leader and never arrive, so retry early.
+  state.electionDeadline = monotonicMs(Math.min(state.electionDeadline, state.fastRetryAt(now.monotonicMs)));
 }
 
 export function onVoteReply(state: CoreState, from: Member, reply: VoteReply, now: Now, out: Outbox): void {
   if (reply.term > state.term) return becomeFollower(state, reply.term, null, now, out);
   const { campaign, leadership, role } = state;
   if (reply.term < state.term || role === "preCandidate" || campaign === null) return;
-  // Later on, others may vote than those who elected it.
+  // Once the wait is over the voters may change, and would no longer be the ones that elected this leader.
   if (leadership !== null && now.monotonicMs >= leadership.waitUntil) return;
-  if (!count(campaign, from, reply.granted, waitUntil(now, reply.remainingMs))) return;
-  // It could as well have come before those that won.
-  if (leadership !== null) leadership.waitUntil = waitOf(state, campaign);
-  else if (wonBy(state, campaign)) win(state, campaign, now, out);
-  else if (lostBy(state, campaign)) giveUp(state, now, out);
+  if (!recordVote(campaign, from, reply.granted, promiseExpiry(now, reply.remainingMs))) return;
+  // A vote that arrives after the win is as valid as an earlier one, and may complete a quorum that expires sooner.
+  if (leadership !== null) leadership.waitUntil = quorumPromiseExpiry(state, campaign);
+  else if (hasWon(state, campaign)) win(state, campaign, now, out);
+  else if (hasLost(state, campaign)) concede(state, now, out);
 }
 
 function newCampaign(): Campaign {
   return { granted: new Map(), refused: new Set() };
 }
 
-function others(state: CoreState): readonly Member[] {
+function otherVoters(state: CoreState): readonly Member[] {
   return state.voters.filter((voter) => voter.id !== state.self.id);
 }
 
-/** L5: from the moment of receipt, which is on the safe side, because the voter counts from an earlier one. */
-function waitUntil(now: Now, remainingMs: number): MonotonicMs {
+/** Measures a voter's promise from the receipt of its vote. The voter measured it earlier, so this is safe (L5). */
+function promiseExpiry(now: Now, remainingMs: number): MonotonicMs {
   return monotonicMs(now.monotonicMs + remainingMs);
 }
 
-/** Takes a ballot once; false: it was taken before. Only those of voters count. */
-function count(campaign: Campaign, from: Member, granted: boolean, until: MonotonicMs): boolean {
+/** Records a vote, or returns false if the member has already granted one. Non-voters are ignored when counting. */
+function recordVote(campaign: Campaign, from: Member, granted: boolean, until: MonotonicMs): boolean {
   if (campaign.granted.has(from.id)) return false;
   if (granted) {
     campaign.granted.set(from.id, until);
@@ -117,41 +122,41 @@ function count(campaign: Campaign, from: Member, granted: boolean, until: Monoto
   return true;
 }
 
-function wonBy(state: CoreState, campaign: Campaign): boolean {
-  return ballots(state, (id) => campaign.granted.has(id)) >= majoritySize(state.voters.length);
+function hasWon(state: CoreState, campaign: Campaign): boolean {
+  return countVoters(state, (id) => campaign.granted.has(id)) >= majoritySize(state.voters.length);
 }
 
-function lostBy(state: CoreState, campaign: Campaign): boolean {
-  const stillOpen = ballots(state, (id) => !campaign.refused.has(id));
-  return stillOpen < majoritySize(state.voters.length);
+function hasLost(state: CoreState, campaign: Campaign): boolean {
+  const attainable = countVoters(state, (id) => !campaign.refused.has(id));
+  return attainable < majoritySize(state.voters.length);
 }
 
-function ballots(state: CoreState, counts: (id: MemberId) => boolean): number {
-  return state.voterIds.filter(counts).length;
+function countVoters(state: CoreState, predicate: (id: MemberId) => boolean): number {
+  return state.voterIds.filter(predicate).length;
 }
 
 function win(state: CoreState, campaign: Campaign, now: Now, out: Outbox): void {
   out.event({ kind: "electionEnded", outcome: "won", term: state.term });
-  becomeLeader(state, waitOf(state, campaign), now, out);
+  becomeLeader(state, quorumPromiseExpiry(state, campaign), now, out);
 }
 
 /**
- * L5: until the promises of some majority are over. Each lease of an earlier leader rests on a majority, which has a
- * voter in common with this one.
+ * Returns the earliest time at which the promises of a quorum have expired. Every previous lease was backed by a
+ * quorum, which intersects that one (L5).
  */
-function waitOf(state: CoreState, { granted }: Campaign): MonotonicMs {
+function quorumPromiseExpiry(state: CoreState, { granted }: Campaign): MonotonicMs {
   const until = soonestOfMajority(state.voterIds.map((id) => granted.get(id) ?? null));
-  return present(until, "a majority has voted for a leader");
+  return present(until, "an elected leader has votes from a quorum");
 }
 
 /**
- * A majority refused: try again soon after the first tries, because a successor is wanted now; after those at leisure,
- * because a follower that is cut off from its leader alone is refused for as long as that lasts.
+ * Ends a campaign that can no longer win. The first attempts are retried quickly, to keep failover short. Later ones
+ * back off, because a follower that is partitioned only from the leader is rejected until the partition heals.
  */
-function giveUp(state: CoreState, now: Now, out: Outbox): void {
+function concede(state: CoreState, now: Now, out: Outbox): void {
   becomeFollower(state, state.term, null, now, out);
   state.electionDeadline =
-    state.attempts <= QUICK_TRIES
-      ? state.drawRetry(now.monotonicMs)
-      : state.drawNextTry(now.monotonicMs, state.timing.heartbeatIntervalMs);
+    state.attempts <= FAST_RETRY_ATTEMPTS
+      ? state.fastRetryAt(now.monotonicMs)
+      : state.nextAttemptAt(now.monotonicMs, state.timing.heartbeatIntervalMs);
 }

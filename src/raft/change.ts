@@ -1,11 +1,14 @@
 /**
- * Changes of members, one at a time (dissertation, 4.1).
+ * Single-server membership changes (dissertation, 4.1).
  *
- * A leader appends a configuration only when an entry of its own term and the last change of voters are committed
- * (copycat#23), it differs by one member's step, and the leader's own wait for earlier leases is over. Then any lease
- * and any election that can meet rest on majorities that overlap; see docs/adr/0008-changes-of-members.md.
+ * A leader appends a configuration only if:
+ * - an entry of its own term is committed (copycat#23);
+ * - the previous change of voters is committed;
+ * - the configuration differs from the previous one in a single member; and
+ * - its wait for previous leases is over.
  *
- * Whom to add, promote, demote or remove is decided in src/node/membership/policy.ts.
+ * These conditions ensure that the quorum behind any lease intersects the quorum of any concurrent election
+ * (docs/adr/0008-changes-of-members.md). src/node/membership/policy.ts decides which changes to propose.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { MAX_MEMBERS } from "../base/limits.ts";
@@ -14,7 +17,7 @@ import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
 import { needsTiebreaker } from "./two-voters.ts";
-import { appendOwn, openRound } from "./replication.ts";
+import { appendAsLeader, openRound } from "./replication.ts";
 import type { CoreState } from "./state.ts";
 import { transferTarget } from "./transfer.ts";
 
@@ -23,34 +26,35 @@ export function mayChange(state: CoreState, now: Now): boolean {
   const { leadership, commitIndex, log } = state;
   if (leadership === null) return false;
   if (log.termAt(commitIndex) !== state.term || !areVotersCommitted(state)) return false;
-  // Each change would put off a handover that waits for its log to be committed.
+  // A handover waits for the whole log to commit, and every change would delay it.
   if (leadership.resignation !== null && transferTarget(state, null, now) !== null) return false;
-  // What is left of an inherited lease rests on the voters as they are.
+  // A transferred lease is backed by the current voters, so they must not change while it is in use.
   if (leadership.lease.start(state.voterIds) === null) return false;
-  // A lease of an earlier leader is covered by the majorities of its own time; two changes could leave those behind.
+  // A previous leader's lease is backed by a quorum of its configuration. After two changes, a new quorum might not
+  // intersect that one.
   return now.monotonicMs >= leadership.waitUntil;
 }
 
-/** One that only adds or drops learners has the same majorities, so nobody has to wait for it. */
+/** An uncommitted change that affects only learners has the same quorums, so it does not block the next change. */
 function areVotersCommitted({ committedConfiguration, voters }: CoreState): boolean {
   const committed = committedConfiguration.voters;
   return committed.length === voters.length && voters.every(({ id }, at) => id === committed[at]?.id);
 }
 
-/** Appends the configuration that `change` leads to; nothing where it is not allowed or changes nothing. */
+/** Appends the configuration that results from `change`. Does nothing if the change is not allowed or is a no-op. */
 export function changeMembers(state: CoreState, change: MemberChange, now: Now, out: Outbox): void {
   const { leadership, log } = state;
   if (leadership === null || !mayChange(state, now) || needsTiebreaker(state, change)) return;
-  const configuration = changed(state, change);
+  const configuration = applyChange(state, change);
   if (configuration === null) return;
   const index = logIndex(log.lastIndex + 1);
-  appendOwn(state, { kind: "config", index, term: state.term, configuration }, out);
-  assert(state.isVoter(state.self.id), "a leader neither removes nor demotes itself: it hands over first");
+  appendAsLeader(state, { kind: "config", index, term: state.term, configuration }, out);
+  assert(state.isVoter(state.self.id), "a leader never removes or demotes itself");
   out.event({ kind: "configurationChanged", configuration });
   openRound(state, leadership, now, out);
 }
 
-function changed(state: CoreState, change: MemberChange): Configuration | null {
+function applyChange(state: CoreState, change: MemberChange): Configuration | null {
   const { voters, learners } = state.log.configuration;
   switch (change.kind) {
     case "addLearner": {
@@ -67,13 +71,13 @@ function changed(state: CoreState, change: MemberChange): Configuration | null {
     case "demote": {
       const voter = voters.find((member) => member.id === change.id);
       if (voter === undefined || change.id === state.self.id) return null;
-      // Members stand in the order in which they came: it has been one for longer than any learner.
+      // Members are ordered by seniority, and a demoted voter joined before any learner.
       return { voters: voters.filter((member) => member !== voter), learners: [voter, ...learners] };
     }
     case "remove": {
-      const others = (member: { readonly id: string }): boolean => member.id !== change.id;
+      const isRetained = (member: { readonly id: string }): boolean => member.id !== change.id;
       if (change.id === state.self.id || !state.isMember(change.id)) return null;
-      return { voters: voters.filter(others), learners: learners.filter(others) };
+      return { voters: voters.filter(isRetained), learners: learners.filter(isRetained) };
     }
     default:
       return unreachable(change);

@@ -1,28 +1,30 @@
 /**
- * The leader's lock: claimed, held, lapsed. The claim goes into the log at once, so that it is committed while the
- * leader waits for earlier leases to end. It is held from the end of that wait until the first moment at which its
- * lease was seen to have run out, and never again once it was revoked, for as long as this node leads.
+ * The lifecycle of the default lock on the Raft leader: claiming, acquiring, expiring and releasing it (L6).
+ *
+ * The leader appends its claim immediately, so that the claim commits while the leader waits for previous leases to
+ * expire. It holds the lock from the end of that wait until it first observes that the lease has expired. After a
+ * revocation it does not hold the lock again during the same leadership.
  */
 import { assert } from "../base/assert.ts";
 import { type LogIndex, logIndex, monotonicMs, type Now } from "../base/types.ts";
 import type { Entry } from "./entry.ts";
-import { groupLeaseRuns, lockEnd, lockMayRun, quorumDeadline, tenureOf } from "./leadership.ts";
+import { isGroupLeaseValid, lockEnd, areLeasesValid, quorumDeadline, tenureOf } from "./leadership.ts";
 import type { Outbox } from "./outbox.ts";
-import { appendOwn, openRound, sendAppend } from "./replication.ts";
+import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
 /**
- * Called first in every step: what has run out by now is over for good, before any ack can renew it: the lease of a
- * claim (L6), and the leadership without a majority (L8).
+ * Expires the claim if its lease has ended (L6), and steps down if the quorum has been lost (L8). Runs first in every
+ * step, so that a late acknowledgement cannot revive either.
  */
 export function expire(state: CoreState, now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  const { tenancy } = leadership;
-  const { claim, held } = tenancy;
-  if (claim !== null && held && !lockMayRun(state, now)) {
-    tenancy.lapse();
+  const { claimState } = leadership;
+  const { claim, held } = claimState;
+  if (claim !== null && held && !areLeasesValid(state, now)) {
+    claimState.expire();
     out.event({ kind: "lapsed", claim, term: state.term });
   }
   const quorumEnd = quorumDeadline(state);
@@ -30,85 +32,94 @@ export function expire(state: CoreState, now: Now, out: Outbox): void {
 }
 
 /**
- * Notes until when the application may act by what it can be told from now on. It compares with CLOCK_MONOTONIC, which
- * stands still while the machine sleeps; and a change of members may move the end back later.
+ * Records the latest deadline that the application could be issued from the current state. The deadline is kept on
+ * CLOCK_MONOTONIC, which the application uses and which stops during a suspend. The maximum is kept because a
+ * membership change can move the lease expiry backwards.
  */
-export function noteDeadline(state: CoreState, leadership: Leadership, now: Now): void {
-  const end = leadership.tenancy.held ? lockEnd(state) : null;
+export function recordIssuedDeadline(state: CoreState, leadership: Leadership, now: Now): void {
+  const end = leadership.claimState.held ? lockEnd(state) : null;
   if (end === null) return;
   const until = now.monotonicMs + (end - now.holderMs);
   leadership.issuedDeadline = monotonicMs(Math.max(leadership.issuedDeadline ?? until, until));
 }
 
-/** With the noop, and again after a lapse. False where there is no claim to be made; else a round must carry it. */
+/**
+ * Appends a claim if the leader needs one and may make one: at the start of its leadership, and again after an expiry.
+ * Returns true if it did, in which case the caller must open a round to replicate it.
+ */
 export function appendClaim(state: CoreState, leadership: Leadership, now: Now, out: Outbox): boolean {
-  const { tenancy, tookOver, firstIndex } = leadership;
-  if (!state.eligible || tenancy.revoked || tenancy.claim !== null || !groupLeaseRuns(state, now)) return false;
+  const { claimState, tookOver, firstIndex } = leadership;
+  if (!state.eligible || claimState.revoked || claimState.claim !== null || !isGroupLeaseValid(state, now))
+    return false;
   const index = logIndex(state.log.lastIndex + 1);
-  appendOwn(state, { kind: "claim", index, term: state.term, holder: state.self }, out);
-  tenancy.appended(index);
-  // L7: an elected leader has a noop here, so its claim has a larger index.
-  if (tookOver && index === firstIndex) tenancy.secured(index);
+  appendAsLeader(state, { kind: "claim", index, term: state.term, holder: state.self }, out);
+  claimState.appended(index);
+  // After a handover, the first index is unique without a commit: an elected leader would put its no-op there and claim
+  // at a higher index (L7).
+  if (tookOver && index === firstIndex) claimState.secured(index);
   return true;
 }
 
 export function appendRelease(state: CoreState, claim: LogIndex, out: Outbox): void {
   const index = logIndex(state.log.lastIndex + 1);
-  appendOwn(state, { kind: "release", index, term: state.term, claim }, out);
+  appendAsLeader(state, { kind: "release", index, term: state.term, claim }, out);
 }
 
 /**
- * Gives up what is held, and no more: this node leads on, and claims again in the same step (see doWhatIsDue). Nobody
- * acts on the old claim any more, so no deadline of it has to pass.
+ * Releases the current claim without giving up Raft leadership; `runLeaderTasks` appends a new claim in the same step.
+ * The client that held the old claim has stopped, so the new one need not wait for an issued deadline.
  */
 export function reclaim(state: CoreState, out: Outbox): void {
   const { leadership, term } = state;
   if (leadership === null) return;
-  const { tenancy } = leadership;
-  const { claim, held } = tenancy;
+  const { claimState } = leadership;
+  const { claim, held } = claimState;
   if (claim === null || !held) return;
-  tenancy.lapse();
+  claimState.expire();
   leadership.issuedDeadline = null;
   out.event({ kind: "released", claim, term });
   appendRelease(state, claim, out);
 }
 
-/** L6: every condition, looked at together at one instant. Followers are told at once, so that they name the holder. */
+/**
+ * Acquires the lock if all conditions hold at the single instant `now` (L6). Opens a round immediately, so that
+ * followers learn of the new holder.
+ */
 export function holdIfAllowed(state: CoreState, now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  const { tenancy, waitUntil, issuedDeadline: toldUntil } = leadership;
-  const { claim } = tenancy;
-  if (claim === null || !tenancy.isSecured || tenancy.held || !state.eligible) return;
-  if (now.monotonicMs < waitUntil || (toldUntil !== null && now.monotonicMs < toldUntil)) return;
-  // The commit, or the wait, may have taken longer than the lease (etcd#11756).
-  if (!lockMayRun(state, now)) return;
-  // G8: a successor group may issue any token above the ceiling. The next renewal raises it.
+  const { claimState, waitUntil, issuedDeadline } = leadership;
+  const { claim } = claimState;
+  if (claim === null || !claimState.isSecured || claimState.held || !state.eligible) return;
+  if (now.monotonicMs < waitUntil || (issuedDeadline !== null && now.monotonicMs < issuedDeadline)) return;
+  // The lease may have expired during the commit or the wait (etcd#11756).
+  if (!areLeasesValid(state, now)) return;
+  // A successor group may issue any token above the ceiling (G8). The next group lease renewal raises the ceiling.
   if (claim > state.lastTokenIndex) return;
-  tenancy.hold();
+  claimState.hold();
   const tenure = tenureOf(state, claim);
-  assert(tenure !== null, "the newest claim of the log is the one that is held");
+  assert(tenure !== null, "the held claim is the newest claim in the log");
   out.event({ kind: "holding", tenure });
   openRound(state, leadership, now, out);
 }
 
-/** What a commit means to the leader itself. */
-export function committedAsLeader(state: CoreState, committed: readonly Entry[], now: Now, out: Outbox): void {
+/** Handles newly committed entries on the leader: secures its claim, and stops tracking removed members. */
+export function onLeaderCommit(state: CoreState, committed: readonly Entry[], now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  const { tenancy } = leadership;
-  for (const { index } of committed) if (index === tenancy.claim) tenancy.secured(index);
-  // A member that a later configuration leaves out is still to hear that this one is committed.
+  const { claimState } = leadership;
+  for (const { index } of committed) if (index === claimState.claim) claimState.secured(index);
+  // A member that a later, uncommitted configuration removes must stay tracked until it can be sent that commit.
   const isLatest = state.commitIndex >= state.log.configurationIndex;
   if (isLatest && committed.some(({ kind }) => kind === "config")) dropRemovedMembers(state, leadership, now, out);
 }
 
 /** Sends a removed member the commit that removed it, then stops tracking it. */
 function dropRemovedMembers(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
-  const gone = [...leadership.progress.values()].filter(({ member }) => !state.isMember(member.id));
-  for (const progress of gone) {
+  const removed = [...leadership.progress.values()].filter(({ member }) => !state.isMember(member.id));
+  for (const progress of removed) {
     sendAppend(state, progress, now, out);
     leadership.progress.delete(progress.member.id);
   }
-  leadership.lease.keepOnly(state.log.members.map((member) => member.id));
+  leadership.lease.retainMembers(state.log.members.map((member) => member.id));
 }

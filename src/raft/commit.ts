@@ -1,8 +1,8 @@
 /**
- * Committed entries, applied in order.
+ * Applies committed entries to the state machine.
  *
- * The commit index never falls, and every entry up to it has been applied to the register exactly once in this process,
- * on every member the same.
+ * The commit index never decreases. Each process applies every entry up to it exactly once and in log order, so all
+ * members reach the same state.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { MAX_REMOVED } from "../base/limits.ts";
@@ -11,9 +11,9 @@ import { allMembers, type Configuration, type Entry, isMemberOf } from "./entry.
 import type { Outbox } from "./outbox.ts";
 import type { CoreState } from "./state.ts";
 
-/** Moves the commit index to `index` and returns the entries that this commits. */
+/** Advances the commit index to `index` and returns the newly committed entries. */
 export function commitTo(state: CoreState, index: LogIndex, out: Outbox): readonly Entry[] {
-  assert(index <= state.log.lastIndex, "only entries of the log are committed");
+  assert(index <= state.log.lastIndex, "the commit index is within the log");
   const committed: Entry[] = [];
   while (state.commitIndex < index) {
     state.commitIndex = logIndex(state.commitIndex + 1);
@@ -42,12 +42,12 @@ function apply(state: CoreState, entry: Entry, out: Outbox): void {
   }
 }
 
-/** Who is left out of it is out for good: its incarnation is remembered and never taken in again. */
+/** Applies a committed configuration. Removal is permanent: a removed incarnation is recorded and never readmitted. */
 export function configurationCommitted(state: CoreState, configuration: Configuration, out: Outbox): void {
-  const before = allMembers(state.committedConfiguration).map(({ id }) => id);
-  const left = before.filter((id) => !isMemberOf(configuration, id));
-  if (left.length > 0) state.removed = [...left, ...state.removed].slice(0, MAX_REMOVED);
+  const previousIds = allMembers(state.committedConfiguration).map(({ id }) => id);
+  const removedIds = previousIds.filter((id) => !isMemberOf(configuration, id));
+  if (removedIds.length > 0) state.removed = [...removedIds, ...state.removed].slice(0, MAX_REMOVED);
   state.committedConfiguration = configuration;
   out.event({ kind: "configurationCommitted", configuration });
-  if (left.includes(state.self.id)) out.event({ kind: "removed" });
+  if (removedIds.includes(state.self.id)) out.event({ kind: "removed" });
 }

@@ -1,10 +1,9 @@
 /**
- * The protocol: one step at a time, an input and the time in, ordered effects out.
+ * The entry point of Raft with leader leases. Each step takes an input and the current time, and returns the effects
+ * that the caller must carry out.
  *
- * Pure and deterministic. The same options and the same steps give the same effects, byte for byte. After every step
- * the checks of invariants.ts hold.
- *
- * Clocks, timers, disks, sockets, chance and logs are in the node (src/node).
+ * The core is deterministic: the same options and steps produce identical effects. It has no access to clocks, timers,
+ * disks, sockets, entropy or logging, all of which are in src/node. The checks in invariants.ts run after every step.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import {
@@ -22,7 +21,7 @@ import { onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
 import { expire, reclaim } from "./claim.ts";
 import type { Effects, Input, MemberChange } from "./effect.ts";
 import { onAppendRequest, replyToLeader } from "./follower.ts";
-import { checkState, checkTransition, remember } from "./invariants.ts";
+import { checkState, checkTransition, captureBaseline } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
 import { leaseEnd, quorumDeadline } from "./leadership.ts";
@@ -42,14 +41,14 @@ import {
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
-import { doWhatIsDue, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
+import { runLeaderTasks, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
 
 export class Core {
   readonly #state: CoreState;
   #lastNow: Now;
-  /** The last one, while no step was made: several ask for it at the same moment. */
+  /** Caches `lockView` until the next step, because several callers request it with the same clock reading. */
   #lockView: { readonly now: Now; readonly view: LockView } | null = null;
 
   constructor(options: CoreOptions) {
@@ -59,18 +58,20 @@ export class Core {
   }
 
   /**
-   * @param now read when the input is taken up, not when it arrived: an older reading would shorten promises and waits;
-   * never before that of an earlier step
+   * Processes one input.
+   *
+   * @param now read when the input is processed, not when it arrived, because an older reading would shorten promises
+   * and waits. Must not precede the time of the previous step.
    */
   step(input: Input, now: Now): Effects {
     const state = this.#state;
     this.#lockView = null;
-    const before = remember(state, this.#lastNow);
+    const before = captureBaseline(state, this.#lastNow);
     this.#lastNow = now;
     const out = new Outbox();
     expire(state, now, out);
     this.#dispatch(input, now, out);
-    doWhatIsDue(state, now, out);
+    runLeaderTasks(state, now, out);
     compactWhenDue(state, out);
     forgetPartner(state);
     checkState(state);
@@ -78,62 +79,63 @@ export class Core {
     return out.finish(state.hardState);
   }
 
-  /** The next instant at which a `tick` would do something. A late tick delays, it never endangers. */
+  /** Returns the next time at which a `tick` is needed. A late tick delays progress but never affects safety. */
   wakeAt(now: Now): MonotonicMs {
     const { leadership, electionDeadline } = this.#state;
     if (leadership === null) return electionDeadline;
-    const { resignation, tenancy, issuedDeadline: toldUntil } = leadership;
-    const instants: number[] = [leadership.nextRoundAt];
-    // What was still ahead at the last step and is past by now has not been acted upon yet.
+    const { resignation, claimState, issuedDeadline } = leadership;
+    const deadlines: number[] = [leadership.nextRoundAt];
+    // Compare with the time of the last step, not with `now`: a deadline that passed since then is still unhandled.
     const last = this.#lastNow;
-    if (leadership.waitUntil > last.monotonicMs) instants.push(leadership.waitUntil);
-    if (resignation !== null && resignation.stepsDownAt !== null) instants.push(resignation.stepsDownAt);
+    if (leadership.waitUntil > last.monotonicMs) deadlines.push(leadership.waitUntil);
+    if (resignation !== null && resignation.stepsDownAt !== null) deadlines.push(resignation.stepsDownAt);
     const { groupLeaseEnd } = this.#state;
-    if (!tenancy.held && toldUntil !== null && toldUntil > last.monotonicMs) instants.push(toldUntil);
+    if (!claimState.held && issuedDeadline !== null && issuedDeadline > last.monotonicMs)
+      deadlines.push(issuedDeadline);
     for (const end of [leaseEnd(this.#state), groupLeaseEnd, quorumDeadline(this.#state)]) {
-      if (end !== null && end > last.holderMs) instants.push(now.monotonicMs + (end - now.holderMs));
+      if (end !== null && end > last.holderMs) deadlines.push(now.monotonicMs + (end - now.holderMs));
     }
-    return monotonicMs(Math.min(...instants));
+    return monotonicMs(Math.min(...deadlines));
   }
 
-  /** When this node will hold the lock, if nothing but time is missing; else null. */
+  /** When this node will acquire the lock if it is only waiting for time to pass; otherwise null. */
   get holdsAt(): MonotonicMs | null {
     const { leadership } = this.#state;
-    return leadership?.tenancy.isSecured === true && !leadership.tenancy.held ? leadership.waitUntil : null;
+    return leadership?.claimState.isSecured === true && !leadership.claimState.held ? leadership.waitUntil : null;
   }
 
   view(now: Now): CoreView {
     return viewOf(this.#state, now);
   }
 
-  /** The part of `view` that an application's poll needs, without the cost of the rest. */
+  /** Returns the subset of `view` that an application's poll needs, which is cheaper to compute. */
   lockView(now: Now): LockView {
     if (this.#lockView?.now !== now) this.#lockView = { now, view: lockViewOf(this.#state, now) };
     return this.#lockView.view;
   }
 
-  /** What named locks rest on, at every use of them. */
+  /** Returns the state that named locks depend on. Call it at every use rather than keeping the result. */
   leadershipView(): LeadershipView {
     return leadershipViewOf(this.#state);
   }
 
-  /** Whom a resignation at `now` would hand over to; null: nobody who is able. */
+  /** Returns the member that would take over after a resignation at `now`, or null if none can. */
   transferTarget(to: string | null, now: Now): Member | null {
     return transferTarget(this.#state, to, now) ?? pendingSuccessor(this.#state, to, now);
   }
 
-  /** The token that a claim at this index has or had. */
+  /** Returns the fencing token of a claim at this index. */
   tokenOf(claim: LogIndex): FencingToken {
     return this.#state.lock.tokenOf(claim);
   }
 
-  /** The token that the end of the log stands for, and the ceiling that this node knows (G8). */
+  /** The token that corresponds to the end of the log, and the token ceiling known to this node (G8). */
   get tokenUsage(): { readonly used: number; readonly ceiling: number } {
     const { tokenBase, tokenCeiling, log } = this.#state;
     return { used: tokenBase + log.lastIndex, ceiling: tokenCeiling };
   }
 
-  /** Whether the log known so far says that the tenure of this claim was released by its holder. */
+  /** Whether the local log records that the holder released the tenure with this claim. */
   wasReleased(claim: LogIndex): boolean {
     const { lock, log } = this.#state;
     const last = log.lastOf("release");
@@ -143,22 +145,22 @@ export class Core {
     );
   }
 
-  /** Everyone in the latest configuration, this node included. */
+  /** The members of the latest configuration, including this node. */
   get members(): readonly Member[] {
     return this.#state.log.members;
   }
 
-  /** The newest configuration of the log, committed or not. */
+  /** The latest configuration in the log, committed or not. */
   get configuration(): Configuration {
     return this.#state.log.configuration;
   }
 
-  /** Whether `configuration` names this node. */
+  /** Whether `configuration` includes this node. */
   get isMember(): boolean {
     return this.#state.isMember(this.#state.self.id);
   }
 
-  /** Everyone votes and nobody asks to leave: there is no change to be made, unless somebody asks to come in. */
+  /** Whether this node leads a group with no learners and no leaving members, so only a join could require a change. */
   get isSettled(): boolean {
     const { log, leadership } = this.#state;
     if (log.configuration.learners.length > 0 || leadership === null) return false;
@@ -166,48 +168,48 @@ export class Core {
     return true;
   }
 
-  /** Incarnations that are out for good, the last one first. */
+  /** The permanently removed incarnations, most recent first. */
   get removed(): readonly MemberId[] {
     return this.#state.removed;
   }
 
-  /** The newest configuration that cannot be lost. */
+  /** The latest committed configuration. */
   get committedConfiguration(): Configuration {
     return this.#state.committedConfiguration;
   }
 
-  /** Whether this node leads, and every promise to earlier leaders that it heard of is over (L5). */
+  /** Whether this node is the leader and its wait for the promises to previous leaders is over (L5). */
   isWaitOver(now: Now): boolean {
     const { leadership } = this.#state;
     return leadership !== null && now.monotonicMs >= leadership.waitUntil;
   }
 
-  /** Whether a `change` would be taken up at `now`. */
+  /** Whether a `change` input would be accepted at `now`. */
   mayChange(now: Now): boolean {
     return mayChange(this.#state, now);
   }
 
-  /** Null unless this is one of two voters. */
+  /** Null unless this node is one of exactly two voters. */
   get pair(): PairView | null {
     return pairOf(this.#state);
   }
 
-  /** Whether the group's object has to name this leader alone before that change. */
+  /** Whether this leader must acquire the tiebreaker before it can make the change (see two-voters.ts). */
   needsToBeAlone(change: MemberChange): boolean {
     return needsTiebreaker(this.#state, change);
   }
 
-  /** Until when this node has promised to stand by a leader, itself included; and the longest D. */
+  /** The expiry of this node's promise to any leader, including itself, and the longest promised lease duration. */
   get promise(): { readonly until: MonotonicMs; readonly largestMs: number } {
     return { until: this.#state.promise.deadline, largestMs: this.#state.largestPromiseMs };
   }
 
-  /** The committed state, for a member that has nothing yet. */
+  /** Returns the committed state, from which a new member starts. */
   snapshot(): CoreSnapshot {
     return snapshotOf(this.#state);
   }
 
-  /** Whether a committed configuration has left this incarnation out. */
+  /** Whether a committed configuration has removed this incarnation. */
   isRemoved(id: MemberId): boolean {
     return this.#state.removed.includes(id);
   }
@@ -219,7 +221,7 @@ export class Core {
         if (state.role !== "leader" && now.monotonicMs >= state.electionDeadline) startPreVote(state, now, out);
         return;
       case "message":
-        assert(input.from.id !== state.self.id, "a node sends nothing to itself");
+        assert(input.from.id !== state.self.id, "a node never receives a message from itself");
         this.#receive(input.from, input.message, input.isEarlier === true, now, out);
         return learnPartner(state, input.from, input.message, input.isEarlier === true, now);
       case "persisted":
@@ -251,15 +253,15 @@ export class Core {
     }
   }
 
-  #receive(from: Member, message: Message, isEarlier: boolean, now: Now, out: Outbox): void {
+  #receive(from: Member, message: Message, isLegacy: boolean, now: Now, out: Outbox): void {
     const state = this.#state;
     switch (message.kind) {
       case "preVoteRequest":
-        return mayLead(state, from, isEarlier) ? onPreVoteRequest(state, from, message, now, out) : undefined;
+        return mayLead(state, from, isLegacy) ? onPreVoteRequest(state, from, message, now, out) : undefined;
       case "preVoteReply":
         return onPreVoteReply(state, from, message, now, out);
       case "voteRequest":
-        return mayLead(state, from, isEarlier) ? onVoteRequest(state, from, message, now, out) : undefined;
+        return mayLead(state, from, isLegacy) ? onVoteRequest(state, from, message, now, out) : undefined;
       case "voteReply":
         return onVoteReply(state, from, message, now, out);
       case "appendRequest":

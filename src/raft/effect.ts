@@ -1,10 +1,10 @@
 /**
- * What goes into a step of the core, and what must be done after it.
+ * The inputs and outputs of one step of the Raft core.
  *
- * The fields of `Effects` are carried out in their order: persist, then send, then apply. Nothing is sent that speaks
- * of state which is not durable yet, but for a leader's own entries (src/node/runner.ts).
+ * The caller carries out `Effects` in field order: persist, send, apply. No message may be sent before the state that
+ * it refers to is durable, except that a leader may send its own entries while it writes them (src/node/runner.ts).
  *
- * There are no timers: `Core.wakeAt` names the next instant at which time alone changes something.
+ * The core has no timers. `Core.wakeAt` returns the time at which it next needs a `tick`.
  */
 import type { HolderMs, LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
@@ -12,45 +12,45 @@ import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
 import type { Message } from "./message.ts";
 
 export type Input =
-  /** Time has passed; at or after `wakeAt`. */
+  /** The time returned by `wakeAt` has been reached. */
   | { readonly kind: "tick" }
-  /** `isEarlier`: from a release that does not know the rule of two-voters.ts. */
+  /** A message from a peer. The flag marks a sender whose version predates the rules in two-voters.ts. */
   | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isEarlier?: boolean }
-  /** The entries of an earlier `persist` up to this one are durable; only then does the leader count itself. */
+  /** The log is durable up to this entry. Only then does the leader count itself toward committing it. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
   /**
-   * Release the lock and hand leadership over, to the voter of that name or to the best one (L7). `stopped`:
-   * the application has confirmed that it stopped, or every deadline that it was told has passed; without it nothing is
-   * handed over before the last end of the lease that was ever computed.
+   * Releases the lock and hands leadership over to the named voter, or to the best one if `to` is null (L7). `stopped`
+   * means that the application has confirmed that it stopped, or that all its deadlines have passed. Otherwise the
+   * handover waits for the latest deadline that could have been issued.
    */
   | { readonly kind: "resign"; readonly to: string | null; readonly stopped: boolean }
   /**
-   * The process that had the lock has given it back, or is gone and its last deadline has passed. This node releases
-   * the tenure and claims again, for another process of its pod (L6).
+   * The client that held the lock has released it, or has disappeared and its last deadline has passed. The leader ends
+   * the tenure and claims again for another client in its pod (L6).
    */
   | { readonly kind: "reclaim" }
-  /** So many entries are to be appended whose indexes become tokens of named locks; at most MAX_APPEND_ENTRIES. */
+  /** Appends up to MAX_APPEND_ENTRIES no-ops, whose indexes become fencing tokens of named locks. */
   | { readonly kind: "reserve"; readonly entries: number }
-  /** This node's group is the only one that may have a holder until then (docs/internals/group-lease.md#g4). */
+  /** Until `end`, this node's group is the only one that may have a holder (docs/internals/group-lease.md#g4). */
   | { readonly kind: "groupLease"; readonly end: HolderMs; readonly tokenCeiling?: number }
   /**
-   * Of two voters, the group's object has named this one alone, by a write of that leadership; or, null, a write is
-   * about to be sent that does not (see two-voters.ts).
+   * A write to the Lease during the given leadership has given this node the tiebreaker. Null means that a write that
+   * gives up the tiebreaker is about to be sent. See two-voters.ts.
    */
   | { readonly kind: "namedAlone"; readonly leadership: number | null }
-  /** An ineligible node neither campaigns nor claims; what it holds it keeps until it resigns. */
+  /** An ineligible node does not campaign or claim the lock, but keeps a lock that it holds until it resigns. */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
   /**
-   * Whether the application asks for the lock, and whether one of its processes does by name. The leader is told with
-   * each reply.
+   * Reports whether the application is polling for the lock (`asking`), and whether any such client has a client ID
+   * (`named`). Every append reply passes both on to the leader.
    */
   | { readonly kind: "setAsking"; readonly asking: boolean; readonly named: boolean }
-  /** This node is about to go for good: it asks its leader to be removed, for as long as it lives. */
+  /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
   | { readonly kind: "leave" }
-  /** One change of members; nothing happens where it is not allowed now (see change.ts). */
+  /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
   | { readonly kind: "change"; readonly change: MemberChange };
 
-/** The changes of one member that a leader may propose, one at a time (dissertation, 4.1 and 4.2.1). */
+/** A single-server membership change (dissertation, 4.1 and 4.2.1). */
 export type MemberChange =
   | { readonly kind: "addLearner"; readonly member: Member }
   | { readonly kind: "promote"; readonly id: MemberId }
@@ -58,18 +58,18 @@ export type MemberChange =
   | { readonly kind: "demote"; readonly id: MemberId }
   | { readonly kind: "remove"; readonly id: MemberId };
 
-/** Term and vote (Raft paper, figure 2), and the longest lease duration that was promised and still counts (L2). */
+/** The term and vote (Raft paper, figure 2), and the longest promised lease duration that is still relevant (L2). */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: MemberId | null;
   readonly largestPromiseMs: number;
 }
 
-/** One append of the log on disk: everything in it becomes durable together. */
+/** One atomic write to the WAL. The field names of this type and of `HardState` are the disk format. */
 export interface Append {
-  /** Present when it changed. */
+  /** Present only if it changed. */
   readonly hardState?: HardState;
-  /** Entries after this index are cut off first (a follower's conflict; Raft paper, 5.3). */
+  /** Entries after this index are deleted first, to resolve a conflict with the leader's log (Raft paper, 5.3). */
   readonly truncateAfter?: LogIndex;
   readonly entries: readonly Entry[];
 }
@@ -85,7 +85,7 @@ export type Role = (typeof ROLES)[number];
 export type CoreEvent =
   | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
   | { readonly kind: "leaderChanged"; readonly leader: MemberId | null; readonly term: Term }
-  /** `refused`: the PreVote found no majority, so that no term was spent. */
+  /** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
   | { readonly kind: "electionEnded"; readonly outcome: "won" | "lost" | "refused"; readonly term: Term }
   | { readonly kind: "waiting"; readonly term: Term; readonly waitMs: number }
   | { readonly kind: "holding"; readonly tenure: Tenure }
@@ -96,22 +96,22 @@ export type CoreEvent =
   | { readonly kind: "transferStarted"; readonly target: Member; readonly term: Term }
   | { readonly kind: "transferFailed"; readonly term: Term }
   | { readonly kind: "configurationChanged"; readonly configuration: Configuration }
-  /** A committed configuration: what was appended before it cannot be lost any more. */
+  /** A configuration was committed, and can no longer be rolled back. */
   | { readonly kind: "configurationCommitted"; readonly configuration: Configuration }
-  /** A committed configuration no longer names this node. */
+  /** A committed configuration no longer includes this node. */
   | { readonly kind: "removed" }
   /** The log up to `index` was replaced by a snapshot: this node's own, or one that the leader sent. */
   | { readonly kind: "snapshotTaken"; readonly index: LogIndex; readonly from: "self" | "leader" };
 
 export interface Effects {
-  /** Must be durable before anything of `send` leaves and before `apply` is acted upon; null when nothing changed. */
+  /** Must be durable before `send` and `apply` are carried out. Null if nothing changed. */
   readonly persist: Append | null;
-  /** Must be durable after `persist` and before `send`; it replaces the log up to its index. Null nearly always. */
+  /** Must be made durable after `persist` and before `send`. Replaces the log up to its index. Usually null. */
   readonly snapshot: CoreSnapshot | null;
-  /** Handed to the network in this order, after `persist`; each may be lost. */
+  /** Messages to send in this order, after `persist`. Any of them may be lost. */
   readonly send: readonly Outgoing[];
-  /** Committed by this step, in log order. The simulation checks commits by it; the node has no use for it. */
+  /** The entries that this step committed, in log order. Only the simulator uses them, to check commits. */
   readonly apply: readonly Entry[];
-  /** What happened, for observers; changes nothing. */
+  /** Notifications for observers. They do not affect the core. */
   readonly events: readonly CoreEvent[];
 }

@@ -1,20 +1,21 @@
 /**
- * The entries of the replicated log, the configuration that lives in it, and the snapshot that stands for a part of it.
+ * Log entries, configurations and snapshots.
  *
- * Plain data, equal by value, safe to encode as JSON: integers below 2^53 and short strings only.
+ * These types are plain data, compared by value and safe to encode as JSON: they contain only integers below 2^53 and
+ * short strings. Their field names are part of the disk format and the peer protocol.
  */
 import type { LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { LockState } from "../lease/register.ts";
 
 export type { Member } from "../base/types.ts";
 
-/** Who votes and who only listens. Effective as soon as it is appended (Ongaro, dissertation, 4.1). */
+/** The members of the group. A configuration takes effect as soon as it is appended (dissertation, 4.1). */
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
 }
 
-/** Voters first. */
+/** Returns the voters, followed by the learners. */
 export function allMembers({ voters, learners }: Configuration): readonly Member[] {
   return [...voters, ...learners];
 }
@@ -33,13 +34,13 @@ export interface NoopEntry extends EntryPosition {
   readonly kind: "noop";
 }
 
-/** "I am about to hold the lock": the token is tokenBase + index (L6). */
+/** A leader's claim on the default lock. The fencing token is the token base plus this entry's index (L6). */
 export interface ClaimEntry extends EntryPosition {
   readonly kind: "claim";
   readonly holder: Member;
 }
 
-/** The tenure of the claim at `claim` is over, by its holder's own word (L7). */
+/** Records that the holder has released the tenure whose claim is at index `claim` (L7). */
 export interface ReleaseEntry extends EntryPosition {
   readonly kind: "release";
   readonly claim: LogIndex;
@@ -50,13 +51,13 @@ export interface ConfigEntry extends EntryPosition {
   readonly configuration: Configuration;
 }
 
-/** Everything that the log up to `index` has led to: it stands for those entries (Raft paper, 7). */
+/** The state that results from applying the log up to `index`. It replaces those entries (Raft paper, 7). */
 export interface CoreSnapshot {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The one committed by `index`: an appended one could still be lost (canonical/raft#250). */
+  /** The configuration committed as of `index`. An uncommitted one could still be rolled back (canonical/raft#250). */
   readonly configuration: Configuration;
-  /** Incarnations that were members once, the last removed first, at most MAX_REMOVED. */
+  /** The removed incarnations, most recent first, at most MAX_REMOVED. */
   readonly removed: readonly MemberId[];
   /** The tenures up to `index`, newest first. */
   readonly lock: LockState;

@@ -1,9 +1,9 @@
 /**
- * A follower's side of replication, and its promise.
+ * The follower's side of log replication, and the promise that accompanies it.
  *
- * Nothing at or below the commit index is ever cut off; the commit index never passes the last entry that was checked
- * against this leader's log (Raft paper, figure 2, AppendEntries 5). A promise is made with every accepted append and
- * with no other.
+ * Committed entries are never truncated, and the commit index never passes the last entry that was verified against the
+ * current leader's log (Raft paper, figure 2, AppendEntries rule 5). A follower makes a promise if and only if it
+ * accepts an append or a snapshot (L2).
  */
 import { assert } from "../base/assert.ts";
 import { MAX_GROUP_LEASE_DURATION_MS } from "../base/limits.ts";
@@ -16,53 +16,60 @@ import type { Outbox } from "./outbox.ts";
 import type { CoreState } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
-/** What an append and a snapshot have in common. */
-type FromLeader = Pick<AppendRequest, "term" | "round" | "leaseDurationMs" | "longGrantsMs" | "holding">;
+/** The fields that appends and snapshots have in common. */
+type LeaderMessage = Pick<AppendRequest, "term" | "round" | "leaseDurationMs" | "longGrantsMs" | "holding">;
 
 export function onAppendRequest(state: CoreState, from: Member, request: AppendRequest, now: Now, out: Outbox): void {
-  if (!hearAppend(state, from, request, now, out)) return;
+  if (!acceptLeaderMessage(state, from, request, now, out)) return;
   state.ineligible = request.ineligible ?? null;
 
-  const next = firstUnknown(state, request);
-  if (next === null) return reply(state, from, request.round, false, backUp(state, request.prevIndex), now, out);
+  const entries = entriesAfterSnapshot(state, request);
+  if (entries === null)
+    return reply(state, from, request.round, false, conflictHint(state, request.prevIndex), now, out);
 
-  store(state, next, out);
-  const checked = logIndex(request.prevIndex + request.entries.length);
-  const commitIndex = logIndex(Math.min(request.commitIndex, checked));
+  storeEntries(state, entries, out);
+  const verifiedIndex = logIndex(request.prevIndex + request.entries.length);
+  const commitIndex = logIndex(Math.min(request.commitIndex, verifiedIndex));
   if (commitIndex > state.commitIndex) commitTo(state, commitIndex, out);
-  promiseAndReply(state, from, request, logIndex(Math.max(checked, state.log.baseIndex)), now, out);
+  promiseAndReply(state, from, request, logIndex(Math.max(verifiedIndex, state.log.baseIndex)), now, out);
 }
 
 /**
- * False for an append or a snapshot of a leader that is none any more. From a leader, accepted or not, it is a sign of
- * life (redpanda#30817).
+ * Checks the term and round of an append or a snapshot, and returns false if the message is stale. Otherwise follows
+ * the sender and resets the election timer, even if the entries are then rejected (redpanda#30817).
  */
-export function hearAppend(state: CoreState, from: Member, heard: FromLeader, now: Now, out: Outbox): boolean {
-  if (heard.term < state.term) {
-    // The old leader learns the newer term from the reply; it gets no promise.
-    reply(state, from, heard.round, false, logIndex(0), now, out);
+export function acceptLeaderMessage(
+  state: CoreState,
+  from: Member,
+  message: LeaderMessage,
+  now: Now,
+  out: Outbox,
+): boolean {
+  if (message.term < state.term) {
+    // The reply informs the deposed leader of the newer term. No promise is made.
+    reply(state, from, message.round, false, logIndex(0), now, out);
     return false;
   }
-  // Sent before its sender handed over, or overtaken by a later one.
-  if (heard.term === state.term && heard.round < state.round) return false;
-  assert(state.leadership === null || heard.term > state.term, "one leader at a time (Raft paper, 5.2)");
-  const stays = heard.term === state.term && state.role === "follower";
-  if (stays) state.setLeader(from.id, out);
-  else becomeFollower(state, heard.term, from.id, now, out);
-  state.round = heard.round;
+  // The message was reordered, or was sent before its sender handed the term over.
+  if (message.term === state.term && message.round < state.round) return false;
+  assert(state.leadership === null || message.term > state.term, "a term has one leader at a time (Raft paper, 5.2)");
+  const isAlreadyFollower = message.term === state.term && state.role === "follower";
+  if (isAlreadyFollower) state.setLeader(from.id, out);
+  else becomeFollower(state, message.term, from.id, now, out);
+  state.round = message.round;
   state.lastAppendAt = now.monotonicMs;
-  state.leaderLeaseMs = heard.leaseDurationMs;
+  state.leaderLeaseMs = message.leaseDurationMs;
   state.attempts = 0;
   state.handedOverTo = null;
-  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.electionTimeoutMs);
+  state.electionDeadline = state.firstAttemptAt(now.monotonicMs, state.electionTimeoutMs);
   return true;
 }
 
-/** L2: with every append or snapshot that is accepted, and with no other. */
+/** Promises the leader's lease duration and acknowledges an accepted append or snapshot (L2). */
 export function promiseAndReply(
   state: CoreState,
   from: Member,
-  accepted: FromLeader,
+  accepted: LeaderMessage,
   matchIndex: LogIndex,
   now: Now,
   out: Outbox,
@@ -75,8 +82,8 @@ export function promiseAndReply(
 }
 
 /**
- * Tells the leader at once that this node leaves, or whether it may hold. Each later reply repeats it, and round 0
- * acknowledges nothing.
+ * Sends an unsolicited reply, so that the leader learns immediately that this node is leaving or that its eligibility
+ * has changed. Later replies repeat the flags. The reply carries round 0, so it does not renew the lease.
  */
 export function replyToLeader(state: CoreState, now: Now, out: Outbox): void {
   const leader = state.log.members.find((member) => member.id === state.leader);
@@ -84,20 +91,20 @@ export function replyToLeader(state: CoreState, now: Now, out: Outbox): void {
   reply(state, leader, 0, true, logIndex(0), now, out);
 }
 
-/** The entries behind what the snapshot covers; null if the log does not match at `prevIndex` (Raft paper, 5.3). */
-function firstUnknown(state: CoreState, request: AppendRequest): readonly Entry[] | null {
+/** Returns the request's entries after the snapshot, or null if the consistency check fails (Raft paper, 5.3). */
+function entriesAfterSnapshot(state: CoreState, request: AppendRequest): readonly Entry[] | null {
   const { baseIndex } = state.log;
   if (request.prevIndex < baseIndex) return request.entries.filter((entry) => entry.index > baseIndex);
   return state.log.termAt(request.prevIndex) === request.prevTerm ? request.entries : null;
 }
 
-/** Appends what is new; cuts off only from the first entry that conflicts (matching entries stay: Raft paper, 5.3). */
-function store(state: CoreState, entries: readonly Entry[], out: Outbox): void {
+/** Appends new entries. Truncates only from the first conflicting entry, and keeps matching ones (Raft paper, 5.3). */
+function storeEntries(state: CoreState, entries: readonly Entry[], out: Outbox): void {
   const before = state.log.configuration;
   for (const entry of entries) {
-    const known = state.log.termAt(entry.index);
-    if (known === entry.term) continue;
-    if (known !== null) {
+    const localTerm = state.log.termAt(entry.index);
+    if (localTerm === entry.term) continue;
+    if (localTerm !== null) {
       assert(entry.index > state.commitIndex, "a committed entry never conflicts (Raft paper, 5.4.3)");
       const last = logIndex(entry.index - 1);
       state.log.truncateAfter(last);
@@ -106,13 +113,13 @@ function store(state: CoreState, entries: readonly Entry[], out: Outbox): void {
     state.log.append(entry);
     out.appended(entry);
   }
-  // Appended or cut off: effective either way (dissertation, 4.1).
+  // Both appending and truncating a configuration take effect immediately (dissertation, 4.1).
   const { configuration } = state.log;
   if (configuration !== before) out.event({ kind: "configurationChanged", configuration });
 }
 
-/** Where the leader should try next, minus one: a whole term of conflict is skipped at once (Raft paper, 5.3). */
-function backUp(state: CoreState, prevIndex: LogIndex): LogIndex {
+/** Returns the `prevIndex` that the leader should try next, skipping a whole conflicting term (Raft paper, 5.3). */
+function conflictHint(state: CoreState, prevIndex: LogIndex): LogIndex {
   if (prevIndex > state.log.lastIndex) return state.log.lastIndex;
   const before = state.log.firstIndexOfTermAt(prevIndex) - 1;
   return logIndex(Math.max(before, state.commitIndex));
@@ -130,7 +137,7 @@ function reply(
   const { term, eligible, asking, named, priority, leaving, tokenCeiling } = state;
   const leftMs = (state.groupLeaseEnd ?? now.holderMs) - now.holderMs;
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
-  const word = { life: state.bootId, at: now.holderMs };
-  const about = { eligible, asking, ...(named ? { named } : {}), priority, leaving, groupLeaseLeftMs, word };
-  out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...about, tokenCeiling });
+  const origin = { life: state.bootId, at: now.holderMs };
+  const status = { eligible, asking, ...(named ? { named } : {}), priority, leaving, groupLeaseLeftMs, word: origin };
+  out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...status, tokenCeiling });
 }

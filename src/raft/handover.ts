@@ -1,64 +1,67 @@
 /**
- * A leader hands its term over, without an election (L7). The next one goes on where it stopped: with the same log, the
- * same promises of the voters, and the numbers of the rounds.
+ * Transfers a term from one leader to the next without an election (L7). The successor continues with the same log, the
+ * same promises from the voters, and the same sequence of round numbers.
  *
- * Only one node leads a term at a time: the old one stops in the step that sends the word, and says it once. Where the
- * word is lost, there is an election in time.
+ * A term has at most one leader at a time: the old leader steps down in the step that sends the handover message, and
+ * never retransmits it. If the message is lost, a normal election follows.
  */
 import { holderMs, type Member, type Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { appendClaim, appendRelease } from "./claim.ts";
 import { commitTo } from "./commit.ts";
-import { lead } from "./leader.ts";
+import { initLeadership } from "./leader.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { Handover } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import type { CoreState, Progress } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
-/** Hands over to that member, if it has the whole log and all of it is committed. The caller's own tenure is over. */
+/** Hands over if the member has the whole log and all of it is committed. The caller's tenure must have ended. */
 export function handOver(
   state: CoreState,
-  { member, match, origin: word, originReceivedAt: wordAt }: Progress,
+  { member, match, origin, originReceivedAt }: Progress,
   now: Now,
   out: Outbox,
 ): void {
   const { term, round, log, commitIndex } = state;
   const { lastIndex } = log;
-  if (word === null || match !== lastIndex || commitIndex !== lastIndex) return;
-  // As the successor counts it: from its word on. But no promise lasts longer than from the round that won it.
-  const leaseLeftMs = Math.max(0, Math.min((leaseEnd(state) ?? wordAt) - wordAt, usableMs(state)));
-  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, word });
+  if (origin === null || match !== lastIndex || commitIndex !== lastIndex) return;
+  // The successor measures the remainder from its origin timestamp, so measure it from that timestamp's receipt. Cap it
+  // at the usable lease, because no promise lasts longer than that from the round that obtained it.
+  const leaseLeftMs = Math.max(0, Math.min((leaseEnd(state) ?? originReceivedAt) - originReceivedAt, usableMs(state)));
+  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, word: origin });
   out.event({ kind: "transferStarted", target: member, term });
-  // Nobody is named as its leader before it has spoken: it may not get this message.
+  // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
   state.handedOverTo = member;
-  // As if the successor had spoken just now.
+  // Give the successor a full election timeout, as if it had just sent an append.
   state.lastAppendAt = now.monotonicMs;
-  state.electionDeadline = state.drawFirstTry(now.monotonicMs, state.electionTimeoutMs);
+  state.electionDeadline = state.firstAttemptAt(now.monotonicMs, state.electionTimeoutMs);
 }
 
 /**
- * Leads the term from here on. The lease is what was left of the old leader's, from the moment of this node's word on
- * which that one has sent back: it is older than the message, however long that was on its way.
+ * Becomes the leader of the current term. The remainder of the old leader's lease is measured from the origin timestamp
+ * that the message echoes. That timestamp precedes the message, so network delay cannot extend the lease.
  */
 export function takeOver(state: CoreState, from: Member, message: Handover, now: Now, out: Outbox): void {
-  const { term, round, lastIndex, leaseLeftMs, word } = message;
+  const { term, round, lastIndex, leaseLeftMs, word: origin } = message;
   const isFollower = state.role === "follower" && state.leader === from.id && state.isVoter(state.self.id);
   if (!isFollower || term !== state.term || round < state.round || lastIndex !== state.log.lastIndex) return;
-  // Said to an earlier process of this node, which may have led already.
-  if (word.life !== state.bootId) return;
+  // The message was meant for a previous process of this node, which may already have acted on it.
+  const { life: bootId, at: originAt } = origin;
+  if (bootId !== state.bootId) return;
   commitTo(state, lastIndex, out);
-  const old = state.lock.latest;
-  // The old leader's D may be longer than this node's.
+  const previous = state.lock.latest;
+  // The old leader's lease duration may be longer than this node's.
   const leftMs = Math.min(leaseLeftMs, usableMs(state));
-  const end = leftMs > 0 ? holderMs(word.at + leftMs) : null;
-  const leadership = lead(state, now.monotonicMs, { round, end }, now, out);
+  const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
+  const leadership = initLeadership(state, now.monotonicMs, { round, end }, now, out);
   appendClaim(state, leadership, now, out);
-  if (old?.holder.id === from.id && old.term === term && !old.released) appendRelease(state, old.claim, out);
+  if (previous?.holder.id === from.id && previous.term === term && !previous.released)
+    appendRelease(state, previous.claim, out);
 }
 
-/** U by this node's own settings. */
+/** Returns the usable lease according to this node's own settings. */
 function usableMs({ timing }: CoreState): number {
   return usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
 }

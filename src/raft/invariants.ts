@@ -1,14 +1,14 @@
 /**
- * What must be true of a state, and of a state against the one before it. Checked after every step, in production too.
+ * Invariants of the core's state and of its transitions. They are checked after every step, also in production.
  *
- * A failed check ends the process; the lease then lapses by itself.
+ * A violation terminates the process, and its lease then expires.
  */
 import { assert } from "../base/assert.ts";
 import type { LogIndex, MemberId, MonotonicMs, Now, Term } from "../base/types.ts";
 import type { CoreState, Leadership } from "./state.ts";
 
-/** The part of a state that the next one is held against. */
-export interface Before {
+/** The values before a step that `checkTransition` compares with the state after it. */
+export interface Baseline {
   readonly now: Now;
   readonly term: Term;
   readonly votedFor: MemberId | null;
@@ -17,41 +17,47 @@ export interface Before {
   readonly revoked: boolean;
 }
 
-export function remember(state: CoreState, now: Now): Before {
+export function captureBaseline(state: CoreState, now: Now): Baseline {
   return {
     now,
     term: state.term,
     votedFor: state.votedFor,
     commitIndex: state.commitIndex,
     promiseDeadline: state.promise.deadline,
-    revoked: state.leadership?.tenancy.revoked ?? false,
+    revoked: state.leadership?.claimState.revoked ?? false,
   };
 }
 
 export function checkState(state: CoreState): void {
-  assert((state.role === "leader") === (state.leadership !== null), "a leadership belongs to the role of leader");
-  assert(state.commitIndex >= state.log.baseIndex, "the snapshot is committed");
-  assert(state.commitIndex <= state.log.lastIndex, "only entries of the log are committed");
+  assert(
+    (state.role === "leader") === (state.leadership !== null),
+    "leader state exists exactly while the role is leader",
+  );
+  assert(state.commitIndex >= state.log.baseIndex, "the commit index does not precede the snapshot");
+  assert(state.commitIndex <= state.log.lastIndex, "the commit index is within the log");
   assert(state.log.lastTerm <= state.term, "no entry is newer than the current term");
-  assert(state.role !== "leader" || state.leader === state.self.id, "a leader knows itself");
+  assert(state.role !== "leader" || state.leader === state.self.id, "a leader records itself as the leader");
   if (state.leadership !== null) checkAcknowledged(state.self.id, state.leadership);
 }
 
-/** A leader that stays for a year sees many members come and go. */
+/** Guards against a leak: a long-lived leader sees many members join and leave. */
 function checkAcknowledged(self: MemberId, { lease, progress }: Leadership): void {
   const isTracked = lease.acknowledged.every((id) => id === self || progress.has(id));
-  assert(isTracked, "acknowledgements are kept of those alone who are followed");
+  assert(isTracked, "acknowledgements are kept only for tracked members");
 }
 
-export function checkTransition(before: Before, state: CoreState, now: Now): void {
-  assert(state.term >= before.term, "terms never fall (Raft paper, 5.1)");
-  assert(state.commitIndex >= before.commitIndex, "the commit index never falls");
-  assert(state.promise.deadline >= before.promiseDeadline, "a promise never shrinks (L2)");
-  assert(state.promise.deadline <= now.monotonicMs + state.largestPromiseMs, "a restart knows of every promise (L4)");
+export function checkTransition(before: Baseline, state: CoreState, now: Now): void {
+  assert(state.term >= before.term, "the term never decreases (Raft paper, 5.1)");
+  assert(state.commitIndex >= before.commitIndex, "the commit index never decreases");
+  assert(state.promise.deadline >= before.promiseDeadline, "a promise is never shortened (L2)");
+  assert(
+    state.promise.deadline <= now.monotonicMs + state.largestPromiseMs,
+    "the persisted duration covers the promise (L4)",
+  );
   if (state.term === before.term) {
     assert(before.votedFor === null || state.votedFor === before.votedFor, "one vote per term (Raft paper, 5.2)");
-    const revoked = state.leadership?.tenancy.revoked ?? true;
-    assert(!before.revoked || revoked, "a revocation is final for as long as one leads (L7)");
+    const revoked = state.leadership?.claimState.revoked ?? true;
+    assert(!before.revoked || revoked, "a revocation lasts for the whole leadership (L7)");
   }
   assert(now.monotonicMs >= before.now.monotonicMs, "CLOCK_MONOTONIC never goes backwards");
   assert(now.holderMs >= before.now.holderMs, "the holder clock never goes backwards");

@@ -1,6 +1,6 @@
 /**
- * What named locks rest on (docs/internals/named-locks.md): who leads, and for how long a leader's answers may count.
- * It is computed at each call; nobody keeps it.
+ * The part of the Raft state that named locks depend on (docs/internals/named-locks.md): the current leader, and the
+ * bounds on how long its grants may be valid. The view is computed on each call and must not be retained.
  */
 import type { HolderMs, LogIndex, Member, MemberId, MonotonicMs, Term } from "../base/types.ts";
 import { leaseEnd } from "./leadership.ts";
@@ -9,57 +9,57 @@ import type { CoreState, Leadership } from "./state.ts";
 
 export interface LeadershipView {
   readonly term: Term;
-  /** The newest round of this term that this node has sent or heard. */
+  /** The newest round of this term that this node has sent or received. */
   readonly round: number;
-  /** As the latest configuration has it; null: none is known. */
+  /** The leader's entry in the latest configuration, or null if the leader is unknown. */
   readonly leader: Member | null;
-  /** Of this process, as its words have it. */
+  /** The boot ID of this process, as it appears in its origin timestamps. */
   readonly bootId: number;
-  /** When the promises end that this node made in earlier terms, or may have made before it started. */
+  /** The expiry of the promises that this node made in previous terms, or may have made before it started. */
   readonly earlierPromiseEnd: MonotonicMs;
-  /** The longest D that it has promised, as long as anything may rest on that. */
+  /** The longest lease duration that this node has promised and that a lease or lock may still depend on. */
   readonly largestPromiseMs: number;
   /** By this time, every named lock that was granted under a longer lease than the current one has expired (N10). */
   readonly longGrantsEnd: MonotonicMs;
-  /** To whom it has handed the term over, until it hears its next leader. */
+  /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   readonly handedOverTo: Member | null;
-  /** Null unless it leads. */
+  /** Null unless this node is the leader. */
   readonly leads: LeadingView | null;
 }
 
 export interface LeadingView {
-  /** Tells this leadership from others: a term can be led by several in turn, also twice by one. */
+  /** Identifies this leadership within its term. A term can have several leaders in turn, or the same one twice. */
   readonly firstRound: number;
-  /** Of its own entries. */
+  /** The index of the first entry of this leadership. */
   readonly firstIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastIndex: LogIndex;
   /** The highest index that may become a fencing token (G8). */
   readonly lastTokenIndex: number;
-  /** Another one has handed the term over to it. */
+  /** Whether this leadership began with a handover rather than an election. */
   readonly tookOver: boolean;
-  /** L5: the promises to earlier leaders are over from then on. */
+  /** When the promises to previous leaders expire (L5). */
   readonly waitUntil: MonotonicMs;
-  /** L1: when the newest round was noted that a majority has accepted; null: none of this leadership yet. */
+  /** The send time of the newest round of this leadership that a quorum acknowledged, or null if none (L1). */
   readonly acceptedAt: HolderMs | null;
-  /** When the lock lease ends that rests on it. */
+  /** The expiry of the leader lease. */
   readonly leaseEnd: HolderMs | null;
   readonly groupLeaseEnd: HolderMs | null;
   readonly voters: readonly MemberId[];
-  /** No entries can be reserved, because a handover waits for the log. */
+  /** Whether a handover is pending, during which no entries can be reserved. */
   readonly isResigning: boolean;
   /** Whether the latest configuration has this member. */
   hasMember(member: MemberId): boolean;
-  /** The newest word of a member, and when it was heard; null: none yet. */
+  /** Returns the member's latest origin timestamp (`word`) and the time of its receipt, or null if there is none. */
   lastContactOf(member: MemberId): { readonly word: OriginTimestamp; readonly at: HolderMs } | null;
 }
 
 export function leadershipViewOf(state: CoreState): LeadershipView {
-  const { term, round, bootId: life, earlierPromiseEnd, largestPromiseMs, handedOverTo, leadership, log } = state;
+  const { term, round, bootId, earlierPromiseEnd, largestPromiseMs, handedOverTo, leadership, log } = state;
   const leader = log.members.find(({ id }) => id === state.leader) ?? null;
   const leads = leadership === null ? null : leadingViewOf(state, leadership);
   const { longGrantsEnd } = state.promise;
-  return { term, round, leader, bootId: life, earlierPromiseEnd, largestPromiseMs, longGrantsEnd, handedOverTo, leads };
+  return { term, round, leader, bootId, earlierPromiseEnd, largestPromiseMs, longGrantsEnd, handedOverTo, leads };
 }
 
 function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
@@ -79,8 +79,8 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     isResigning: resignation !== null,
     hasMember: (member) => state.isMember(member),
     lastContactOf: (member) => {
-      const { origin: word = null, originReceivedAt: wordAt } = progress.get(member) ?? {};
-      return word === null || wordAt === undefined ? null : { word, at: wordAt };
+      const { origin = null, originReceivedAt } = progress.get(member) ?? {};
+      return origin === null || originReceivedAt === undefined ? null : { word: origin, at: originReceivedAt };
     },
   };
 }

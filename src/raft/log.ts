@@ -1,8 +1,8 @@
 /**
- * The log in memory: the entries after a snapshot, and the configurations among them.
+ * The in-memory Raft log: the entries after the latest snapshot (the *base*), and the configuration that they define.
  *
- * Indexes are contiguous from base + 1, terms never fall, and nothing at or below the commit index is ever cut off
- * (asserted by the caller, who knows the commit index). Compacting changes no configuration.
+ * Indexes are contiguous from the base, and terms never decrease. Committed entries are never truncated; the caller
+ * asserts this, because the log does not know the commit index. Compaction never changes the configuration.
  */
 import { assert, present } from "../base/assert.ts";
 import { MAX_NAME_LENGTH } from "../base/limits.ts";
@@ -30,7 +30,7 @@ export class RaftLog {
     this.#configuration = base.configuration;
     this.#configurationIndex = base.index;
     this.#votersIndex = base.index;
-    this.#voterIds = idsOf(base.configuration);
+    this.#voterIds = voterIdsOf(base.configuration);
     this.#members = allMembers(base.configuration);
     this.#memberIds = new Set(this.#members.map(({ id }) => id));
     for (const entry of entries) this.append(entry);
@@ -53,91 +53,91 @@ export class RaftLog {
     return this.#configuration;
   }
 
-  /** Where `configuration` stands in the log; the base if that has it. */
+  /** The index of the entry that contains `configuration`, or the base index if the snapshot contains it. */
   get configurationIndex(): LogIndex {
     return this.#configurationIndex;
   }
 
-  /** From where on they vote that vote now; after entries were cut off, it may say a later one. */
+  /** The index at which the current set of voters took effect. May be too high after a truncation. */
   get votersIndex(): LogIndex {
     return this.#votersIndex;
   }
 
-  /** Everyone in `configuration`. */
+  /** The voters and learners of `configuration`. */
   get members(): readonly Member[] {
     return this.#members;
   }
 
-  /** Whether `configuration` names it. */
+  /** Whether `configuration` includes the member. */
   hasMember(id: MemberId): boolean {
     return this.#memberIds.has(id);
   }
 
-  /** The voters of `configuration`: the same array until that changes. */
+  /** The voters of `configuration`. The array keeps its identity until the configuration changes. */
   get voterIds(): readonly MemberId[] {
     return this.#voterIds;
   }
 
-  /** Null outside base..last. */
+  /** Returns null if the index is before the base or after the last entry. */
   termAt(index: LogIndex): Term | null {
     if (index === this.#base.index) return this.#base.term;
     return this.#at(index)?.term ?? null;
   }
 
   entryAt(index: LogIndex): Entry {
-    return present(this.#at(index), "the entry lies in the log");
+    return present(this.#at(index), "the entry is in the log");
   }
 
-  /** Entries from `from` on: at most `limit`, and, but for the first, at most `maxCharacters` of text. */
+  /** Returns up to `limit` entries starting at `from`, within `maxCharacters`. The first entry is always included. */
   slice(from: LogIndex, limit: number, maxCharacters: number): readonly Entry[] {
     assert(from > this.#base.index, "a slice begins after the base");
     const start = from - this.#base.index - 1;
-    const chosen = this.#entries.slice(start, start + limit);
+    const batch = this.#entries.slice(start, start + limit);
     let characters = 0;
-    const tooMuch = chosen.findIndex((entry, at) => (characters += charactersOf(entry)) > maxCharacters && at > 0);
-    return tooMuch < 0 ? chosen : chosen.slice(0, tooMuch);
+    const overflowAt = batch.findIndex((entry, at) => (characters += estimateLength(entry)) > maxCharacters && at > 0);
+    return overflowAt < 0 ? batch : batch.slice(0, overflowAt);
   }
 
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entries are contiguous");
-    assert(entry.term >= this.lastTerm, "terms in the log never fall");
+    assert(entry.term >= this.lastTerm, "terms in the log never decrease");
     this.#entries.push(entry);
     if (entry.kind === "config") this.#configure(entry.configuration, entry.index);
   }
 
   truncateAfter(index: LogIndex): void {
-    assert(index >= this.#base.index, "the base is committed and stays");
+    assert(index >= this.#base.index, "a truncation does not reach into the snapshot");
     this.#entries.length = index - this.#base.index;
     const latest = this.configurationAt(this.lastIndex);
     this.#configure(latest.configuration, latest.index);
   }
 
-  /** The newest configuration at or before `index`, and where it stands. */
+  /** Returns the newest configuration at or before `index`, and the index of its entry. */
   configurationAt(index: LogIndex): { readonly configuration: Configuration; readonly index: LogIndex } {
     const entry = this.#entries.findLast((each) => each.kind === "config" && each.index <= index);
     return entry?.kind === "config" ? entry : { configuration: this.#base.configuration, index: this.#base.index };
   }
 
-  /** A snapshot of this very log stands for everything up to `base`. */
+  /** Discards the entries up to `base`, which must be a snapshot of this log. */
   compactTo(base: LogBase): void {
     assert(this.termAt(base.index) === base.term, "a log is compacted at one of its own entries");
     this.#entries = this.#entries.slice(base.index - this.#base.index);
     this.#base = base;
   }
 
-  /** A snapshot of another log takes the place of this one (Raft paper, figure 13, step 7). */
-  replaceBy(base: LogBase): void {
+  /** Discards the whole log in favor of a snapshot that does not match it (Raft paper, figure 13, step 7). */
+  resetTo(base: LogBase): void {
     this.#entries = [];
     this.#base = base;
     this.#configure(base.configuration, base.index);
   }
 
-  /** The newest entry of one of these kinds that the log still has; null if there is none. */
+  /** Returns the newest uncompacted entry of one of these kinds, or null. */
   lastOf(...kinds: readonly Entry["kind"][]): Entry | null {
     return this.#entries.findLast((entry) => kinds.includes(entry.kind)) ?? null;
   }
 
-  /** The first index whose entry has the term of `index`; for the back-up of a refused append (Raft paper, 5.3). */
+  /** Returns the first index with the same term as `index`, for the hint in a rejected append (Raft paper, 5.3). */
   firstIndexOfTermAt(index: LogIndex): LogIndex {
     const term = this.termAt(index);
     let first = index;
@@ -145,15 +145,15 @@ export class RaftLog {
     return first;
   }
 
-  /** Raft paper, 5.4.1: is a log that ends with (lastIndex, lastTerm) at least as up to date as this one? */
+  /** Whether a log that ends at the given index and term is at least as up to date as this one (Raft paper, 5.4.1). */
   isCoveredBy(lastIndex: LogIndex, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
   #configure(configuration: Configuration, index: LogIndex): void {
-    const ids = idsOf(configuration);
-    const isSame = ids.length === this.#voterIds.length && ids.every((id, at) => id === this.#voterIds[at]);
-    if (!isSame || index < this.#configurationIndex) this.#votersIndex = index;
+    const ids = voterIdsOf(configuration);
+    const hasSameVoters = ids.length === this.#voterIds.length && ids.every((id, at) => id === this.#voterIds[at]);
+    if (!hasSameVoters || index < this.#configurationIndex) this.#votersIndex = index;
     this.#configurationIndex = index;
     if (configuration === this.#configuration) return;
     this.#configuration = configuration;
@@ -167,13 +167,13 @@ export class RaftLog {
   }
 }
 
-/** About the length of the entry as JSON; its exact value does not matter, its order of size does. */
-function charactersOf(entry: Entry): number {
-  const fixed = 160;
-  if (entry.kind !== "config") return fixed + 2 * MAX_NAME_LENGTH;
-  return allMembers(entry.configuration).reduce((sum, { name }) => sum + name.length + 64, fixed);
+/** Estimates the length of the entry as JSON. Only the order of magnitude matters. */
+function estimateLength(entry: Entry): number {
+  const overhead = 160;
+  if (entry.kind !== "config") return overhead + 2 * MAX_NAME_LENGTH;
+  return allMembers(entry.configuration).reduce((sum, { name }) => sum + name.length + 64, overhead);
 }
 
-function idsOf(configuration: Configuration): readonly MemberId[] {
+function voterIdsOf(configuration: Configuration): readonly MemberId[] {
   return configuration.voters.map((voter) => voter.id);
 }

@@ -1,39 +1,38 @@
 /**
- * What members say to each other.
+ * The Raft messages. Their field names are the wire format.
  *
- * Every message carries the sender's term; spans travel, instants never do, because no clock of one node is ever
- * compared with another's. The one number that looks like time, `round`, is a counter that the receiver only echoes.
- *
- * Sender and receiver are not in it: the transport knows them from the handshake.
+ * Every message carries a term. Clocks of different nodes are never compared, so messages carry durations rather than
+ * times; rounds and origin timestamps are only echoed back to the node that created them. Messages do not name their
+ * sender or receiver, which the transport knows from the handshake.
  */
 import type { HolderMs, LogIndex, MemberId, Term } from "../base/types.ts";
 import type { CoreSnapshot, Entry } from "./entry.ts";
 
 /**
- * When a node has said something, for nobody but itself: another one only sends it back, as it does with a round. So
- * the node knows that what it is told now was said later than that.
+ * A timestamp on the sender's clock, which the receiver echoes unchanged, as in NTP. The sender then knows that the
+ * response was created after that time, without comparing clocks.
  */
 export interface OriginTimestamp {
-  /** Of the process that said it: a number drawn at its start. */
+  /** The sender's boot ID: a random number that identifies its process. */
   readonly life: number;
-  /** By its own holder clock. */
+  /** The time on the sender's holder clock. */
   readonly at: HolderMs;
 }
 
-/** "Would you vote for me in `term`?" Changes nothing at the receiver (dissertation, 9.6). */
+/** Checks whether the receiver would grant a vote, without changing its term or vote (dissertation, 9.6). */
 export interface PreVoteRequest {
   readonly kind: "preVoteRequest";
-  /** The term the sender would campaign in: its own + 1. */
+  /** The term in which the sender would campaign: its current term plus one. */
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** Larger goes first among candidates that are equal otherwise; stability only. */
+  /** Among otherwise equal candidates, the one with the higher priority goes first. Irrelevant to safety. */
   readonly priority: number;
 }
 
 export interface PreVoteReply {
   readonly kind: "preVoteReply";
-  /** The term asked about when granted; the replier's own when not. */
+  /** The requested term if granted, and otherwise the sender's current term. */
   readonly term: Term;
   readonly granted: boolean;
 }
@@ -49,11 +48,11 @@ export interface VoteReply {
   readonly kind: "voteReply";
   readonly term: Term;
   readonly granted: boolean;
-  /** What is left of the voter's promise, in ms, as it replies (L5). */
+  /** The remaining time of the voter's promise at the time of the reply (L5). */
   readonly remainingMs: number;
 }
 
-/** What a follower takes on when it accepts an append or a snapshot. */
+/** The obligations that a follower takes on when it accepts an append or a snapshot. */
 export interface LeaseTerms {
   /** The leader's lease duration, which the follower promises (L2). */
   readonly leaseDurationMs: number;
@@ -61,19 +60,19 @@ export interface LeaseTerms {
   readonly longGrantsMs?: number;
 }
 
-/** Entries, heartbeat and lease renewal in one (Raft paper, 5.3; L1 and L2). */
+/** Replicates entries, and doubles as the heartbeat and the lease renewal (Raft paper, 5.3; L1 and L2). */
 export interface AppendRequest extends LeaseTerms {
   readonly kind: "appendRequest";
   readonly term: Term;
-  /** The heartbeat round, echoed by the reply. It rises through the whole term, also from one leader to the next. */
+  /** The heartbeat round, which the reply echoes. It increases throughout the term, also across handovers. */
   readonly round: number;
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
   readonly commitIndex: LogIndex;
-  /** The claim under which the leader holds the lock right now, or null: followers name the holder by it. */
+  /** The claim under which the leader currently holds the lock, or null. Followers report the holder from it. */
   readonly holding: LogIndex | null;
-  /** Who may not be made leader, for people who ask another member; missing: the leader's release does not say it. */
+  /** The ineligible members, so that followers can display them. Older versions do not send it. */
   readonly ineligible?: readonly MemberId[];
 }
 
@@ -82,30 +81,33 @@ export interface AppendReply {
   readonly term: Term;
   readonly round: number;
   readonly accepted: boolean;
-  /** Accepted: the last index known to match. Refused: where the leader should try next, minus one (5.3, back-up). */
+  /** If accepted, the last index known to match. If rejected, the `prevIndex` that the leader should try next. */
   readonly matchIndex: LogIndex;
-  /** Whether the sender may be made leader now. */
+  /** Whether the sender is eligible to become the leader. */
   readonly eligible: boolean;
-  /** Whether the sender's application asks for the lock: a pod without one is the last choice for a successor. */
+  /** Whether the sender's application is polling for the lock. A pod that is not is the last choice as a successor. */
   readonly asking: boolean;
-  /** A process asks that has named itself. Only that is certain to work when it has the lock. */
+  /**
+   * A polling client has a client ID. Unlike an anonymous poller, it is certain to start work when it gets the lock.
+   */
   readonly named?: true;
   readonly priority: number;
-  /** The sender is about to go for good and asks to be removed. */
+  /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
   /**
-   * What is left of the sender's group lease, in ms, as it replies; 0: nothing. A leader without a way to the API
-   * server goes on by it (docs/internals/group-lease.md#g2).
+   * The remaining validity of the sender's group lease at the time of the reply, or 0. It lets a leader that cannot
+   * reach the API server continue (docs/internals/group-lease.md#g2).
    */
   readonly groupLeaseLeftMs: number;
   /** The token ceiling that the sender knows (G8). Versions before 0.6.0 do not send it. */
   readonly tokenCeiling?: number;
+  /** The sender's origin timestamp, which the leader echoes in a handover. */
   readonly word: OriginTimestamp;
 }
 
 /**
- * The state that the leader's log starts from, for a member that lacks what was compacted (Raft paper, 7 and figure
- * 13). Whole in one message: it is small. Answered by an `AppendReply`, and a promise like every accepted append.
+ * Sends a snapshot to a member that needs compacted entries (Raft paper, 7 and figure 13). The state is small enough
+ * for a single message. As with an append, the receiver makes a promise and responds with an `AppendReply`.
  */
 export interface InstallSnapshot extends LeaseTerms {
   readonly kind: "installSnapshot";
@@ -115,17 +117,17 @@ export interface InstallSnapshot extends LeaseTerms {
   readonly holding: LogIndex | null;
 }
 
-/** "Lead this term from here on" (L7). */
+/** Makes the receiver the leader of the current term (L7). */
 export interface Handover {
   readonly kind: "handover";
   readonly term: Term;
   /** The sender's last round. */
   readonly round: number;
-  /** The end of the sender's log; all of it is committed. */
+  /** The last index of the sender's log, all of which is committed. */
   readonly lastIndex: LogIndex;
-  /** What was left of the sender's lease, in ms, as it heard `word`; 0: nothing. */
+  /** The time that remained on the sender's lease when it received the origin timestamp, or 0. */
   readonly leaseLeftMs: number;
-  /** The last one of the receiver's. */
+  /** The origin timestamp from the receiver's latest reply. */
   readonly word: OriginTimestamp;
 }
 

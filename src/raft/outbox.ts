@@ -1,7 +1,7 @@
 /**
  * Collects the effects of one step.
  *
- * A step has at most one persist and one snapshot; a truncation precedes the entries that replace what was cut.
+ * A step produces at most one WAL write and one snapshot. A truncation is applied before the entries of the same write.
  */
 import { assert } from "../base/assert.ts";
 import type { LogIndex, Member } from "../base/types.ts";
@@ -18,7 +18,7 @@ export class Outbox {
   readonly #apply: Entry[] = [];
   readonly #events: CoreEvent[] = [];
 
-  /** Term, vote or the largest promise changed: the state at the end of the step is persisted. */
+  /** Marks the hard state as changed. Its value at the end of the step is persisted. */
   hardStateChanged(): void {
     this.#hardStateChanged = true;
   }

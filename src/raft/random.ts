@@ -1,10 +1,10 @@
 /**
- * The core's own dice: a small generator with its seed passed in, so that a seed replays every run.
+ * A small seeded pseudorandom generator, which makes every run of the core reproducible from its seed.
  *
- * The same seed gives the same sequence. Not for secrets: identities are made elsewhere.
+ * It is not cryptographically secure. Member and group IDs are generated elsewhere.
  */
 
-/** Numbers in [0, 1), by Steele & Vigna's SplitMix construction on 32 bits. */
+/** Generates numbers in [0, 1) with a 32-bit variant of SplitMix. */
 export class Prng {
   #state: number;
 

@@ -1,10 +1,10 @@
 /**
- * Replication: rounds and the appends that they consist of.
+ * Sends heartbeat rounds and appends.
  *
- * The instant of a round is noted, and the own promise made, before anything of it is sent (L1 and L3). An append sent
- * between rounds carries the last round's number, whose instant is older, so it is safe.
+ * The leader records a round's time and makes its own promise before it sends anything (L1, L3). An append that is sent
+ * between rounds carries the previous round's number. That is safe, because the recorded time is earlier.
  *
- * Appends are not pipelined. Entries are few and small; what is not acknowledged goes out again with each round.
+ * Appends are not pipelined. Entries are few and small, so each round simply retransmits the unacknowledged ones.
  */
 import { assert } from "../base/assert.ts";
 import { MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from "../base/limits.ts";
@@ -15,13 +15,13 @@ import type { Outbox } from "./outbox.ts";
 import { sendSnapshot } from "./snapshot.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
 
-/** Appends an entry of the leader's own; the caller opens the round that carries it. */
-export function appendOwn(state: CoreState, entry: Entry, out: Outbox): void {
+/** Appends an entry to the leader's own log. The caller opens the round that replicates it. */
+export function appendAsLeader(state: CoreState, entry: Entry, out: Outbox): void {
   state.log.append(entry);
   out.appended(entry);
 }
 
-/** L1, L3: notes the instant, makes the own promise, then sends to every other member. */
+/** Starts a round: records its time (L1), makes the leader's own promise (L3), then sends to every other member. */
 export function openRound(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
   const { timing } = state;
   state.round = leadership.lease.openRound(now.holderMs);
@@ -30,13 +30,13 @@ export function openRound(state: CoreState, leadership: Leadership, now: Now, ou
   for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out);
 }
 
-/** The other members of the latest configuration, with what is known of each. */
+/** Returns the progress of every other member of the latest configuration, creating it for new members. */
 export function trackedMembers(state: CoreState, leadership: Leadership): readonly Progress[] {
   const members = state.log.members.filter((member) => member.id !== state.self.id);
   return members.map((member) => {
-    const known = leadership.progress.get(member.id);
-    if (known !== undefined) return known;
-    const fresh: Progress = {
+    const existing = leadership.progress.get(member.id);
+    if (existing !== undefined) return existing;
+    const initial: Progress = {
       member,
       match: logIndex(0),
       next: logIndex(Math.max(leadership.firstIndex, state.log.baseIndex + 1)),
@@ -51,8 +51,8 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       origin: null,
       originReceivedAt: holderMs(0),
     };
-    leadership.progress.set(member.id, fresh);
-    return fresh;
+    leadership.progress.set(member.id, initial);
+    return initial;
   });
 }
 
@@ -60,7 +60,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
   const prevIndex = logIndex(progress.next - 1);
   if (prevIndex < state.log.baseIndex) return sendSnapshot(state, progress, now, out);
   const prevTerm = state.log.termAt(prevIndex);
-  assert(prevTerm !== null, "a follower is sent what the log still has");
+  assert(prevTerm !== null, "the entry before an append is in the log");
   const entries = state.log.slice(progress.next, MAX_APPEND_ENTRIES, MAX_APPEND_CHARACTERS);
   progress.sent = logIndex(prevIndex + entries.length);
   out.send(progress.member, {

@@ -1,25 +1,26 @@
 /**
- * Snapshots: the log is compacted behind them, and a member that lacks what was compacted is sent one (Raft paper, 7).
+ * Log compaction, and snapshot transfer to members that need compacted entries (Raft paper, 7).
  *
- * A snapshot holds what is committed and nothing else: its configuration is the committed one, never one that could
- * still be lost (canonical/raft#250). Commit index, register and log never go back by it.
+ * A snapshot contains only committed state. In particular it contains the committed configuration, never one that could
+ * still be rolled back (canonical/raft#250). Installing a snapshot never moves the commit index or the lock register
+ * backwards.
  *
- * A snapshot travels in one message: it has a few tens of KiB at most.
+ * A snapshot is at most a few tens of KiB, so it is sent in a single message.
  */
 import { assert, present } from "../base/assert.ts";
 import { COMPACT_AFTER_ENTRIES } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import { type CoreSnapshot, isMemberOf } from "./entry.ts";
-import { hearAppend, promiseAndReply } from "./follower.ts";
+import { acceptLeaderMessage, promiseAndReply } from "./follower.ts";
 import { heldClaim } from "./leadership.ts";
 import type { InstallSnapshot } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import type { CoreState, Progress } from "./state.ts";
 
-/** The state up to the commit index. */
+/** Returns a snapshot of the state at the commit index. */
 export function snapshotOf(state: CoreState): CoreSnapshot {
   const index = state.commitIndex;
-  const term = present(state.log.termAt(index), "the commit index lies in the log");
+  const term = present(state.log.termAt(index), "the commit index is within the log");
   return {
     index,
     term,
@@ -29,7 +30,7 @@ export function snapshotOf(state: CoreState): CoreSnapshot {
   };
 }
 
-/** Called last in every step: one snapshot for COMPACT_AFTER_ENTRIES commits. */
+/** Compacts the log once it holds COMPACT_AFTER_ENTRIES committed entries. Runs at the end of every step. */
 export function compactWhenDue(state: CoreState, out: Outbox): void {
   if (state.commitIndex - state.log.baseIndex < COMPACT_AFTER_ENTRIES) return;
   const snapshot = snapshotOf(state);
@@ -38,10 +39,10 @@ export function compactWhenDue(state: CoreState, out: Outbox): void {
   out.event({ kind: "snapshotTaken", index: snapshot.index, from: "self" });
 }
 
-/** In place of an append whose entries were compacted. */
+/** Sends a snapshot instead of an append whose entries have been compacted. */
 export function sendSnapshot(state: CoreState, progress: Progress, now: Now, out: Outbox): void {
   const snapshot = snapshotOf(state);
-  // An ack of less than this is not answered with the same snapshot again: the next round is soon enough.
+  // An acknowledgement of a lower index must not trigger another copy. The next round retransmits if necessary.
   progress.sent = snapshot.index;
   out.send(progress.member, {
     kind: "installSnapshot",
@@ -53,7 +54,7 @@ export function sendSnapshot(state: CoreState, progress: Progress, now: Now, out
   });
 }
 
-/** Raft paper, figure 13. What this node has committed already is not replaced, only acknowledged. */
+/** Handles InstallSnapshot (Raft paper, figure 13). A snapshot of already committed state is only acknowledged. */
 export function onInstallSnapshot(
   state: CoreState,
   from: Member,
@@ -61,18 +62,18 @@ export function onInstallSnapshot(
   now: Now,
   out: Outbox,
 ): void {
-  if (!hearAppend(state, from, message, now, out)) return;
+  if (!acceptLeaderMessage(state, from, message, now, out)) return;
   const { snapshot } = message;
   if (snapshot.index > state.commitIndex) install(state, snapshot, out);
   promiseAndReply(state, from, message, snapshot.index, now, out);
 }
 
 function install(state: CoreState, snapshot: CoreSnapshot, out: Outbox): void {
-  assert(snapshot.term <= state.term, "a snapshot is of the leader's term or an earlier one");
+  assert(snapshot.term <= state.term, "a snapshot's term does not exceed the current term");
   const before = state.log.configuration;
-  // Entries behind the snapshot stay if the log has the snapshot's own last entry (figure 13, step 6).
+  // If the log contains the snapshot's last entry, the entries after it are kept (figure 13, step 6).
   if (state.log.termAt(snapshot.index) === snapshot.term) state.log.compactTo(snapshot);
-  else state.log.replaceBy(snapshot);
+  else state.log.resetTo(snapshot);
   state.commitIndex = snapshot.index;
   state.lock.install(snapshot.lock);
   const wasMember = isMemberOf(state.committedConfiguration, state.self.id);

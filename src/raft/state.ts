@@ -1,8 +1,8 @@
 /**
- * Everything the core knows, in one place, and the few moves that keep it consistent.
+ * The mutable state of the Raft core, with the election timer arithmetic and the updates that involve several fields.
  *
- * See invariants.ts, which checks this state after every step. `leadership` is present exactly while the role is
- * leader; it goes with the role, so that nothing of a lease survives a step-down (yugabyte-db#18121).
+ * invariants.ts checks this state after every step. `leadership` is set exactly while the role is leader, so no lease
+ * state survives a step-down (yugabyte-db#18121).
  */
 import { assert } from "../base/assert.ts";
 import {
@@ -31,33 +31,33 @@ import { Prng } from "./random.ts";
 export interface CoreOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
-  /** Orders candidates inside the election window; larger first. 0 to 100. */
+  /** From 0 to 100. Among candidates within the same election window, the highest priority goes first. */
   readonly priority: number;
-  /** For election timeouts, and to tell this process from others; any 32-bit integer. */
+  /** Any 32-bit integer. Seeds the election timeouts, and serves as the boot ID of this process. */
   readonly seed: number;
   readonly base: LogBase;
   readonly tokenBase: number;
   readonly lock: LockState;
-  /** As the snapshot has it. */
+  /** The removed incarnations recorded in the snapshot. */
   readonly removed: readonly MemberId[];
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
   readonly bootedAt: Now;
-  /** Null after every restart: nothing on the disk says how long the group lease lasts. */
+  /** Null after a restart, because the validity of the group lease is not persisted. */
   readonly groupLeaseEnd: HolderMs | null;
   /** The token ceiling that the Lease showed together with `groupLeaseEnd`; see TokenRange. */
   readonly tokenCeiling?: number | undefined;
-  /** Until when this process has promised in the group before; null: by the disk. */
+  /** The expiry of this process's promise in its previous group. If null, it is derived from the hard state. */
   readonly promisedUntil?: MonotonicMs | null;
 }
 
-/** What the leader knows of another member. */
+/** The leader's view of another member: its replication progress, and the status from its latest `AppendReply`. */
 export interface Progress {
   readonly member: Member;
-  /** The last index known to be on its disk and equal to ours. */
+  /** The last index known to be durable on the member and to match the leader's log. */
   match: LogIndex;
   next: LogIndex;
-  /** The last index sent since; an ack of less than this is not answered with the same entries again. */
+  /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
   sent: LogIndex;
   heardAt: MonotonicMs | null;
   eligible: boolean;
@@ -65,51 +65,54 @@ export interface Progress {
   named: boolean;
   priority: number;
   leaving: boolean;
-  /** Its release does not know the rule of two-voters.ts. */
+  /** The member runs a version that predates the rules in two-voters.ts. */
   isEarlier: boolean;
   origin: OriginTimestamp | null;
-  /** When `word` was heard. */
+  /** When `origin` was received. */
   originReceivedAt: HolderMs;
 }
 
-/** A resignation, from the moment on which this leader does not hold any more. */
+/** A pending resignation. The leader no longer holds the lock, but has not yet handed over or stepped down. */
 export interface Resignation {
-  /** What it held, or was about to. */
+  /** The claim that the leader held or was about to hold. */
   readonly claim: LogIndex | null;
-  /** The name of the successor that was asked for; null: anybody. */
+  /** The name of the requested successor, or null for any. */
   readonly to: string | null;
-  /** The last deadline that the application was told; null: it has stopped, or was told none. */
+  /** The last deadline issued to the application, or null if it has stopped or was never issued one. */
   readonly issuedDeadline: MonotonicMs | null;
   readonly startedAt: MonotonicMs;
-  /** Nobody can: when this node gives up the term, so that there is a new one. */
+  /** Set once no successor is available: the time at which the leader steps down to force an election. */
   stepsDownAt: MonotonicMs | null;
 }
 
 export interface Leadership {
-  /** Tells it from all others of this process. */
+  /** Distinguishes this leadership from all others of this process. */
   readonly number: number;
-  /** See two-voters.ts. */
+  /** Whether this leader of two voters holds the tiebreaker (see two-voters.ts). */
   holdsTiebreaker: boolean;
   readonly electedAt: Now;
-  /** L5: the lock is not held before it. Later votes may bring it forward. */
+  /** The lock is not held before this time (L5). Votes that arrive after the election can make it earlier. */
   waitUntil: MonotonicMs;
-  /** The last deadline that this node's own application may have been told; after a lapse it holds no sooner again. */
+  /** The latest deadline that the local application may have been issued. A new claim is not held before it. */
   issuedDeadline: MonotonicMs | null;
   readonly firstRound: number;
-  /** Of its own entries. */
+  /** The index of the first entry of this leadership. */
   readonly firstIndex: LogIndex;
-  /** All before `firstIndex` is committed, and no elected leader ever claims there (L7). */
+  /**
+   * Whether this leadership began with a handover. If so, all entries before `firstIndex` are committed, and no elected
+   * leader can ever claim at that index (L7).
+   */
   readonly tookOver: boolean;
-  /** The last of our own entries that is durable. */
+  /** The last index that is durable on the leader's own disk. */
   persisted: LogIndex;
   readonly progress: Map<MemberId, Progress>;
   readonly lease: HolderLease;
-  readonly tenancy: ClaimState;
+  readonly claimState: ClaimState;
   nextRoundAt: MonotonicMs;
   resignation: Resignation | null;
 }
 
-/** One campaign, also after it was won: who granted, and until when each of them has promised. */
+/** The votes of one campaign, kept after a win. `granted` maps each voter to the expiry of its promise. */
 export interface Campaign {
   readonly granted: Map<MemberId, MonotonicMs>;
   readonly refused: Set<MemberId>;
@@ -119,68 +122,71 @@ export class CoreState {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly priority: number;
-  readonly dice: Prng;
+  readonly prng: Prng;
   readonly log: RaftLog;
   readonly tokenBase: number;
   readonly lock: LockRegister;
   readonly promise: VoterPromise;
   readonly bootedAt: Now;
-  /** Tells this process from those before it. */
+  /** Distinguishes this process from previous processes of the same member. */
   readonly bootId: number;
 
   term: Term;
-  /** The newest round of this term that this node has sent or heard. */
+  /** The newest round of this term that this node has sent or received. */
   round = 0;
   votedFor: MemberId | null;
-  /** When the promises end that this node made in earlier terms, or before it started. */
+  /** The expiry of the promises that this node made in previous terms, or before it started. */
   earlierPromiseEnd: MonotonicMs;
   role: Role = "follower";
   leader: MemberId | null = null;
   commitIndex: LogIndex;
   /** The newest configuration up to `commitIndex`. */
   committedConfiguration: Configuration;
-  /** Incarnations that a committed configuration has left out, the last one first; replicated. */
+  /** The incarnations that committed configurations have removed, most recent first. Part of the replicated state. */
   removed: readonly MemberId[];
   eligible = true;
-  /** This node's application asks for the lock. */
+  /** Whether the local application is polling for the lock. */
   asking = false;
-  /** One of its processes does, by name. */
+  /** Whether one of the polling clients has a client ID. */
   named = false;
-  /** Asks to be removed. */
+  /** Whether this node has requested its removal from the group. */
   leaving = false;
-  /** No lock is held after it (docs/internals/group-lease.md#g4). */
+  /** No lock is held after this time (docs/internals/group-lease.md#g4). */
   groupLeaseEnd: HolderMs | null = null;
   /** No token above it is issued (G8). The highest that this node has seen in the Lease or been sent by a member. */
   tokenCeiling: number;
 
-  /** When this node begins its next PreVote, if it may. */
+  /** When this node starts its next PreVote, if it may campaign. */
   electionDeadline: MonotonicMs;
-  /** The last append of a current leader, accepted or not. */
+  /** When the last append from a current leader was received, whether or not it was accepted. */
   lastAppendAt: MonotonicMs | null = null;
-  /** When a majority last acknowledged a round of this node's last leadership, or when that began. */
-  ledAt: MonotonicMs | null = null;
-  /** D of the leader last heard: it shapes this node's own patience. */
+  /**
+   * The send time of the last round that a quorum acknowledged while this node led, or else that leadership's start.
+   */
+  lastQuorumAt: MonotonicMs | null = null;
+  /** The lease duration of the most recent leader, from which this node derives its election timeout. */
   leaderLeaseMs: number;
-  /** PreVotes begun since a leader was last heard. */
+  /** The number of election timeouts since the last message from a leader. */
   attempts = 0;
-  /** The claim under which the leader said it holds, and until when that can be believed. */
+  /** The claim that the leader last reported holding, and the time at which that report becomes stale. */
   leaderHolding: { readonly claim: LogIndex; readonly until: MonotonicMs } | null = null;
-  /** Who is, as the leader last said; null: it did not say. */
+  /** The ineligible members as last reported by the leader, or null if it did not report them. */
   ineligible: readonly MemberId[] | null = null;
-  /** To whom this node has handed the term over, until it hears its next leader. */
+  /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   handedOverTo: Member | null = null;
   campaign: Campaign | null = null;
   leadership: Leadership | null = null;
   leaderships = 0;
-  /** See two-voters.ts. */
+  /** The other of two voters, once it is known to follow the rules in two-voters.ts. */
   partner: MemberId | null = null;
-  otherHeardAt: MonotonicMs | null = null;
+  /** When the last message from the other of two voters was received. */
+  otherVoterContactAt: MonotonicMs | null = null;
 
   constructor(options: CoreOptions) {
     this.self = options.self;
     this.timing = options.timing;
     this.priority = options.priority;
-    this.dice = new Prng(options.seed);
+    this.prng = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);
     this.lock = new LockRegister(options.tokenBase, options.lock);
     const { largestPromiseMs } = options.hardState;
@@ -191,22 +197,22 @@ export class CoreState {
     this.tokenBase = options.tokenBase;
     this.tokenCeiling = options.tokenBase;
     if (options.groupLeaseEnd !== null) this.extendGroupLease(options.groupLeaseEnd, ceilingOf(options));
-    // A node that has just joined has a snapshot of a term in which it has never voted.
-    const behind = options.hardState.term < options.base.term;
-    this.term = behind ? options.base.term : options.hardState.term;
-    this.votedFor = behind ? null : options.hardState.votedFor;
+    // A node that has just joined has a snapshot from a term in which it has never voted.
+    const isSnapshotNewer = options.hardState.term < options.base.term;
+    this.term = isSnapshotNewer ? options.base.term : options.hardState.term;
+    this.votedFor = isSnapshotNewer ? null : options.hardState.votedFor;
     this.commitIndex = options.base.index;
     this.committedConfiguration = options.base.configuration;
     this.removed = options.removed;
     this.leaderLeaseMs = options.timing.leaseDurationMs;
     assert(this.log.lastTerm <= this.term, "no entry is newer than the current term");
-    // Nobody has promised anything to anybody in a new group, so its first election need not wait for U.
-    const patience = this.largestPromiseMs === 0 ? 0 : this.electionTimeoutMs;
+    // A new group has no outstanding promises, so its first election need not wait for an election timeout.
+    const initialDelayMs = this.largestPromiseMs === 0 ? 0 : this.electionTimeoutMs;
     const isOnlyVoter = this.voters.length === 1 && this.isVoter(this.self.id);
-    // There is nobody else to hear, or to leave the first try to.
+    // A sole voter has no leader to wait for and no competing candidate.
     this.electionDeadline = isOnlyVoter
       ? options.bootedAt.monotonicMs
-      : this.drawFirstTry(options.bootedAt.monotonicMs, patience);
+      : this.firstAttemptAt(options.bootedAt.monotonicMs, initialDelayMs);
   }
 
   get voters(): readonly Member[] {
@@ -225,7 +231,7 @@ export class CoreState {
     return this.voters.some((voter) => voter.id === id);
   }
 
-  /** The longest D that may have been promised and still counts. */
+  /** The longest lease duration that may have been promised and is still relevant. */
   get largestPromiseMs(): number {
     return this.promise.longestMs;
   }
@@ -234,51 +240,54 @@ export class CoreState {
     return { term: this.term, votedFor: this.votedFor, largestPromiseMs: this.largestPromiseMs };
   }
 
-  /** U of the leader last heard, in ms: within it a follower neither campaigns nor grants a PreVote. */
+  /** The most recent leader's usable lease. For this long, a follower neither campaigns nor grants a PreVote. */
   get electionTimeoutMs(): number {
     return usableLeaseMs(this.leaderLeaseMs, this.timing.clockDrift);
   }
 
-  /** `from` + `delayMs` + a random part of the election window: the first try, inside the drift margin. */
-  drawFirstTry(from: MonotonicMs, delayMs: number): MonotonicMs {
-    return monotonicMs(from + delayMs + this.dice.next() * (this.leaderLeaseMs - this.electionTimeoutMs));
+  /** Returns the time of the first election attempt: `delayMs` after `from`, plus a random part of the drift margin. */
+  firstAttemptAt(from: MonotonicMs, delayMs: number): MonotonicMs {
+    return monotonicMs(from + delayMs + this.prng.next() * (this.leaderLeaseMs - this.electionTimeoutMs));
   }
 
-  /** A try that follows one that failed or another's: `delayMs`, then a random part of the wide spread. */
-  drawNextTry(from: MonotonicMs, delayMs: number): MonotonicMs {
-    return this.drawSoon(monotonicMs(from + delayMs));
+  /** Returns the time of an attempt that follows a failed or competing one: `delayMs` after `from`, plus jitter. */
+  nextAttemptAt(from: MonotonicMs, delayMs: number): MonotonicMs {
+    return this.withJitter(monotonicMs(from + delayMs));
   }
 
-  /** A random instant soon after `from`; spread wider than the network is slow even where the drift bound is small. */
-  drawSoon(from: MonotonicMs): MonotonicMs {
-    const spreadMs = Math.max(this.leaderLeaseMs - this.electionTimeoutMs, this.leaderLeaseMs / 8);
-    return monotonicMs(from + this.dice.next() * spreadMs);
-  }
-
-  /** The same while this node's promise lasts: a leader that is elected before its end costs nobody any time. */
-  drawRetry(from: MonotonicMs): MonotonicMs {
-    const leftMs = this.promise.remainingMs(from);
-    if (leftMs === 0) return this.drawSoon(from);
-    return monotonicMs(from + this.dice.next() * Math.max(leftMs, this.leaderLeaseMs / 32));
+  /** Adds jitter to `from`. The range has a floor, so that it exceeds network latency even with a small drift bound. */
+  withJitter(from: MonotonicMs): MonotonicMs {
+    const jitterMs = Math.max(this.leaderLeaseMs - this.electionTimeoutMs, this.leaderLeaseMs / 8);
+    return monotonicMs(from + this.prng.next() * jitterMs);
   }
 
   /**
-   * When a leader was last heard, or may have been: a node that has just restarted does not remember, and must not help
-   * to depose a leader that it would hear a moment later. Null: never.
+   * Returns the time of a fast retry, spread over the remainder of this node's promise if there is one. A leader that
+   * is elected before the promise expires has to wait anyway, so the delay is free.
    */
-  get leaderHeardAt(): MonotonicMs | null {
+  fastRetryAt(from: MonotonicMs): MonotonicMs {
+    const leftMs = this.promise.remainingMs(from);
+    if (leftMs === 0) return this.withJitter(from);
+    return monotonicMs(from + this.prng.next() * Math.max(leftMs, this.leaderLeaseMs / 32));
+  }
+
+  /**
+   * When this node last received a message from a leader, or null if never. A restarted node assumes that it did at
+   * startup, so that it does not help to depose a leader whose next heartbeat is about to arrive.
+   */
+  get leaderContactAt(): MonotonicMs | null {
     const { lastAppendAt, bootedAt, largestPromiseMs } = this;
     return lastAppendAt ?? (largestPromiseMs > 0 ? bootedAt.monotonicMs : null);
   }
 
-  /** Its rounds are counted from 0, and what was promised before is promised to others. */
+  /** Moves to a new term. Rounds restart at 0, and the current promise becomes a promise to previous leaders. */
   enterTerm(next: Term): void {
     this.term = next;
     this.round = 0;
     this.earlierPromiseEnd = this.promise.deadline;
   }
 
-  /** Neither the end nor the ceiling ever falls, so an older report changes nothing. */
+  /** Neither the expiry nor the ceiling ever decreases, so a stale report has no effect. */
   extendGroupLease(end: HolderMs, tokenCeiling: number): void {
     if (this.groupLeaseEnd === null || end > this.groupLeaseEnd) this.groupLeaseEnd = end;
     this.tokenCeiling = Math.max(this.tokenCeiling, tokenCeiling);
@@ -289,7 +298,7 @@ export class CoreState {
     return this.tokenCeiling - this.tokenBase;
   }
 
-  /** L2, L3: promises D to the leaders of this term; the longest one that counts is persisted with this step. */
+  /** Promises the lease duration to the leaders of this term (L2, L3), and persists the longest one if it changed. */
   makePromise(now: Now, { leaseDurationMs, longGrantsMs }: LeaseTerms, out: Outbox): void {
     const before = this.largestPromiseMs;
     this.promise.make(now.monotonicMs, leaseDurationMs);
@@ -297,7 +306,7 @@ export class CoreState {
     if (this.largestPromiseMs !== before) out.hardStateChanged();
   }
 
-  /** What this leader asks of its followers in an append or a snapshot. */
+  /** Returns the lease terms that this leader sends with an append or a snapshot. */
   leaseTerms(now: Now): LeaseTerms {
     const longGrantsMs = this.promise.longGrantsEnd - now.monotonicMs;
     return { leaseDurationMs: this.timing.leaseDurationMs, ...(longGrantsMs > 0 && { longGrantsMs }) };

@@ -1,9 +1,14 @@
 /**
- * Two voters, of whom either may found the next group when it has lost the other one, as long as the group's object
- * lets it (docs/internals/group-lease.md#two-voters). So a leader leaves two voters only while that names it alone.
+ * The core's part of the two-voter rules (docs/internals/group-lease.md#two-voters).
  *
- * Releases before that rule know nothing of it. So a node remembers its partner: the other one of two voters, from whom
- * it knows that both follow the rule, also when an earlier release is set back into a running pod.
+ * With two voters a quorum needs both, so the Lease serves as a tiebreaker: a voter that loses contact with the other
+ * may bootstrap a new group, unless the Lease names only the other one. A leader therefore changes the voters only
+ * while it holds the tiebreaker. Otherwise the other voter could bootstrap while the leader forms a quorum without it
+ * (two-voter rule P3).
+ *
+ * Versions before 0.3.0 do not implement this. A node therefore records its *partner*: the other voter, once it is
+ * known to follow the rules. If the partner is rolled back in place to such a version, the node does not let it become
+ * the leader (two-voter rule P5).
  */
 import type { Member, MemberId, MonotonicMs, Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
@@ -14,26 +19,34 @@ import type { CoreState, Leadership } from "./state.ts";
 export interface PairView {
   readonly voters: readonly MemberId[];
   readonly other: MemberId;
-  /** It cannot be lost any more, as far as this node knows. */
+  /** Whether the two-voter configuration is known to be committed. */
   readonly isCommitted: boolean;
-  /** Both follow the rule, as far as this node knows. */
+  /** Whether both voters are known to follow the two-voter rules. */
   readonly isMutual: boolean;
-  /** The number of this node's leadership; null: it does not lead. */
+  /** The number of this node's leadership, or null if it is not the leader. */
   readonly leadership: number | null;
   readonly isNamedAlone: boolean;
-  /** When the other one was last heard; null: not since it is the other one. */
+  /** When the last message from the other voter was received, or null if none has been in a two-voter configuration. */
   readonly heardAt: MonotonicMs | null;
 }
 
-/** Null: there are not two voters, or this is none of them. */
+/** Returns null unless this node is one of exactly two voters. */
 export function pairOf(state: CoreState): PairView | null {
   const { voterIds: voters, leadership, log, commitIndex, partner } = state;
   const other = otherVoter(state, log.configuration);
   if (other === null) return null;
-  const { number = null, holdsTiebreaker: isNamedAlone = false } = leadership ?? {};
+  const { number = null, holdsTiebreaker = false } = leadership ?? {};
   const isCommitted = commitIndex >= log.votersIndex;
   const isMutual = partner === other;
-  return { voters, other, isCommitted, isMutual, leadership: number, isNamedAlone, heardAt: state.otherHeardAt };
+  return {
+    voters,
+    other,
+    isCommitted,
+    isMutual,
+    leadership: number,
+    isNamedAlone: holdsTiebreaker,
+    heardAt: state.otherVoterContactAt,
+  };
 }
 
 function otherVoter({ self }: CoreState, { voters }: Configuration): MemberId | null {
@@ -41,47 +54,53 @@ function otherVoter({ self }: CoreState, { voters }: Configuration): MemberId | 
   return voters.find(({ id }) => id !== self.id)?.id ?? null;
 }
 
-/** The object's writer says that its write has named this node alone in that leadership; or, null, that this ends. */
+/** Records that a Lease write during leadership `number` acquired the tiebreaker. Null gives the tiebreaker up. */
 export function setTiebreaker(leadership: Leadership | null, number: number | null): void {
   if (leadership !== null) leadership.holdsTiebreaker = number === leadership.number;
 }
 
-/** Whether the object has to name this leader alone before that change. */
+/** Whether this leader must acquire the tiebreaker before it can make the change. */
 export function needsTiebreaker(state: CoreState, change: MemberChange): boolean {
   const changesVoters = change.kind === "promote" || (change.kind !== "addLearner" && state.isVoter(change.id));
   return changesVoters && pairOf(state)?.isNamedAlone === false;
 }
 
-/** An earlier release would change the voters without the object, by which this node may be about to found a group. */
-export function mayLead({ partner }: CoreState, { id }: Member, isEarlier: boolean): boolean {
-  return !isEarlier || id !== partner;
+/**
+ * Whether the member may become the leader. A partner that was rolled back may not: it would change the voters without
+ * the tiebreaker, while this node may be about to bootstrap a group.
+ */
+export function mayLead({ partner }: CoreState, { id }: Member, isLegacy: boolean): boolean {
+  return !isLegacy || id !== partner;
 }
 
-/** After each message: who of two voters follows the rule, and has this configuration. */
-export function learnPartner(state: CoreState, { id }: Member, message: Message, isEarlier: boolean, now: Now): void {
+/**
+ * Runs after each message. Records the other voter as the partner once it is known to follow the rules and to have the
+ * two-voter configuration.
+ */
+export function learnPartner(state: CoreState, { id }: Member, message: Message, isLegacy: boolean, now: Now): void {
   const { log, leadership, term } = state;
   const isOther = otherVoter(state, log.configuration) === id;
-  if (isOther) state.otherHeardAt = now.monotonicMs;
+  if (isOther) state.otherVoterContactAt = now.monotonicMs;
   switch (message.kind) {
     case "appendRequest":
     case "installSnapshot":
       if (state.leader !== id || message.term !== term) return;
-      if (isEarlier) state.partner = null;
-      // With an entry of its term, this log has all that was there before the leader's time.
+      if (isLegacy) state.partner = null;
+      // A log with an entry of the leader's term also has everything that preceded that leader.
       else if (isOther && log.lastTerm === term) state.partner = id;
       return;
     case "appendReply": {
       const progress = leadership?.progress.get(id);
       if (progress === undefined || message.term !== term) return;
-      progress.isEarlier = isEarlier;
-      if (isOther && !isEarlier && progress.match >= log.votersIndex) state.partner = id;
+      progress.isEarlier = isLegacy;
+      if (isOther && !isLegacy && progress.match >= log.votersIndex) state.partner = id;
       return;
     }
     default:
   }
 }
 
-/** After each step. */
+/** Runs after each step. Forgets the partner once neither the latest nor the committed configuration pairs with it. */
 export function forgetPartner(state: CoreState): void {
   const { partner, log, committedConfiguration } = state;
   if (partner === null || otherVoter(state, log.configuration) === partner) return;

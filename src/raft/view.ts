@@ -1,9 +1,8 @@
 /**
- * The core's state as others may see it, made at each call.
+ * Read-only views of the core's state.
  *
- * `held` is computed from the clock of this very call; a view that is kept goes stale.
- *
- * Draining and eligibility are added by the node.
+ * A view is computed from the time passed to each call, so it goes stale and must not be retained. The node adds
+ * draining and eligibility to the status that applications see.
  */
 import {
   type HolderMs,
@@ -17,59 +16,62 @@ import {
 import type { Tenure } from "../lease/register.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
-import { heldClaim, leaseRuns, lockEnd, tenureOf } from "./leadership.ts";
+import { heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
 import type { CoreState } from "./state.ts";
 
 export interface PeerView {
   readonly member: Member;
   readonly matchIndex: LogIndex;
   readonly heardAt: MonotonicMs | null;
-  /** When the newest round was sent that it has answered: a late answer is no proof that it is still there. */
+  /**
+   * The send time of the newest round that the member acknowledged. Unlike the time of receipt, this is not advanced by
+   * a delayed reply.
+   */
   readonly answeredAt: HolderMs | null;
-  /** That was the newest round of all. */
+  /** Whether the member has acknowledged the latest round. */
   readonly isUpToNow: boolean;
   readonly eligible: boolean;
   readonly asking: boolean;
   readonly named: boolean;
   readonly priority: number;
   readonly leaving: boolean;
-  /** Its release does not know the rule of two-voters.ts. */
+  /** The member runs a version that predates the rules in two-voters.ts. */
   readonly isEarlier: boolean;
 }
 
-/** What the lock looks like from this node, cheap enough for every poll. */
+/** The state of the default lock as seen by this node. Cheap enough to compute for every poll. */
 export interface LockView {
   readonly role: Role;
   readonly term: Term;
   readonly leader: MemberId | null;
-  /** The tenure under which this node holds the lock now, and the end of its lease; null if it does not hold. */
+  /** The tenure that this node currently holds and the expiry of its lease, or null if it is not the holder. */
   readonly held: { readonly tenure: Tenure; readonly end: HolderMs } | null;
-  /** The tenure that is current as far as this node can know now: its own, or what its leader said within U. */
+  /** The current tenure as far as this node knows: its own, or one that the leader reported within the usable lease. */
   readonly current: Tenure | null;
-  /** Until when the leader's word for `current` is fresh; null where `current` is its own, or none. */
+  /** When the leader's report of `current` becomes stale. Null if `current` is null or this node's own tenure. */
   readonly currentUntil: MonotonicMs | null;
-  /** Until when this node may rely on its group; null: not at all. */
+  /** The expiry of the group lease on this node, or null if it has none. */
   readonly groupLeaseEnd: HolderMs | null;
-  /** A majority has acknowledged a round lately, so that a leader's lease runs. */
+  /** Whether this node is the leader and its leader lease is valid. */
   readonly leaseRuns: boolean;
-  /** This leader has given up the lock for the rest of its term. */
+  /** Whether this leader has given up the lock for the rest of its leadership. */
   readonly revoked: boolean;
-  /** When this node last heard a leader, led, or was elected; null when nothing of that since the start. */
+  /** When this node was elected, last received an append, or last led with a quorum. Null if none since startup. */
   readonly leaderSeenAt: MonotonicMs | null;
-  /** D of the leader last heard, in ms. */
+  /** The lease duration of the most recent leader. */
   readonly leaderLeaseMs: number;
 }
 
 export interface CoreView extends LockView {
   readonly eligible: boolean;
-  /** This node is on its way out. */
+  /** Whether this node has requested its removal from the group. */
   readonly leaving: boolean;
   readonly commitIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly configuration: Configuration;
-  /** What a leader knows of the others; empty elsewhere. */
+  /** The leader's view of the other members. Empty unless this node is the leader. */
   readonly peers: readonly PeerView[];
-  /** Who may not be made leader, as this node's leader says; null: it does not, or this node leads. */
+  /** The ineligible members as reported by the leader. Null if it reports none, or if this node is the leader. */
   readonly ineligible: readonly MemberId[] | null;
   /** Newest first. */
   readonly history: readonly Tenure[];
@@ -77,18 +79,18 @@ export interface CoreView extends LockView {
 
 export function lockViewOf(state: CoreState, now: Now): LockView {
   const held = heldNow(state, now);
-  const named = held === null ? namedByLeader(state, now) : null;
+  const reported = held === null ? reportedByLeader(state, now) : null;
   return {
     role: state.role,
     term: state.term,
     leader: state.leader,
     held,
-    current: held?.tenure ?? named,
-    currentUntil: named === null ? null : (state.leaderHolding?.until ?? null),
+    current: held?.tenure ?? reported,
+    currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
-    leaseRuns: leaseRuns(state, now),
-    revoked: state.leadership?.tenancy.revoked ?? false,
-    leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.ledAt,
+    leaseRuns: isLeaseValid(state, now),
+    revoked: state.leadership?.claimState.revoked ?? false,
+    leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
     leaderLeaseMs: state.leaderLeaseMs,
   };
 }
@@ -96,7 +98,7 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
 export function viewOf(state: CoreState, now: Now): CoreView {
   const { leadership } = state;
   const progress = leadership === null ? [] : [...leadership.progress.values()];
-  const newest = leadership?.lease.ackedAt(state.self.id) ?? null;
+  const latestRoundAt = leadership?.lease.ackedAt(state.self.id) ?? null;
   return {
     ...lockViewOf(state, now),
     eligible: state.eligible,
@@ -107,9 +109,9 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     peers: progress.map(
       ({ member, match: matchIndex, heardAt, eligible, asking, named, priority, leaving, isEarlier }) => {
         const answeredAt = leadership?.lease.ackedAt(member.id) ?? null;
-        const isUpToNow = answeredAt !== null && answeredAt === newest;
-        const about = { eligible, asking, named, priority, leaving, isEarlier };
-        return { member, matchIndex, heardAt, answeredAt, isUpToNow, ...about };
+        const isUpToNow = answeredAt !== null && answeredAt === latestRoundAt;
+        const status = { eligible, asking, named, priority, leaving, isEarlier };
+        return { member, matchIndex, heardAt, answeredAt, isUpToNow, ...status };
       },
     ),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
@@ -124,8 +126,8 @@ function heldNow(state: CoreState, now: Now): LockView["held"] {
   return end === null || tenure === null ? null : { tenure, end };
 }
 
-/** Never a holder of yesterday: a follower names one only while its leader's word is fresh (contrib#690). */
-function namedByLeader(state: CoreState, now: Now): Tenure | null {
+/** Returns the tenure that the leader reported, unless the report is stale and the holder may be gone (contrib#690). */
+function reportedByLeader(state: CoreState, now: Now): Tenure | null {
   const { leaderHolding } = state;
   if (leaderHolding === null || now.monotonicMs >= leaderHolding.until) return null;
   const tenure = tenureOf(state, leaderHolding.claim);

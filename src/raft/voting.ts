@@ -1,10 +1,9 @@
 /**
- * Answers to PreVote and vote requests.
+ * The voter's side of an election: responds to PreVote and vote requests.
  *
- * At most one vote per term, durable before it is sent (Raft paper, 5.2 and figure 2). A vote is never refused for the
- * sake of a lease: the reply says what is left of the promise, and the winner waits (L5).
- *
- * Refusing a PreVote keeps a group calm. Safety does not rest on it.
+ * A node casts at most one vote per term, and the vote is durable before it is sent (Raft paper, 5.2 and figure 2). A
+ * vote is never rejected because of a lease. The reply carries the remaining time of the voter's promise, and the
+ * winner waits for it (L5). Rejecting PreVotes only avoids needless elections; safety does not depend on it.
  */
 import { type Member, monotonicMs, type Now } from "../base/types.ts";
 import type { PreVoteRequest, VoteRequest } from "./message.ts";
@@ -14,40 +13,47 @@ import { becomeFollower } from "./step-down.ts";
 import { startPreVote } from "./candidate.ts";
 import { leaseEnd } from "./leadership.ts";
 
-/** Dissertation, 9.6: grants if an election could succeed and no leader was heard within U. Changes no state. */
+/**
+ * Grants a PreVote if the candidate could win and no leader is active (dissertation, 9.6). Never changes the term or
+ * the vote.
+ */
 export function onPreVoteRequest(state: CoreState, from: Member, request: PreVoteRequest, now: Now, out: Outbox): void {
   const granted =
     request.term > state.term &&
     state.log.isCoveredBy(request.lastIndex, request.lastTerm) &&
-    !hearsLeader(state, now) &&
-    !goesFirst(state, from, request, now, out);
+    !hasActiveLeader(state, now) &&
+    !takesPrecedence(state, from, request, now, out);
   if (granted && state.role === "preCandidate") {
-    // Two that campaign at once would split the vote; the one that granted a vote skips one try.
+    // Two simultaneous campaigns would split the vote, so the node that granted the PreVote skips one attempt.
     becomeFollower(state, state.term, null, now, out);
-    state.electionDeadline = state.drawNextTry(now.monotonicMs, state.timing.heartbeatIntervalMs);
+    state.electionDeadline = state.nextAttemptAt(now.monotonicMs, state.timing.heartbeatIntervalMs);
   }
   const term = granted ? request.term : state.term;
   out.send(from, { kind: "preVoteReply", term, granted });
 }
 
-/** Within U of the last append, or leader with a lease that still runs: a campaign would only disturb (9.6, 4.2.3). */
-function hearsLeader(state: CoreState, now: Now): boolean {
+/**
+ * Whether an election would disrupt a working leader (dissertation, 4.2.3 and 9.6): this node received an append within
+ * the election timeout, or is itself a leader with a valid lease.
+ */
+function hasActiveLeader(state: CoreState, now: Now): boolean {
   if (state.leadership !== null) {
     const end = leaseEnd(state);
-    return !state.leadership.tenancy.revoked && end !== null && now.holderMs < end;
+    return !state.leadership.claimState.revoked && end !== null && now.holderMs < end;
   }
-  const heardAt = state.leaderHeardAt;
-  return heardAt !== null && now.monotonicMs < heardAt + state.electionTimeoutMs;
+  const contactAt = state.leaderContactAt;
+  return contactAt !== null && now.monotonicMs < contactAt + state.electionTimeoutMs;
 }
 
 /**
- * Stability only: once per lost leader, a node that could win as well and stands before the asker in (priority, id)
- * goes first instead of granting. After its first try it grants like any other, so that it cannot block the group.
+ * Whether this node rejects the PreVote in order to campaign itself, because it has an equal log and ranks higher by
+ * priority and then ID. It does so only on its first attempt after losing a leader, so it cannot block an election.
+ * Irrelevant to safety.
  */
-function goesFirst(state: CoreState, from: Member, request: PreVoteRequest, now: Now, out: Outbox): boolean {
+function takesPrecedence(state: CoreState, from: Member, request: PreVoteRequest, now: Now, out: Outbox): boolean {
   if (!state.eligible || !state.isVoter(state.self.id) || state.leadership !== null) return false;
-  const equal = request.lastIndex === state.log.lastIndex && request.lastTerm === state.log.lastTerm;
-  if (!equal) return false;
+  const hasEqualLog = request.lastIndex === state.log.lastIndex && request.lastTerm === state.log.lastTerm;
+  if (!hasEqualLog) return false;
   if (state.priority > request.priority && state.attempts === 0) {
     startPreVote(state, now, out);
     return true;
@@ -56,12 +62,12 @@ function goesFirst(state: CoreState, from: Member, request: PreVoteRequest, now:
   return state.priority === request.priority ? state.self.id > from.id : state.priority > request.priority;
 }
 
-/** Raft paper, 5.2 and 5.4.1. The same candidate asking again gets the same answer (nebula#2419). */
+/** Handles a vote request (Raft paper, 5.2 and 5.4.1). A repeated request is granted again (nebula#2419). */
 export function onVoteRequest(state: CoreState, from: Member, request: VoteRequest, now: Now, out: Outbox): void {
   if (request.term > state.term) becomeFollower(state, request.term, null, now, out);
   const granted =
     request.term === state.term &&
-    // Who was handed this term over has not voted for itself.
+    // A leader that took over this term by handover has not voted for itself, but must not vote for another node.
     state.leadership === null &&
     (state.votedFor === null || state.votedFor === from.id) &&
     state.log.isCoveredBy(request.lastIndex, request.lastTerm);
@@ -71,9 +77,9 @@ export function onVoteRequest(state: CoreState, from: Member, request: VoteReque
       state.votedFor = from.id;
       out.hardStateChanged();
     }
-    // Raft paper, 5.2: after granting a vote, give the winner time to show itself.
-    const patient = state.drawNextTry(now.monotonicMs, state.timing.heartbeatIntervalMs);
-    state.electionDeadline = monotonicMs(Math.max(state.electionDeadline, patient));
+    // After granting a vote, give the candidate time to establish itself (Raft paper, 5.2).
+    const nextAttemptAt = state.nextAttemptAt(now.monotonicMs, state.timing.heartbeatIntervalMs);
+    state.electionDeadline = monotonicMs(Math.max(state.electionDeadline, nextAttemptAt));
   }
   out.send(from, {
     kind: "voteReply",

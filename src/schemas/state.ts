@@ -1,7 +1,8 @@
 /**
- * What a group's state looks like, on disk and between peers. A value that passes has every field in its range, and has
- * lost the fields that this version does not know; lists are bounded. What the core asserts about such a value is true
- * of it.
+ * Validation schemas for the replicated state, shared by the disk format and the peer protocol.
+ *
+ * In a value that passes, every field is within range, every list is bounded, and unknown fields have been stripped. It
+ * therefore satisfies the assertions that the Raft core makes about such a value.
  */
 import { isIP } from "node:net";
 import * as v from "valibot";
@@ -16,23 +17,23 @@ import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.t
 export type Schema<T> = v.GenericSchema<unknown, T>;
 
 const GROUP_ID = /^[0-9a-f]{32}$/;
-/** What Kubernetes allows, and a little more for names of machines; nothing that means something in a DNS name. */
+/** A superset of Kubernetes pod names that also admits host names. Only letters, digits, dots and hyphens. */
 const NAME = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/;
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 const isPositive = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 1;
 
-export const count = v.custom<number>(isCount, "must be an integer from 0");
-export const term = v.custom<Term>(isCount, "must be a term, from 0");
-/** A term in which somebody campaigned or led. */
-export const liveTerm = v.custom<Term>(isPositive, "must be a term, from 1");
-export const index = v.custom<LogIndex>(isCount, "must be a log index, from 0");
-export const entryIndex = v.custom<LogIndex>(isPositive, "must be the index of an entry, from 1");
-export const token = v.custom<FencingToken>(isPositive, "must be a fencing token, from 1");
+export const count = v.custom<number>(isCount, "must be a non-negative integer");
+export const term = v.custom<Term>(isCount, "must be a term (a non-negative integer)");
+/** A term in which an election took place, which excludes term 0. */
+export const liveTerm = v.custom<Term>(isPositive, "must be a term of at least 1");
+export const index = v.custom<LogIndex>(isCount, "must be a log index (a non-negative integer)");
+export const entryIndex = v.custom<LogIndex>(isPositive, "must be a log index of at least 1");
+export const token = v.custom<FencingToken>(isPositive, "must be a fencing token (a positive integer)");
 const flag = v.boolean();
 const tokenBase = v.custom<number>(
   (value) => isCount(value) && value <= MAX_TOKEN_BASE,
-  "must be a token base, with room for tokens below 2^53",
+  "must be a token base that leaves space for tokens below 2^53",
 );
 
 export const memberId = v.custom<MemberId>(
@@ -47,13 +48,17 @@ export const groupIdSchema = v.custom<string>(
 
 export const nameSchema = v.custom<string>(
   (value) => typeof value === "string" && value.length <= MAX_NAME_LENGTH && NAME.test(value),
-  "must be the name of a pod",
+  "must be a valid pod name",
 );
 
-/** Counts before it looks at items, so that a list that is too long costs nothing. */
-export function list<T>(item: Schema<T>, fewest: number, most: number): Schema<readonly T[]> {
-  const isWithin = (value: unknown): boolean => Array.isArray(value) && value.length >= fewest && value.length <= most;
-  return v.pipe(v.custom<unknown>(isWithin, `must be a list of ${fewest} to ${most}`), v.array(item));
+/** A bounded list. The length is checked before the items, so an oversized list is rejected cheaply. */
+export function list<T>(item: Schema<T>, minLength: number, maxLength: number): Schema<readonly T[]> {
+  const hasValidLength = (value: unknown): boolean =>
+    Array.isArray(value) && value.length >= minLength && value.length <= maxLength;
+  return v.pipe(
+    v.custom<unknown>(hasValidLength, `must be a list of ${minLength} to ${maxLength} items`),
+    v.array(item),
+  );
 }
 
 const address = v.custom<string>((value) => {
@@ -61,7 +66,7 @@ const address = v.custom<string>((value) => {
   return parsed !== null && isIP(parsed.host) !== 0;
 }, "must be host:port, with an IP address");
 
-/** A member as it introduces itself. */
+/** A member as it identifies itself in a handshake, where the address is required. */
 export const peerSchema: Schema<Required<Member>> = v.object({ id: memberId, name: nameSchema, address });
 export const memberSchema: Schema<Member> = v.object({
   id: memberId,
@@ -76,14 +81,17 @@ const configuration: Schema<Configuration> = v.pipe(
   }),
   v.check(
     ({ voters, learners }) => distinct([...voters, ...learners].map((member) => member.id)),
-    "must name each member once",
+    "must not contain duplicate members",
   ),
-  v.check(({ voters, learners }) => voters.length + learners.length <= MAX_MEMBERS, "must not have more members"),
+  v.check(
+    ({ voters, learners }) => voters.length + learners.length <= MAX_MEMBERS,
+    `must not have more than ${MAX_MEMBERS} members`,
+  ),
 );
 
 const position = { index: entryIndex, term: liveTerm };
 
-/** The one thing that may not be ignored: members with different logs would act differently. */
+/** Unlike an unknown field, an unknown entry kind is an error: members that skipped an entry would diverge. */
 export const entry: Schema<Entry> = v.variant(
   "kind",
   [
@@ -97,24 +105,24 @@ export const entry: Schema<Entry> = v.variant(
 
 const lock: Schema<LockState> = v.pipe(
   list(v.object({ claim: entryIndex, term: liveTerm, holder: memberSchema, token, released: flag }), 0, MAX_HISTORY),
-  v.check(isNewestFirst, "must have tenures whose claims and tokens fall"),
+  v.check(isNewestFirst, "must list tenures in decreasing order of claim and token"),
 );
 
-const stateOfCore = { index, term, configuration, removed: list(memberId, 0, MAX_REMOVED), lock };
+const coreSnapshotFields = { index, term, configuration, removed: list(memberId, 0, MAX_REMOVED), lock };
 export const coreSnapshot: Schema<CoreSnapshot> = v.pipe(
-  v.object(stateOfCore),
-  v.check(coversItsTenures, "must not have a tenure that comes after it"),
+  v.object(coreSnapshotFields),
+  v.check(coversItsTenures, "must not contain a tenure beyond the snapshot's index or term"),
 );
 export const snapshot: Schema<Snapshot> = v.pipe(
-  v.object({ ...stateOfCore, groupId: groupIdSchema, tokenBase }),
-  v.check<Snapshot, string>(coversItsTenures, "must not have a tenure that comes after it"),
+  v.object({ ...coreSnapshotFields, groupId: groupIdSchema, tokenBase }),
+  v.check<Snapshot, string>(coversItsTenures, "must not contain a tenure beyond the snapshot's index or term"),
   v.check<Snapshot, string>(
     ({ lock: [newest], tokenBase: base, index: last }) => newest === undefined || newest.token <= base + last,
-    "must not have a token above those of its group",
+    "must not contain a token above the token base plus the snapshot's index",
   ),
 );
 
-/** src/lease/register.ts: tokens strictly fall from the newest tenure to the oldest. */
+/** The invariant of src/lease/register.ts: tokens strictly decrease from the newest tenure to the oldest. */
 function isNewestFirst(tenures: LockState): boolean {
   return tenures.every((tenure, at) => {
     const older = tenures[at + 1];

@@ -1,9 +1,10 @@
 /**
- * Ongaro's dissertation, section 3.10: leadership transfer. One test per claim, as init, act, check.
+ * Ongaro's dissertation, section 3.10: leadership transfer. Each test checks one statement of the section.
  *
- * Where tenure differs, the test says so. There the target campaigns in a new term; here it leads the same term at
- * once, because the prior leader hands it over when nothing is left to decide (L7). There the prior leader resumes when
- * the transfer fails; here it never does, because the target may lead by then.
+ * tenure differs in two ways, and the titles mark them. In the dissertation the target campaigns in a new term; here it
+ * leads the same term immediately, because the prior leader hands over only when its whole log is committed (L7). In
+ * the dissertation the prior leader resumes after a failed transfer; here it never does, because the target may already
+ * be the leader.
  */
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../src/base/types.ts";
@@ -21,7 +22,7 @@ function followerOf1(): Solo {
 }
 
 describe("3.10 the prior leader", () => {
-  it("3.10: (1) it takes no new requests: from the resignation on it neither holds nor claims", () => {
+  it("3.10: (1) stops accepting requests: it neither holds nor claims the lock after resigning", () => {
     const node = new Solo().hold();
     node.ack(2, { matchIndex: 1 });
     const { lastIndex } = node.view;
@@ -32,7 +33,7 @@ describe("3.10 the prior leader", () => {
     expect(node.view).toMatchObject({ role: "leader", held: null, revoked: true, lastIndex });
   });
 
-  it("3.10: (2) it sends the target what it lacks before it hands over", () => {
+  it("3.10: (2) sends the target its missing entries before it hands over", () => {
     const node = new Solo().hold();
     node.ack(2, { matchIndex: 1 });
     expect(sent(node.resign(2), "handover")).toEqual([]);
@@ -41,12 +42,12 @@ describe("3.10 the prior leader", () => {
     expect(sentTo(node.ack(2), 2)).toMatchObject([{ kind: "handover", lastIndex: 2 }]);
   });
 
-  it("3.10: (2) a target that has everything is told at once", () => {
+  it("3.10: (2) hands over immediately to a target that has the whole log", () => {
     const node = new Solo().hold();
     expect(node.resign(1).send.map(({ to, message }) => [positionOf(to), message.kind])).toEqual([[1, "handover"]]);
   });
 
-  it("3.10, more than the section: (2) all of it is committed, too, before the target is told", () => {
+  it("3.10, stricter than the section: (2) also waits until the whole log is committed", () => {
     const node = new Solo({ voters: 5 });
     node.elect();
     node.persisted();
@@ -55,20 +56,20 @@ describe("3.10 the prior leader", () => {
     expect(sentTo(node.ack(2), 1).map(({ kind }) => kind)).toContain("handover");
   });
 
-  it("3.10: (3) it tells the target, and nobody else", () => {
+  it("3.10: (3) sends the handover message only to the target", () => {
     const node = new Solo({ voters: 5 }).hold();
     node.ack(3);
-    const told = node.resign(3).send.filter(({ message }) => message.kind === "handover");
-    expect(told.map(({ to }) => positionOf(to))).toEqual([3]);
+    const handovers = node.resign(3).send.filter(({ message }) => message.kind === "handover");
+    expect(handovers.map(({ to }) => positionOf(to))).toEqual([3]);
   });
 
-  it("3.10, unlike the section: it steps down as it tells the target, and in no new term", () => {
+  it("3.10, unlike the section: steps down when it sends the handover, without a new term", () => {
     const node = new Solo().hold();
     node.resign(1);
     expect(node.view).toMatchObject({ role: "follower", term: 1, leader: null });
   });
 
-  it("3.10: if the target does not take over within about an election timeout, the transfer has failed", () => {
+  it("3.10: reports a failed transfer if the target does not take over within about an election timeout", () => {
     const node = new Solo().hold();
     node.resign(1);
     const startedMs = node.nowMs;
@@ -77,7 +78,7 @@ describe("3.10 the prior leader", () => {
     expect(node.view.role).toBe("preCandidate");
   });
 
-  it("3.10, unlike the section: a failed transfer ends the leadership; it is not resumed (etcd-io/raft#99)", () => {
+  it("3.10, unlike the section: does not resume leadership after a failed transfer (etcd-io/raft#99)", () => {
     const node = new Solo().hold();
     node.resign(1);
     for (const peer of [1, 2]) node.ack(peer);
@@ -86,7 +87,7 @@ describe("3.10 the prior leader", () => {
     expect(node.view.term).toBe(2);
   });
 
-  it("3.10: a target that is not brought up to date in time is given up, for another that is ready", () => {
+  it("3.10: falls back to another voter if the target does not catch up in time", () => {
     const node = new Solo().hold();
     node.ack(2, { matchIndex: 1 });
     node.resign(2);
@@ -97,7 +98,7 @@ describe("3.10 the prior leader", () => {
     expect(node.nowMs - startedMs).toBeLessThan(D);
   });
 
-  it("3.10: if nobody is ready in time, it gives up the term, so that there is an election", () => {
+  it("3.10: steps down to force an election if no voter is ready in time", () => {
     const node = new Solo().hold();
     node.after(H).tick();
     for (const peer of [1, 2]) node.ack(peer, { matchIndex: 1 });
@@ -107,7 +108,7 @@ describe("3.10 the prior leader", () => {
     expect(node.nowMs - startedMs).toBeLessThanOrEqual(D + H);
   });
 
-  it("3.10: with none named it chooses a target: eligible, lately heard, of high priority, long log", () => {
+  it("3.10: chooses an eligible, responsive target by priority and log length if none is named", () => {
     const node = new Solo({ voters: 5 }).hold();
     node.ack(1, { eligible: false, priority: 9 });
     node.ack(2, { priority: 1 });
@@ -116,9 +117,9 @@ describe("3.10 the prior leader", () => {
     expect(eventsOf(node.resign(), "transferStarted")).toMatchObject([{ target: { name: "m4" } }]);
   });
 
-  it("3.10: a target that is not a voter, not eligible or not heard within U is not taken", () => {
-    const silent = new Solo({ voters: 5 }).hold();
-    expect(eventsOf(silent.resign(4), "transferStarted")).toEqual([]);
+  it("3.10: rejects a target that is not a voter, is ineligible, or has not replied within U", () => {
+    const unresponsive = new Solo({ voters: 5 }).hold();
+    expect(eventsOf(unresponsive.resign(4), "transferStarted")).toEqual([]);
     const ineligible = new Solo().hold();
     ineligible.ack(1, { eligible: false });
     expect(eventsOf(ineligible.resign(1), "transferStarted")).toEqual([]);
@@ -132,7 +133,7 @@ describe("3.10 the prior leader", () => {
 });
 
 describe("3.10 the target", () => {
-  it("3.10, unlike the section: it leads at once, in the same term, and asks nobody for a vote", () => {
+  it("3.10, unlike the section: leads immediately, in the same term, without requesting votes", () => {
     const node = followerOf1();
     const effects = node.receive(1, handover(4));
     expect(node.view).toMatchObject({ role: "leader", term: 4 });
@@ -141,17 +142,17 @@ describe("3.10 the target", () => {
   });
 
   it.each([
-    ["of an older term", 1, handover(3)],
-    ["of a term to come", 1, handover(5)],
-    ["from one that is not its leader", 2, handover(4)],
-    ["of a leader that had more entries", 1, handover(4, { lastIndex: logIndex(1) })],
-  ])("3.10: a handover %s is nothing (raft-rs#234)", (_, from, message) => {
+    ["from an older term", 1, handover(3)],
+    ["from a future term", 1, handover(5)],
+    ["from a node that is not its leader", 2, handover(4)],
+    ["from a leader with a longer log", 1, handover(4, { lastIndex: logIndex(1) })],
+  ])("3.10: ignores a handover %s (raft-rs#234)", (_, from, message) => {
     const node = followerOf1();
     expect(node.receive(from, message)).toMatchObject({ persist: null, send: [] });
     expect(node.view).toMatchObject({ role: "follower", term: 4 });
   });
 
-  it("3.10: a handover that was delivered twice is obeyed once", () => {
+  it("3.10: acts only once on a duplicated handover", () => {
     const node = followerOf1();
     node.receive(1, handover(4));
     const { lastIndex } = node.view;
@@ -159,7 +160,7 @@ describe("3.10 the target", () => {
     expect(node.view).toMatchObject({ role: "leader", lastIndex });
   });
 
-  it("3.10: an ineligible node obeys: it may lead, claims nothing, and makes room once it can", () => {
+  it("3.10: takes over when ineligible, but does not claim the lock and hands over as soon as it can", () => {
     const node = followerOf1();
     node.step({ kind: "setEligible", eligible: false });
     node.receive(1, handover(4));
@@ -167,28 +168,28 @@ describe("3.10 the target", () => {
     expect(sentTo(node.ack(2), 2)).toMatchObject([{ kind: "handover", term: 4 }]);
   });
 
-  it("3.10: a node that has been elected meanwhile does not obey", () => {
+  it("3.10: ignores a handover if it has been elected in the meantime", () => {
     const leader = new Solo().hold();
     expect(leader.receive(1, handover(1, { lastIndex: leader.view.lastIndex })).send).toEqual([]);
     expect(leader.view).toMatchObject({ role: "leader", lastIndex: 2 });
   });
 });
 
-describe("3.10 together", () => {
-  it("3.10: the others follow the target although they have just heard the prior leader", () => {
+describe("3.10 the group", () => {
+  it("3.10: follows the target despite a recent append from the prior leader", () => {
     const node = followerOf1();
     expect(only(node.receive(2, appendRequest(4, { round: 2 })), "appendReply").accepted).toBe(true);
     expect(node.view.leader).toBe(memberAt(2).id);
   });
 
-  it("3.10: an append of the prior leader that comes late displaces nobody (canonical/raft#203)", () => {
+  it("3.10: a delayed append from the prior leader does not depose the target (canonical/raft#203)", () => {
     const node = followerOf1();
     node.receive(1, handover(4));
     expect(node.receive(1, appendRequest(4)).send).toEqual([]);
     expect(node.view.role).toBe("leader");
   });
 
-  it("3.10: so a transfer takes no election, from any leader to any other", () => {
+  it("3.10: transfers between any two voters without an election", () => {
     for (let size = 2; size <= 5; size += 1) {
       for (let step = 1; step < size; step += 1) {
         const cluster = new Cluster({ size });
@@ -204,7 +205,7 @@ describe("3.10 together", () => {
     }
   });
 
-  it("3.10: if the target has crashed, there is an election in time, and a holder within two lease durations", () => {
+  it("3.10: elects a new holder within two lease durations if the target has crashed", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster({ size: 3, seed });
       cluster.run(2_000);

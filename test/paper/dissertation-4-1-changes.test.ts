@@ -1,8 +1,9 @@
 /**
- * Ongaro's dissertation, chapter 4: cluster membership changes, the leader's side. One test per claim.
+ * Ongaro's dissertation, chapter 4: the leader's side of membership changes. Each test checks one statement.
  *
- * What a server does with the configurations in its log is in section-6-membership.test.ts, disruptive servers (4.2.3)
- * are in dissertation-4-2-3-disruption.test.ts. tenure differs in one point: a leader never removes itself (4.2.2).
+ * section-6-membership.test.ts covers how a server uses the configurations in its log, and
+ * dissertation-4-2-3-disruption.test.ts covers disruptive servers. tenure differs in one respect: a leader never
+ * removes itself (4.2.2).
  */
 import { describe, expect, it } from "vitest";
 import type { MemberChange } from "../../src/raft/effect.ts";
@@ -24,21 +25,21 @@ import {
 import { appendReply } from "../support/messages.ts";
 import { eventsOf, positionOf, sent, sentTo, Solo } from "../support/solo.ts";
 
-/** m0, leader of these members, who have all kept up; everything in its log is committed. */
+/** Returns m0 as the leader of these members. All members are up to date, and the whole log is committed. */
 function leaderOf(voters: readonly number[], learners: readonly number[] = []): Solo {
   const node = new Solo({ base: baseOf(configurationOf(voters, learners)) }).hold();
   for (const learner of learners) node.ack(learner);
   return node;
 }
 
-/** The change is made and every voter that there is then acknowledges it. */
+/** Makes the change, and acknowledges it from every voter of the new configuration. */
 function commit(node: Solo, change: MemberChange): void {
   node.change(change);
   node.persisted();
   for (const voter of node.view.configuration.voters.map(positionOf)) if (voter !== node.self) node.ack(voter);
 }
 
-/** All sets of voters that are a majority, each as positions. */
+/** Returns every majority of the voters, as lists of positions. */
 function majoritiesOf({ voters }: Configuration): readonly (readonly number[])[] {
   const positions = voters.map(positionOf);
   const subsets = Array.from({ length: 2 ** positions.length }, (_, bits) =>
@@ -47,25 +48,28 @@ function majoritiesOf({ voters }: Configuration): readonly (readonly number[])[]
   return subsets.filter((set) => set.length >= majoritySize(positions.length));
 }
 
-function alwaysMeet(one: Configuration, other: Configuration): boolean {
+function majoritiesIntersect(one: Configuration, other: Configuration): boolean {
   return majoritiesOf(one).every((a) => majoritiesOf(other).every((b) => a.some((position) => b.includes(position))));
 }
 
 describe("4.1 single-server changes", () => {
-  it("4.1: each change that a leader can make leaves any majority before and any after it a server in common", () => {
+  it("4.1: every allowed change keeps the old and new majorities overlapping", () => {
     const sizes = [1, 2, 3, 4, 5].map((size) => [...Array(size).keys()]);
     for (const voters of sizes) {
       for (const change of [add(9), promote(8), demote(voters.length - 1), remove(voters.length - 1)]) {
         const node = leaderOf(voters, [8]);
         const before = node.view.configuration;
         node.change(change);
-        expect(alwaysMeet(before, node.view.configuration)).toBe(true);
+        expect(majoritiesIntersect(before, node.view.configuration)).toBe(true);
       }
     }
-    expect(alwaysMeet(votersOf(3), configurationOf([0, 2, 3])), "two servers apart they would not").toBe(false);
+    expect(
+      majoritiesIntersect(votersOf(3), configurationOf([0, 2, 3])),
+      "a difference of two servers allows disjoint majorities",
+    ).toBe(false);
   });
 
-  it("4.1: the leader appends the new configuration as an entry and sends it to the servers of the new one", () => {
+  it("4.1: the leader appends the new configuration and replicates it to the servers of that configuration", () => {
     const effects = leaderOf([0, 1, 2]).change(add(3));
     const entry = config(3, 1, configurationOf([0, 1, 2], [3]));
     expect(effects.persist?.entries).toEqual([entry]);
@@ -75,29 +79,29 @@ describe("4.1 single-server changes", () => {
     expect(without.send.map(({ to }) => positionOf(to))).toEqual([1]);
   });
 
-  it("4.1: it takes effect when it is appended, not when it is committed, for the leader as well", () => {
+  it("4.1: a configuration takes effect on the leader when it is appended, not when it is committed", () => {
     const node = leaderOf([0, 1, 2], [3]);
     node.change(promote(3));
     expect(node.view.configuration).toEqual(configurationOf([0, 1, 2, 3]));
     expect(node.core.committedConfiguration).toEqual(configurationOf([0, 1, 2], [3]));
   });
 
-  it("4.1: a majority of the new configuration commits it", () => {
+  it("4.1: a majority of the new configuration commits the change", () => {
     const grown = leaderOf([0, 1, 2], [3]);
     grown.change(promote(3));
     grown.persisted();
     grown.ack(1);
-    expect(grown.view.commitIndex, "two of three, and of four").toBe(2);
+    expect(grown.view.commitIndex, "two votes are a majority of three, but not of four").toBe(2);
     grown.ack(3);
     expect(grown.view.commitIndex).toBe(3);
     const shrunk = leaderOf([0, 1, 2, 3]);
     shrunk.change(remove(3));
     shrunk.persisted();
     shrunk.ack(1);
-    expect(shrunk.view.commitIndex, "two of three, though not of four").toBe(3);
+    expect(shrunk.view.commitIndex, "two votes are a majority of three, but not of four").toBe(3);
   });
 
-  it("4.1: a voter that becomes a learner counts no more from the append on, like one that is removed", () => {
+  it("4.1: a demoted voter stops counting as soon as the change is appended", () => {
     const node = leaderOf([0, 1, 2, 3]);
     node.change(demote(3));
     node.persisted();
@@ -108,7 +112,7 @@ describe("4.1 single-server changes", () => {
     expect(node.core.committedConfiguration).toEqual(configurationOf([0, 1, 2], [3]));
   });
 
-  it("4.1: the next change may begin once this one is committed, and not before", () => {
+  it("4.1: the next change is allowed only once the previous one is committed", () => {
     const node = leaderOf([0, 1, 2], [3, 4]);
     node.change(promote(3));
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(false);
@@ -121,13 +125,13 @@ describe("4.1 single-server changes", () => {
     expect(node.change(promote(4)).persist?.entries).toEqual([config(4, 1, votersOf(5))]);
   });
 
-  it("4.1: a removed server may be shut down once the change is committed: that is when it hears of it", () => {
+  it("4.1: a removed server is notified once the change is committed, and may then shut down", () => {
     const node = leaderOf([0, 1, 2]);
     const appended = node.change(remove(2));
     expect(sentTo(appended, 2)).toEqual([]);
     node.persisted();
-    const [farewell] = sentTo(node.ack(1), 2);
-    expect(farewell).toMatchObject({ kind: "appendRequest", commitIndex: 3 });
+    const [finalAppend] = sentTo(node.ack(1), 2);
+    expect(finalAppend).toMatchObject({ kind: "appendRequest", commitIndex: 3 });
   });
 
   it("4.1, erratum of 2015: no change before an entry of the leader's own term is committed (copycat#23)", () => {
@@ -135,21 +139,21 @@ describe("4.1 single-server changes", () => {
     node.elect();
     expect(node.change(add(3)).persist).toBeNull();
     node.persisted();
-    // Those who lag far behind have accepted a round, but not yet that entry. The lease runs.
+    // The lagging voters have acknowledged a round but not the entry, so the lease is valid.
     for (const voter of [1, 2]) node.ack(voter, { matchIndex: 0 });
     expect(node.change(add(3)).persist).toBeNull();
     node.ackAll();
     expect(node.change(add(3)).persist).not.toBeNull();
   });
 
-  it("4.1 and 3.10: a leader that has handed over makes no change: its successor would not know of it", () => {
+  it("4.1 and 3.10: a leader that has handed over makes no change, since its successor would miss it", () => {
     const node = leaderOf([0, 1, 2]);
     node.resign(1);
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(false);
     expect(node.change(add(3)).persist).toBeNull();
   });
 
-  it("4.1 and 3.10: a change that has begun is committed before the leader hands over", () => {
+  it("4.1 and 3.10: a pending change is committed before the leader hands over", () => {
     const node = leaderOf([0, 1, 2]);
     node.change(add(3));
     expect(sent(node.resign(1), "handover")).toEqual([]);
@@ -157,7 +161,7 @@ describe("4.1 single-server changes", () => {
     expect(sent(node.ack(1), "handover")).toMatchObject([{ lastIndex: node.view.lastIndex }]);
   });
 
-  it("4.1: a change that is not committed can be lost with its leader; the group goes on as it was before", () => {
+  it("4.1: an uncommitted change can be lost with its leader, which restores the previous configuration", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(2_000);
     const old = cluster.leader();
@@ -173,7 +177,7 @@ describe("4.1 single-server changes", () => {
 });
 
 describe("4.2.1 catching up new servers", () => {
-  it("4.2.1: a new server that is far behind, or never answers, keeps no entry from being committed", () => {
+  it("4.2.1: a lagging or unresponsive new server does not block commits", () => {
     const node = leaderOf([0, 1, 2]);
     commit(node, add(3));
     expect(node.view).toMatchObject({ commitIndex: 3, configuration: configurationOf([0, 1, 2], [3]) });
@@ -182,7 +186,7 @@ describe("4.2.1 catching up new servers", () => {
     expect(node.view.held).not.toBeNull();
   });
 
-  it("4.2.1: the leader replicates to it from the first entry on, and knows how far it has come", () => {
+  it("4.2.1: the leader replicates the whole log to a new server and tracks its progress", () => {
     const node = leaderOf([0, 1, 2]);
     node.change(add(3));
     node.receive(3, appendReply(1, { accepted: false, matchIndex: 0 }));
@@ -192,7 +196,7 @@ describe("4.2.1 catching up new servers", () => {
     expect(node.view.peers.find(({ member }) => member.id === memberAt(3).id)).toMatchObject({ matchIndex: 3 });
   });
 
-  it("4.2.1: made a voter once it has caught up, it counts at once with all that it has", () => {
+  it("4.2.1: a promoted server counts toward the quorum immediately", () => {
     const node = leaderOf([0, 1], [2]);
     node.change(promote(2));
     node.persisted();
@@ -203,13 +207,13 @@ describe("4.2.1 catching up new servers", () => {
 });
 
 describe("4.2.2 removing the current leader", () => {
-  it("4.2.2: where tenure differs: a leader appends no configuration without itself", () => {
+  it("4.2.2, unlike the section: a leader never appends a configuration that excludes itself", () => {
     const node = leaderOf([0, 1, 2]);
     expect(node.change(remove(0))).toMatchObject({ persist: null, send: [], events: [] });
     expect(node.view).toMatchObject({ role: "leader", configuration: votersOf(3) });
   });
 
-  it("4.2.2 and 3.10: it transfers its leadership instead, and the next leader removes it", () => {
+  it("4.2.2 and 3.10: the leader transfers leadership instead, and its successor removes it", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(2_000);
     const old = cluster.leader();
@@ -228,14 +232,14 @@ describe("4.2.2 removing the current leader", () => {
 });
 
 describe("4.3 arbitrary changes", () => {
-  it("4.3: joint consensus is not used: any set of servers is reached by single steps, each of them committed", () => {
+  it("4.3: any configuration is reached by committed single-server changes, without joint consensus", () => {
     const node = leaderOf([0, 1, 2]);
     const steps = [add(3), add(4), promote(3), remove(1), promote(4), remove(2)];
     for (const [at, change] of steps.entries()) {
       commit(node, change);
       expect(node.view.commitIndex).toBe(3 + at);
       expect(node.core.committedConfiguration).toEqual(node.view.configuration);
-      expect(node.view.held, "and the lock is held over all of them").not.toBeNull();
+      expect(node.view.held, "the lock is held throughout").not.toBeNull();
     }
     expect(node.view.configuration).toEqual(configurationOf([0, 3, 4]));
     expect(node.entries.filter(({ kind }) => kind === "config")).toHaveLength(steps.length);
@@ -243,7 +247,7 @@ describe("4.3 arbitrary changes", () => {
     expect(eventsOf(node.tick(), "removed")).toEqual([]);
   });
 
-  it("4.3: no entry swaps two servers: from where the first step is in flight, the second goes nowhere", () => {
+  it("4.3: two servers cannot be swapped, because the second change is rejected while the first is pending", () => {
     const node = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3]), 2, 1), entries: logOf() }).hold();
     node.change(remove(1));
     node.persisted();

@@ -1,9 +1,9 @@
 /**
- * Ongaro's dissertation, section 6.4.1: using clocks to reduce messaging for read-only queries, that is, the leader's
- * lease. One test per claim, as init, act, check.
+ * Ongaro's dissertation, section 6.4.1: using clocks to reduce messaging for read-only queries, which is the leader
+ * lease. Each test checks one statement.
  *
- * The section's lease rests on followers that refuse to vote. tenure's does not: voters report their promises and the
- * winner waits them out (L5). Each test says which of the two it shows.
+ * The dissertation's lease depends on followers refusing to vote. In tenure, voters report their promises and the
+ * winner waits for them to expire (L5). The titles mark the tests that show this difference.
  */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
@@ -13,7 +13,7 @@ import { eventsOf, only, Solo } from "../support/solo.ts";
 import { D, H, TIMING, U } from "../support/timing.ts";
 
 describe("6.4.1 the leader's lease", () => {
-  it("6.4.1: it begins when the round of heartbeats was sent, not when it was acknowledged", () => {
+  it("6.4.1: starts when the heartbeat round was sent, not when it was acknowledged", () => {
     const node = new Solo();
     node.elect();
     const sentAt = node.nowMs;
@@ -21,11 +21,11 @@ describe("6.4.1 the leader's lease", () => {
     node.after(H / 4).ack(1);
     node.persisted();
     node.after(H / 8).ack(1);
-    // The claim opened a round of its own, which is the newest that a majority has acknowledged.
+    // Acquiring the lock opened another round, which is the newest one that a majority has acknowledged.
     expect(node.view.held?.end).toBeCloseTo(sentAt + H * 0.75 + U, 9);
   });
 
-  it("6.4.1: it needs acknowledgements of a majority", () => {
+  it("6.4.1: requires acknowledgements from a majority", () => {
     const node = new Solo({ voters: 5 });
     node.elect();
     node.ack(1);
@@ -34,7 +34,7 @@ describe("6.4.1 the leader's lease", () => {
     expect(node.view.leaseRuns).toBe(true);
   });
 
-  it("6.4.1: it lasts for the election timeout divided by the bound on clock drift", () => {
+  it("6.4.1: lasts for the election timeout, reduced by the clock drift bound", () => {
     for (const clockDrift of [0.01, 0.1, 0.3, 0.49]) {
       const node = new Solo({ timing: { clockDrift } });
       node.elect();
@@ -46,7 +46,7 @@ describe("6.4.1 the leader's lease", () => {
     }
   });
 
-  it("6.4.1: each further round that a majority acknowledges extends it, so that it need not end", () => {
+  it("6.4.1: is extended by each round that a majority acknowledges", () => {
     const node = new Solo().hold();
     const first = Number(node.view.held?.end);
     for (let round = 1; round <= 30; round += 1) {
@@ -57,12 +57,12 @@ describe("6.4.1 the leader's lease", () => {
     expect(Number(node.view.held?.end)).toBeCloseTo(first + 30 * H, 6);
   });
 
-  it("6.4.1: within it the leader answers without a further message", () => {
+  it("6.4.1: lets the leader hold the lock without further messages", () => {
     const node = new Solo().hold();
     expect(node.after(U - 0.001).view.held).not.toBeNull();
   });
 
-  it("6.4.1: without acknowledgements it runs out, and the leader does not answer any more", () => {
+  it("6.4.1: expires without acknowledgements, and the leader stops holding the lock", () => {
     const node = new Solo().hold();
     for (let round = 0; round < 8; round += 1) {
       node.wake();
@@ -72,13 +72,13 @@ describe("6.4.1 the leader's lease", () => {
     expect(node.view.held).toBeNull();
   });
 
-  it("6.4.1: a leader whose clock stood still (a suspended machine) trusts the faster one", () => {
+  it("6.4.1: is measured on the faster clock when the machine was suspended", () => {
     const node = new Solo().hold();
     node.suspendedMs = U;
     expect(node.view.held).toBeNull();
   });
 
-  it("6.4.1, unlike the section: a voter gives its vote within the promise, and says what is left of it", () => {
+  it("6.4.1, unlike the section: a voter grants its vote during a promise and reports the remaining time", () => {
     const node = new Solo({ hardState: hardStateOf(4, null, D) });
     node.receive(1, appendRequest(4));
     node.after(300);
@@ -86,7 +86,7 @@ describe("6.4.1 the leader's lease", () => {
     expect(reply).toMatchObject({ granted: true, remainingMs: D - 300 });
   });
 
-  it("6.4.1, unlike the section: the winner waits out the longest promise of those that elected it", () => {
+  it("6.4.1, unlike the section: the winner waits for the longest promise among its voters", () => {
     const node = new Solo();
     const effects = node.elect(640);
     expect(eventsOf(effects, "waiting")).toEqual([{ kind: "waiting", term: 1, waitMs: 640 }]);
@@ -100,7 +100,7 @@ describe("6.4.1 the leader's lease", () => {
     expect(node.nowMs).toBe(holdsFrom);
   });
 
-  it("6.4.1: so a new leader does not answer while the old one may: the two never overlap", () => {
+  it("6.4.1: the leases of the old and the new leader never overlap", () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const cluster = new Cluster({ size: 3, seed });
       cluster.run(1_500);
@@ -116,7 +116,7 @@ describe("6.4.1 the leader's lease", () => {
     }
   });
 
-  it("6.4.1: the holder of a term that ended keeps nothing of its lease in a later term of its own", () => {
+  it("6.4.1: does not carry over to a later term of the same leader", () => {
     const node = new Solo().hold();
     const { round } = node.asked(1);
     node.receive(2, appendReply(9, { accepted: false }));
@@ -125,7 +125,7 @@ describe("6.4.1 the leader's lease", () => {
     expect(node.view).toMatchObject({ role: "leader", leaseRuns: false, held: null });
   });
 
-  it("L2: a voter writes down the longest promise before it acknowledges it, and never a shorter one", () => {
+  it("L2: a voter persists the longest promise before acknowledging it, and does not persist a shorter one", () => {
     const node = new Solo({ hardState: hardStateOf(4, null, 0), entries: logOf() });
     const longer = node.receive(1, appendRequest(4, { leaseDurationMs: 5_000 }));
     expect(longer.persist?.hardState).toMatchObject({ largestPromiseMs: 5_000 });

@@ -1,6 +1,6 @@
 /**
- * Ongaro's dissertation, section 9.6: preventing disruptions when a server rejoins the cluster (PreVote). One test per
- * claim, as init, act, check.
+ * Ongaro's dissertation, section 9.6: preventing disruptions when a server rejoins the cluster (PreVote). Each test
+ * checks one statement.
  */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
@@ -10,7 +10,7 @@ import { eventsOf, only, sent, Solo } from "../support/solo.ts";
 import { H, U, WINDOW } from "../support/timing.ts";
 
 describe("9.6 the candidate", () => {
-  it("9.6: asks for PreVotes of the term it would campaign in, and changes neither term nor vote for it", () => {
+  it("9.6: requests PreVotes for the next term without changing its term or vote", () => {
     const node = new Solo({ hardState: hardStateOf(4, 2), entries: logOf(1, 3) });
     const effects = node.wake();
     expect(effects.persist).toBeNull();
@@ -20,7 +20,7 @@ describe("9.6 the candidate", () => {
     expect(node.view).toMatchObject({ role: "preCandidate", term: 4 });
   });
 
-  it("9.6: increments its term only once it has learned from a majority that they would vote for it", () => {
+  it("9.6: increments its term only after a majority has granted the PreVote", () => {
     const node = new Solo({ voters: 5, hardState: hardStateOf(4) });
     node.wake();
     node.receive(1, preVoteReply(5, true));
@@ -30,7 +30,7 @@ describe("9.6 the candidate", () => {
     expect(node.view).toMatchObject({ role: "candidate", term: 5 });
   });
 
-  it("9.6: refused by a majority it spends no term, and tries again later, at another instant", () => {
+  it("9.6: keeps its term and retries later if a majority rejects the PreVote", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.wake();
     node.receive(1, preVoteReply(4, false));
@@ -43,26 +43,26 @@ describe("9.6 the candidate", () => {
     expect(node.view.role).toBe("preCandidate");
   });
 
-  it("9.6: refused again and again it asks at leisure: the leader that the others hear is not flooded", () => {
+  it("9.6: backs off after repeated rejections, so that it does not flood a healthy group", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     const waits = Array.from({ length: 8 }, () => {
       node.wake();
-      const asked = node.nowMs;
+      const startedAt = node.nowMs;
       for (const from of [1, 2]) node.receive(from, preVoteReply(4, false));
-      return node.core.wakeAt(nowOf(asked)) - asked;
+      return node.core.wakeAt(nowOf(startedAt)) - startedAt;
     });
     for (const waitMs of waits.slice(0, 3)) expect(waitMs).toBeLessThanOrEqual(WINDOW);
     for (const waitMs of waits.slice(3)) expect(waitMs).toBeGreaterThanOrEqual(H);
   });
 
-  it("9.6: cut off for long it does not run up its term", () => {
+  it("9.6: does not increase its term during a long partition", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
-    for (let tries = 0; tries < 100; tries += 1) node.wake();
+    for (let attempt = 0; attempt < 100; attempt += 1) node.wake();
     expect(node.view.term).toBe(4);
     expect(node.hardState.term).toBe(4);
   });
 
-  it("9.6: PreVotes that were given for another term do not count", () => {
+  it("9.6: ignores PreVotes granted for another term", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.wake();
     for (const from of [1, 2]) node.receive(from, preVoteReply(4, true));
@@ -70,7 +70,7 @@ describe("9.6 the candidate", () => {
     expect(node.view).toMatchObject({ role: "preCandidate", term: 4 });
   });
 
-  it("9.6: a leader that shows itself ends the attempt", () => {
+  it("9.6: abandons the PreVote when it receives an append from a leader", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.wake();
     node.receive(1, appendRequest(4));
@@ -78,7 +78,7 @@ describe("9.6 the candidate", () => {
     expect(node.view).toMatchObject({ role: "follower", term: 4 });
   });
 
-  it("9.6: PreVotes that come after it gave its own vote away do not count", () => {
+  it("9.6: ignores PreVotes that arrive after it has voted for another candidate", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.wake();
     node.receive(2, voteRequest(4));
@@ -87,28 +87,31 @@ describe("9.6 the candidate", () => {
   });
 });
 
-describe("9.6 the others", () => {
+describe("9.6 the voter", () => {
   it.each([
-    ["a log as good as its own", 5, 2, 3, true],
+    ["an equal log", 5, 2, 3, true],
     ["a longer log", 5, 3, 3, true],
     ["a shorter log", 5, 1, 3, false],
     ["an older last term", 5, 9, 2, false],
-    ["its own term", 4, 2, 3, false],
+    ["the voter's current term", 4, 2, 3, false],
     ["an older term", 3, 2, 3, false],
-  ])("9.6: with %s (term %d, last %d of term %d) granted: %s", (_, atTerm, lastIndex, lastTerm, granted) => {
-    const node = new Solo({ hardState: hardStateOf(4), entries: logOf(1, 3) });
-    const reply = only(node.receive(1, preVoteRequest(atTerm, lastIndex, lastTerm)), "preVoteReply");
-    expect(reply).toEqual(preVoteReply(granted ? atTerm : 4, granted));
-  });
+  ])(
+    "9.6: for a request with %s (term %d, last index %d of term %d), grants: %s",
+    (_, atTerm, lastIndex, lastTerm, granted) => {
+      const node = new Solo({ hardState: hardStateOf(4), entries: logOf(1, 3) });
+      const reply = only(node.receive(1, preVoteRequest(atTerm, lastIndex, lastTerm)), "preVoteReply");
+      expect(reply).toEqual(preVoteReply(granted ? atTerm : 4, granted));
+    },
+  );
 
-  it("9.6: would vote only if they have not heard from a leader for the minimum election timeout", () => {
+  it("9.6: grants only after the minimum election timeout has passed without a leader", () => {
     const node = new Solo({ hardState: hardStateOf(4, null, 1) });
     node.receive(1, appendRequest(4));
     expect(only(node.at(U - 1).receive(2, preVoteRequest(5)), "preVoteReply").granted).toBe(false);
     expect(only(node.at(U).receive(2, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
   });
 
-  it("9.6: a restarted server does not remember whether it heard one: it takes it that it did, for as long", () => {
+  it("9.6: assumes after a restart that it has just had contact with a leader", () => {
     const node = new Solo({ hardState: hardStateOf(4, null, 1), bootedAtMs: 5_000 });
     expect(only(node.at(5_000 + U - 1).receive(2, preVoteRequest(5)), "preVoteReply").granted).toBe(false);
     expect(only(node.at(5_000 + U).receive(2, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
@@ -116,7 +119,7 @@ describe("9.6 the others", () => {
     expect(only(newcomer.receive(2, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
   });
 
-  it("9.6: answering costs them nothing: not the term, not the vote, not the timeout, not a write", () => {
+  it("9.6: responds without changing its term, vote or election timer, and without a disk write", () => {
     const node = new Solo({ hardState: hardStateOf(4, 2) });
     const wakeAt = node.core.wakeAt(nowOf(0));
     const effects = node.receive(1, preVoteRequest(9));
@@ -126,29 +129,29 @@ describe("9.6 the others", () => {
     expect(node.core.wakeAt(nowOf(0))).toBe(wakeAt);
   });
 
-  it("9.6: may grant it to several at once: it is no vote", () => {
+  it("9.6: may grant PreVotes to several candidates", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     for (const from of [1, 2, 1]) {
       expect(only(node.receive(from, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
     }
   });
 
-  it("9.6: a refusal names the newer term, so that who fell behind learns it without disturbing anyone", () => {
+  it("9.6: includes its newer term in a rejection, so that a stale candidate catches up without disruption", () => {
     const node = new Solo({ hardState: hardStateOf(9, null, 1) });
-    const refusal = only(node.receive(1, preVoteRequest(5, 9, 9)), "preVoteReply");
-    expect(refusal).toEqual(preVoteReply(9, false));
+    const rejection = only(node.receive(1, preVoteRequest(5, 9, 9)), "preVoteReply");
+    expect(rejection).toEqual(preVoteReply(9, false));
     const behind = new Solo({ hardState: hardStateOf(4) });
     behind.wake();
-    behind.receive(1, refusal);
+    behind.receive(1, rejection);
     expect(behind.view).toMatchObject({ role: "follower", term: 9 });
   });
 });
 
-describe("9.6 together", () => {
-  it("9.6: a server that rejoins with a long but useless log cannot depose a leader", () => {
+describe("9.6 the group", () => {
+  it("9.6: keeps its leader when a server with a long but outdated log rejoins", () => {
     const behind = { hardState: hardStateOf(3, 2, 1), entries: logOf(1) };
-    const useless = { hardState: hardStateOf(3, 2, 1), entries: logOf(1, 3, 3, 3, 3, 3, 3, 3) };
-    const cluster = new Cluster({ size: 3, stored: [behind, behind, useless] });
+    const outdated = { hardState: hardStateOf(3, 2, 1), entries: logOf(1, 3, 3, 3, 3, 3, 3, 3) };
+    const cluster = new Cluster({ size: 3, stored: [behind, behind, outdated] });
     cluster.isolate(2);
     cluster.run(2_000);
     const [leader = -1] = cluster.holders();
@@ -162,7 +165,7 @@ describe("9.6 together", () => {
     expect(cluster.disk(2).entries).toEqual(cluster.disk(leader).entries);
   });
 
-  it("9.6: after a crash of the leader an election still takes place, in one further term", () => {
+  it("9.6: elects a new leader in the next term after the leader crashes", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster({ size: 5, seed });
       cluster.run(2_000);

@@ -1,8 +1,8 @@
 /**
- * Raft paper (extended version, 2014), section 5.2: leader election. One test per claim, as init, act, check.
+ * Raft paper (extended version, 2014), section 5.2: leader election. Each test checks one statement.
  *
- * Where tenure adds something of its own (PreVote before a campaign, a wait after it), the claim is checked on the
- * campaign proper; the additions have their own files.
+ * tenure adds a PreVote before the election and a wait after it. Those have their own test files; this one covers the
+ * election itself.
  */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
@@ -12,12 +12,12 @@ import { eventsOf, only, positionOf, sent, Solo } from "../support/solo.ts";
 import { D, H, U, WINDOW } from "../support/timing.ts";
 
 describe("5.2 followers", () => {
-  it("5.2: servers start as followers, also in the term that they led before", () => {
+  it("5.2: a server starts as a follower, even if it was the leader of its current term", () => {
     expect(new Solo().view.role).toBe("follower");
     expect(new Solo({ hardState: hardStateOf(4, 0) }).view).toMatchObject({ role: "follower", leader: null });
   });
 
-  it("5.2: a server stays a follower as long as it hears from a leader", () => {
+  it("5.2: a server remains a follower while it receives appends from a leader", () => {
     const node = new Solo();
     for (let at = 0; at < 20 * U; at += U - 1) {
       node.at(at).receive(1, appendRequest(1, { round: at + 1 }));
@@ -27,7 +27,7 @@ describe("5.2 followers", () => {
     }
   });
 
-  it("5.2: a follower that hears nothing over the election timeout begins an election", () => {
+  it("5.2: a follower starts an election after an election timeout without appends", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1));
     const effects = node.wake();
@@ -36,7 +36,7 @@ describe("5.2 followers", () => {
     expect(sent(effects, "preVoteRequest")).toHaveLength(2);
   });
 
-  it("5.2: a follower answers requests only and sends nothing by itself before its timeout", () => {
+  it("5.2: a follower sends no unsolicited messages before its timeout", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1));
     expect(node.at(U - 1).tick().send).toEqual([]);
@@ -44,7 +44,7 @@ describe("5.2 followers", () => {
 });
 
 describe("5.2 candidates", () => {
-  it("5.2: to begin an election a server increments its term, votes for itself, and asks all others", () => {
+  it("5.2: a candidate increments its term, votes for itself, and requests votes from all other servers", () => {
     const node = new Solo({ voters: 5, hardState: hardStateOf(3), entries: logOf(1, 1, 3) });
     const effects = node.campaign();
     expect(node.view).toMatchObject({ role: "candidate", term: 4, leader: null });
@@ -63,7 +63,7 @@ describe("5.2 candidates", () => {
     [5, 2],
     [6, 3],
     [7, 3],
-  ])("5.2: of %d servers a candidate needs the votes of a majority: its own and %d more", (voters, needed) => {
+  ])("5.2: among %d servers, a candidate needs its own vote and %d more", (voters, needed) => {
     const node = new Solo({ voters });
     node.campaign();
     for (let from = 1; from <= needed; from += 1) {
@@ -73,7 +73,7 @@ describe("5.2 candidates", () => {
     expect(node.view.role).toBe("leader");
   });
 
-  it("5.2: the same vote counts once, however often it arrives", () => {
+  it("5.2: a duplicated vote counts once", () => {
     const node = new Solo({ voters: 5 });
     node.campaign();
     for (let times = 0; times < 4; times += 1) node.receive(1, voteReply(1, true));
@@ -95,7 +95,7 @@ describe("5.2 candidates", () => {
     expect(only(effects, "voteReply").granted).toBe(true);
   });
 
-  it("5.2: so is a vote in a term that was known already", () => {
+  it("5.2: a vote is also persisted when the term does not change", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     const effects = node.receive(2, voteRequest(4));
     expect(only(effects, "voteReply").granted).toBe(true);
@@ -103,14 +103,14 @@ describe("5.2 candidates", () => {
     expect(node.receive(2, voteRequest(4)).persist).toBeNull();
   });
 
-  it("5.2: a candidate votes for itself and for no other in its term", () => {
+  it("5.2: a candidate does not vote for another candidate in its term", () => {
     const node = new Solo();
     node.campaign();
     expect(only(node.receive(1, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
     expect(node.view.role).toBe("candidate");
   });
 
-  it("5.2: a winner sends heartbeats to all others at once, to establish its authority", () => {
+  it("5.2: a winner immediately sends heartbeats to all other servers", () => {
     const node = new Solo({ voters: 5 });
     const effects = node.elect();
     expect(effects.send.map(({ to, message }) => [positionOf(to), message.kind, message.term])).toEqual(
@@ -118,7 +118,7 @@ describe("5.2 candidates", () => {
     );
   });
 
-  it("5.2: a leader goes on sending heartbeats, to prevent new elections", () => {
+  it("5.2: a leader sends periodic heartbeats to prevent new elections", () => {
     const node = new Solo();
     node.elect();
     const elected = node.nowMs;
@@ -130,35 +130,35 @@ describe("5.2 candidates", () => {
     }
   });
 
-  it.each([5, 6])("5.2: a candidate of term 5 that hears the leader of term %d returns to follower", (leaderTerm) => {
+  it.each([5, 6])("5.2: a candidate in term 5 becomes a follower on an append of term %d", (leaderTerm) => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.campaign();
     node.receive(1, appendRequest(leaderTerm));
     expect(node.view).toMatchObject({ role: "follower", term: leaderTerm, leader: node.configuration.voters[1]?.id });
   });
 
-  it("5.2: a candidate rejects the append of a smaller term and goes on as candidate", () => {
+  it("5.2: a candidate rejects an append from a lower term and remains a candidate", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.campaign();
     expect(only(node.receive(1, appendRequest(4)), "appendReply")).toMatchObject({ accepted: false, term: 5 });
     expect(node.view).toMatchObject({ role: "candidate", term: 5 });
   });
 
-  it("5.2: a candidate that neither wins nor loses times out and begins another election, one term higher", () => {
+  it("5.2: a candidate that neither wins nor loses times out and starts an election in the next term", () => {
     const node = new Solo({ voters: 4 });
     node.campaign();
     node.receive(1, voteReply(1, true));
     node.receive(2, voteReply(1, false));
     const started = node.nowMs;
     expect(eventsOf(node.wake(), "electionEnded")).toEqual([{ kind: "electionEnded", outcome: "lost", term: 1 }]);
-    // Long enough for a campaign on a slow disk, and random, so that the split does not repeat itself.
+    // Long enough for an election on a slow disk, and randomized so that the split vote does not repeat.
     expect(node.nowMs - started).toBeGreaterThanOrEqual(D / 2);
     expect(node.nowMs - started).toBeLessThanOrEqual(D / 2 + WINDOW);
     node.campaign();
     expect(node.view).toMatchObject({ role: "candidate", term: 2 });
   });
 
-  it("5.2: votes that a split left over count for their own term only", () => {
+  it("5.2: votes from a split election do not count in the next term", () => {
     const node = new Solo({ voters: 4 });
     node.campaign();
     node.receive(1, voteReply(1, true));
@@ -176,18 +176,18 @@ describe("5.2 randomized timeouts", () => {
     return node.core.wakeAt(nowOf(0));
   });
 
-  it("5.2: election timeouts are chosen at random from a fixed interval, U to D after the last append", () => {
+  it("5.2: are chosen from a fixed interval, between U and D after the last append", () => {
     expect(Math.min(...draws)).toBeGreaterThanOrEqual(U);
     expect(Math.max(...draws)).toBeLessThan(U + WINDOW);
   });
 
-  it("5.2: they spread over the whole of it, so that in most cases one server times out alone", () => {
+  it("5.2: cover the whole interval, so that usually a single server times out first", () => {
     const eighths = new Set(draws.map((at) => Math.floor(((at - U) / WINDOW) * 8)));
     expect(eighths).toEqual(new Set([0, 1, 2, 3, 4, 5, 6, 7]));
     expect(new Set(draws).size).toBeGreaterThan(390);
   });
 
-  it("5.2: a candidate draws a new timeout at the start of an election", () => {
+  it("5.2: are chosen again at the start of each election", () => {
     const node = new Solo();
     const waits = Array.from({ length: 30 }, () => {
       const before = node.nowMs;
@@ -198,7 +198,7 @@ describe("5.2 randomized timeouts", () => {
     for (const waitMs of waits) expect(waitMs).toBeGreaterThanOrEqual(H);
   });
 
-  it("5.2: so that split votes are resolved: groups of every size elect within a few tries, from any seed", () => {
+  it("5.2: resolve split votes within a few terms, for every group size and seed", () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const cluster = new Cluster({ size: 2 + (seed % 4), seed });
       cluster.run(2_000);
@@ -225,7 +225,7 @@ describe("5.2 election safety (figure 3)", () => {
     }
   });
 
-  it("figure 3: a leader that hears an append of its own term is an impossible state, and ends", () => {
+  it("figure 3: a leader fails an assertion on an append from another leader of its term", () => {
     const node = new Solo();
     node.elect();
     expect(() => node.receive(1, appendRequest(1))).toThrow("one leader at a time");

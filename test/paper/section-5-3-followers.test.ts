@@ -1,6 +1,6 @@
 /**
- * Raft paper (extended version, 2014), section 5.3: log replication, the follower's side, with figures 6 and 7; and
- * 5.5, crashes and repeated requests. One test per claim, as init, act, check.
+ * Raft paper (extended version, 2014): the follower's side of log replication (section 5.3, figures 6 and 7), and
+ * crashes and repeated requests (section 5.5). Each test checks one statement.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -19,33 +19,33 @@ function replyTo(effects: Effects) {
 }
 
 describe("5.3 the consistency check", () => {
-  it("5.3: a follower refuses entries if its log has no entry at prevIndex", () => {
+  it("5.3: a follower rejects entries if its log has no entry at prevIndex", () => {
     const node = followerWith([1, 1], 4);
     const effects = node.receive(1, appendRequest(4, { prevIndex: 3, prevTerm: 1, entries: [noop(4, 4)] }));
     expect(replyTo(effects)).toMatchObject({ accepted: false, matchIndex: 2 });
     expect(effects.persist).toBeNull();
   });
 
-  it("5.3: a follower refuses entries if its entry at prevIndex has another term", () => {
+  it("5.3: a follower rejects entries if its entry at prevIndex has a different term", () => {
     const node = followerWith([1, 1, 2], 4);
     const effects = node.receive(1, appendRequest(4, { prevIndex: 3, prevTerm: 3, entries: [noop(4, 4)] }));
     expect(replyTo(effects)).toMatchObject({ accepted: false });
     expect(node.view.lastIndex).toBe(3);
   });
 
-  it("5.3: a refusal may name the first index of the conflicting term, so that a whole term is skipped at once", () => {
+  it("5.3: a rejection points to the start of the conflicting term, so that the leader skips the whole term", () => {
     const node = followerWith([1, 1, 2, 2, 2], 4);
     const effects = node.receive(1, appendRequest(4, { prevIndex: 5, prevTerm: 3 }));
     expect(replyTo(effects).matchIndex).toBe(2);
   });
 
-  it("5.3: the empty beginning of a log satisfies the check", () => {
+  it("5.3: an append at the start of the log always passes", () => {
     const node = followerWith([], 4);
     const effects = node.receive(1, appendRequest(4, { entries: [noop(1, 4)] }));
     expect(replyTo(effects)).toMatchObject({ accepted: true, matchIndex: 1 });
   });
 
-  it("5.3: an accepted append, a heartbeat too, tells that the logs are the same up to the entries it carried", () => {
+  it("5.3: an accepted append or heartbeat confirms that the logs match up to its last entry", () => {
     const node = followerWith([1, 1, 2], 4);
     expect(replyTo(node.receive(1, appendRequest(4, { prevIndex: 2, prevTerm: 1 }))).matchIndex).toBe(2);
     const more = appendRequest(4, { prevIndex: 3, prevTerm: 2, entries: [noop(4, 4), noop(5, 4)] });
@@ -54,14 +54,14 @@ describe("5.3 the consistency check", () => {
 });
 
 describe("5.3 conflicts", () => {
-  it("5.3: an entry that conflicts is deleted, with all that follow, and replaced by the leader's", () => {
+  it("5.3: a conflicting entry and all that follow it are replaced by the leader's entries", () => {
     const node = followerWith([1, 2, 2, 3], 4);
     const { persist } = node.receive(1, appendRequest(4, { prevIndex: 1, prevTerm: 1, entries: [noop(2, 4)] }));
     expect(persist).toMatchObject({ truncateAfter: 1, entries: [noop(2, 4)] });
     expect(termsOf(node.entries)).toEqual([1, 4]);
   });
 
-  it("5.3: entries that match already are neither deleted nor written again", () => {
+  it("5.3: matching entries are neither deleted nor rewritten", () => {
     const node = followerWith([1, 1, 2], 4);
     const stale = appendRequest(4, { prevIndex: 0, entries: logOf(1, 1) });
     const effects = node.receive(1, stale);
@@ -71,14 +71,14 @@ describe("5.3 conflicts", () => {
     expect(node.view.lastIndex).toBe(3);
   });
 
-  it("5.3: of entries that overlap, only the unknown ones are appended", () => {
+  it("5.3: only the new entries of an overlapping append are appended", () => {
     const node = followerWith([1, 1], 4);
     const { persist } = node.receive(1, appendRequest(4, { prevIndex: 0, entries: logOf(1, 1, 3, 4) }));
     expect(persist?.truncateAfter).toBeUndefined();
     expect(persist?.entries).toEqual(logOf(1, 1, 3, 4).slice(2));
   });
 
-  it("5.3: matching entries before the conflict stay", () => {
+  it("5.3: matching entries before the conflict are kept", () => {
     const node = followerWith([1, 1, 2, 2], 4);
     const entries = logOf(1, 1, 3, 4).slice(1);
     const { persist } = node.receive(1, appendRequest(4, { prevIndex: 1, prevTerm: 1, entries }));
@@ -86,7 +86,7 @@ describe("5.3 conflicts", () => {
     expect(termsOf(node.entries)).toEqual([1, 1, 3, 4]);
   });
 
-  it("5.3: entries are durable before the acceptance is sent", () => {
+  it("5.3: entries are durable before they are acknowledged", () => {
     const node = followerWith([], 4);
     const effects = node.receive(1, appendRequest(4, { entries: [noop(1, 4)] }));
     expect(effects.persist?.entries).toEqual([noop(1, 4)]);
@@ -94,8 +94,8 @@ describe("5.3 conflicts", () => {
   });
 });
 
-describe("5.3 commitment, as followers learn it", () => {
-  it("5.3: a follower applies, in log order, what its leader says is committed", () => {
+describe("5.3 commitment on followers", () => {
+  it("5.3: a follower applies entries in log order up to the leader's commit index", () => {
     const node = followerWith([], 4);
     node.receive(1, appendRequest(4, { entries: logOf(1, 1, 4) }));
     expect(node.view.commitIndex).toBe(0);
@@ -103,19 +103,19 @@ describe("5.3 commitment, as followers learn it", () => {
     expect(apply.map(({ index }) => index)).toEqual([1, 2]);
   });
 
-  it("figure 2, AppendEntries 5: never beyond the last entry that this append checked", () => {
+  it("figure 2, AppendEntries 5: the commit index never passes the last entry that the append verified", () => {
     const node = followerWith([1, 1, 2, 2], 4);
     node.receive(1, appendRequest(4, { prevIndex: 2, prevTerm: 1, commitIndex: 9 }));
     expect(node.view.commitIndex).toBe(2);
   });
 
-  it("5.3: a refused append commits nothing", () => {
+  it("5.3: a rejected append commits nothing", () => {
     const node = followerWith([1, 1, 2, 2], 4);
     node.receive(1, appendRequest(4, { prevIndex: 4, prevTerm: 3, commitIndex: 4 }));
     expect(node.view.commitIndex).toBe(0);
   });
 
-  it("5.3: a smaller commit index of an overtaken append takes nothing back", () => {
+  it("5.3: a reordered append does not lower the commit index", () => {
     const node = followerWith([1, 1, 2], 4);
     node.receive(1, appendRequest(4, { prevIndex: 3, prevTerm: 2, commitIndex: 3 }));
     const { apply } = node.receive(1, appendRequest(4, { prevIndex: 2, prevTerm: 1, commitIndex: 1 }));
@@ -124,7 +124,7 @@ describe("5.3 commitment, as followers learn it", () => {
   });
 });
 
-/** Figure 7: the leader of term 8 over [1 1 1 4 4 5 5 6 6 6], and six followers that may have come to be. */
+/** Figure 7: the log of the leader of term 8, and six possible follower logs. */
 const FIGURE_7_LEADER = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 const FIGURE_7 = {
   a: [1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -136,13 +136,13 @@ const FIGURE_7 = {
 } as const;
 
 describe("figure 7", () => {
-  it.each(Object.entries(FIGURE_7))("5.3, figure 7 (%s): the leader makes the follower's log its own", (_, terms) => {
+  it.each(Object.entries(FIGURE_7))("5.3, figure 7 (%s): the follower's log converges to the leader's", (_, terms) => {
     const stored = [FIGURE_7_LEADER, terms, FIGURE_7_LEADER].map((log) => ({
       hardState: hardStateOf(7, null, 1),
       entries: logOf(...log),
     }));
     const cluster = new Cluster({ size: 3, stored });
-    // m2 has the leader's log and gives the vote; the follower of the figure gets its appends.
+    // m2 has the leader's log and provides the vote. m1 is the follower from the figure.
     cluster.cut(1, 2);
     cluster.cut(1, 0);
     cluster.runUntil(1_500);
@@ -150,33 +150,33 @@ describe("figure 7", () => {
     cluster.run(3_000);
     const leader = cluster.leader();
     expect(leader).not.toBe(1);
-    const wanted = termsOf(cluster.disk(leader).entries);
-    expect(wanted.slice(0, 10)).toEqual(FIGURE_7_LEADER);
-    expect(termsOf(cluster.disk(1).entries)).toEqual(wanted);
-    expect(cluster.core(1).view(cluster.now).commitIndex).toBe(wanted.length);
+    const expected = termsOf(cluster.disk(leader).entries);
+    expect(expected.slice(0, 10)).toEqual(FIGURE_7_LEADER);
+    expect(termsOf(cluster.disk(1).entries)).toEqual(expected);
+    expect(cluster.core(1).view(cluster.now).commitIndex).toBe(expected.length);
   });
 });
 
-describe("5.3 back-up", () => {
-  it("5.3: a leader finds the point where two logs agree in at most one refusal per term of the follower's log", () => {
+describe("5.3 backtracking", () => {
+  it("5.3: a leader finds the last matching entry with at most one rejection per term in the follower's log", () => {
     const terms = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 12 });
-    const rising = terms.map((all) => all.toSorted((a, b) => a - b));
+    const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
     fc.assert(
-      fc.property(rising, rising, (ours, theirs) => {
-        // Two logs that may be: entries of the same index and term are alike, and so is all before them.
+      fc.property(sortedTerms, sortedTerms, (ours, theirs) => {
+        // Make the logs satisfy log matching: entries with equal index and term have equal prefixes.
         const shared = ours.findIndex((entryTerm, at) => entryTerm !== theirs[at]);
         const from = shared === -1 ? ours.length : shared;
         const conflicting = theirs.map((entryTerm, at) => (at < from ? entryTerm : entryTerm + 6));
         const leader = raftNode({ hardState: hardStateOf(20), entries: logOf(...ours) });
         const follower = raftNode({ self: 1, hardState: hardStateOf(20), entries: logOf(...conflicting) });
         leader.elect();
-        let refusals = 0;
+        let rejections = 0;
         for (;;) {
           const reply = replyTo(follower.receive(0, leader.asked(1)));
           leader.receive(1, reply);
           if (reply.accepted) break;
-          refusals += 1;
-          expect(refusals).toBeLessThanOrEqual(new Set(conflicting).size + 1);
+          rejections += 1;
+          expect(rejections).toBeLessThanOrEqual(new Set(conflicting).size + 1);
         }
         expect(follower.entries).toEqual(leader.entries.slice(0, follower.entries.length));
         expect(follower.view.lastIndex).toBe(ours.length + 1);
@@ -187,7 +187,7 @@ describe("5.3 back-up", () => {
 });
 
 describe("5.3 log matching (figure 3)", () => {
-  it("figure 3: two entries of the same index and term are the same, and so is all before them", () => {
+  it("figure 3: logs that share an entry's index and term are identical up to that entry", () => {
     let conflicts = 0;
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster({ size: 5, seed });
@@ -195,8 +195,8 @@ describe("5.3 log matching (figure 3)", () => {
       for (let turn = 0; turn < 4; turn += 1) {
         const old = cluster.leader();
         cluster.isolate(old);
-        // The old leader writes what nobody else gets, while the others elect and write too.
-        cluster.step(old, { kind: "resign", to: "nobody", stopped: true });
+        // The old leader appends entries that no other server receives, while the others elect a leader and append too.
+        cluster.step(old, { kind: "resign", to: "unknown", stopped: true });
         cluster.run(1_400);
         conflicts += checkLogMatching(cluster);
         cluster.heal();
@@ -208,7 +208,7 @@ describe("5.3 log matching (figure 3)", () => {
   });
 });
 
-/** Compares all logs, pair by pair; returns how many positions differ in their terms. */
+/** Checks log matching for every pair of logs, and returns the number of positions whose terms differ. */
 function checkLogMatching(cluster: Cluster): number {
   const logs = cluster.members.map((_, position) => cluster.disk(position).entries);
   let differing = 0;
@@ -224,7 +224,7 @@ function checkLogMatching(cluster: Cluster): number {
 }
 
 describe("5.5 crashes and repetition", () => {
-  it("5.5: requests may be repeated: a second append or vote request does nothing new and is answered alike", () => {
+  it("5.5: appends and vote requests are idempotent", () => {
     const node = followerWith([1], 4);
     const append = appendRequest(4, { prevIndex: 1, prevTerm: 1, entries: [noop(2, 4)], commitIndex: 2 });
     const first = node.receive(1, append);
@@ -237,7 +237,7 @@ describe("5.5 crashes and repetition", () => {
     expect(only(voteAgain, "voteReply")).toEqual(only(vote, "voteReply"));
   });
 
-  it("5.5: a follower that comes back is caught up", () => {
+  it("5.5: a restarted follower catches up", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(1_500);
     const down = (cluster.leader() + 1) % 3;
@@ -251,7 +251,7 @@ describe("5.5 crashes and repetition", () => {
     expect(cluster.core(down).view(cluster.now).commitIndex).toBe(cluster.disk(down).entries.length);
   });
 
-  it("3.8: the commit index is volatile: a restarted server learns it again and applies the log again", () => {
+  it("3.8: the commit index is volatile, so a restarted server relearns it and reapplies the log", () => {
     const node = followerWith([], 4);
     node.receive(1, appendRequest(4, { entries: logOf(1, 4), commitIndex: 2 }));
     const again = raftNode({ hardState: node.hardState, entries: node.entries });

@@ -1,6 +1,7 @@
 /**
- * Raft paper (extended version, 2014), section 5.3: log replication, the leader's side. One test per claim, as init,
- * act, check. tenure's core appends by itself: a noop when elected, a claim when it may, a release when it resigns.
+ * Raft paper (extended version, 2014), section 5.3: the leader's side of log replication. Each test checks one
+ * statement. tenure has no client commands, so the entries are those that the core appends by itself: a no-op after an
+ * election, a claim, and a release when it resigns.
  */
 import { describe, expect, it } from "vitest";
 import { MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
@@ -9,7 +10,7 @@ import { appendReply } from "../support/messages.ts";
 import { only, positionOf, raftNode, sent, sentTo, type Solo } from "../support/solo.ts";
 import { H } from "../support/timing.ts";
 
-/** The leader of the next term over a log of these terms, its noop not yet durable. */
+/** Returns a newly elected leader whose log has entries of these terms. Its no-op is not yet durable. */
 function leaderOver(terms: readonly number[], voters = 3): Solo {
   const node = raftNode({ voters, hardState: hardStateOf(terms.at(-1) ?? 0), entries: logOf(...terms) });
   node.elect();
@@ -35,17 +36,17 @@ describe("5.3 the leader appends and replicates", () => {
     ]);
   });
 
-  it("5.3: an append names the index and term of the entry before the new ones", () => {
+  it("5.3: an append carries the index and term of the entry before the new ones", () => {
     const node = leaderOver([1, 1, 3]);
     expect(node.asked(1)).toMatchObject({ prevIndex: 3, prevTerm: 3, entries: [noop(4, 4)] });
   });
 
-  it("5.3: nextIndex begins right after the last entry of the leader's log at its election", () => {
+  it("5.3: nextIndex is initialized to the index after the leader's last entry", () => {
     const node = leaderOver([1, 1, 3]);
     for (const peer of [1, 2]) expect(node.asked(peer).prevIndex).toBe(3);
   });
 
-  it("5.3: the leader retries without end, even after it has committed, until all followers store all entries", () => {
+  it("5.3: the leader retries until every follower has every entry, even after the commit", () => {
     const node = leaderOver([1]);
     node.persisted();
     node.ack(1);
@@ -60,7 +61,7 @@ describe("5.3 the leader appends and replicates", () => {
     expect(node.asked(2).entries).toEqual([]);
   });
 
-  it("5.3: a follower far behind is caught up in steps of a bounded size", () => {
+  it("5.3: a lagging follower catches up in batches of bounded size", () => {
     const node = leaderOver(Array<number>(3 * MAX_APPEND_ENTRIES).fill(1));
     node.receive(1, appendReply(2, { round: 1, accepted: false, matchIndex: 0 }));
     const sizes: number[] = [];
@@ -79,7 +80,7 @@ describe("5.3 commitment", () => {
     [3, 1],
     [4, 2],
     [5, 2],
-  ])("5.3: of %d servers, an entry is committed once %d more than the leader have stored it", (voters, needed) => {
+  ])("5.3: among %d servers, an entry is committed once the leader and %d more have stored it", (voters, needed) => {
     const node = leaderOver([], voters);
     node.persisted();
     for (let peer = 1; peer <= needed; peer += 1) {
@@ -89,7 +90,7 @@ describe("5.3 commitment", () => {
     expect(node.view.commitIndex).toBe(1);
   });
 
-  it("5.3: a commit also commits all preceding entries, those of earlier leaders too, applied in log order", () => {
+  it("5.3: a commit applies all preceding entries in log order, including those of previous leaders", () => {
     const node = leaderOver([1, 1, 3]);
     node.persisted();
     const { apply } = node.ack(1);
@@ -97,7 +98,7 @@ describe("5.3 commitment", () => {
     expect(termsOf(apply)).toEqual([1, 1, 3, 4]);
   });
 
-  it("5.3: each entry is applied once, whatever is acknowledged again", () => {
+  it("5.3: each entry is applied once, despite duplicate acknowledgements", () => {
     const node = leaderOver([1]);
     node.persisted();
     const first = node.ack(1).apply;
@@ -106,7 +107,7 @@ describe("5.3 commitment", () => {
     expect(again.flatMap(({ apply }) => apply)).toEqual([]);
   });
 
-  it("5.3: the leader includes the highest committed index in later appends, heartbeats too", () => {
+  it("5.3: the leader includes its commit index in later appends and heartbeats", () => {
     const node = leaderOver([]);
     node.persisted();
     node.ack(1);
@@ -116,7 +117,7 @@ describe("5.3 commitment", () => {
     }
   });
 
-  it("5.3: a majority of what each stored decides, not of who answered last", () => {
+  it("5.3: the commit index depends on the match indexes of a majority, not on the latest reply", () => {
     const node = leaderOver(Array<number>(6).fill(1), 5);
     node.persisted();
     for (const [peer, matchIndex] of [
@@ -134,32 +135,32 @@ describe("5.3 commitment", () => {
 });
 
 describe("5.3 consistency", () => {
-  it("5.3: after a refusal the leader decrements nextIndex and retries at once", () => {
+  it("5.3: after a rejection the leader decrements nextIndex and retries immediately", () => {
     const node = leaderOver([1, 1, 1, 2, 3]);
     const effects = node.ack(1, { accepted: false, matchIndex: 4 });
     expect(only(effects, "appendRequest")).toMatchObject({ prevIndex: 4, prevTerm: 2 });
     expect(termsOf(only(effects, "appendRequest").entries)).toEqual([3, 4]);
   });
 
-  it("5.3: a follower that has less says where its log ends, and the leader goes there in one step", () => {
+  it("5.3: the leader jumps to the end of a shorter follower log in one step", () => {
     const node = leaderOver([1, 1, 1, 2, 3]);
     node.ack(1, { accepted: false, matchIndex: 1 });
     expect(node.asked(1)).toMatchObject({ prevIndex: 1, prevTerm: 1 });
     expect(termsOf(node.asked(1).entries)).toEqual([1, 1, 2, 3, 4]);
   });
 
-  it("5.3: a refusal that was overtaken does not undo what is known to match", () => {
+  it("5.3: a reordered rejection does not discard a known match", () => {
     const node = leaderOver([1, 1, 3]);
     node.persisted();
-    const overtaken = appendReply(4, { round: 1, accepted: false, matchIndex: 0 });
+    const reordered = appendReply(4, { round: 1, accepted: false, matchIndex: 0 });
     node.ack(1);
-    expect(node.receive(1, overtaken).send, "the same again would be refused again").toEqual([]);
+    expect(node.receive(1, reordered).send, "an immediate retry would be rejected again").toEqual([]);
     node.wake();
     expect(node.asked(1).prevIndex).toBe(4);
     expect(node.view.commitIndex).toBe(4);
   });
 
-  it("5.3: an ack that was overtaken by a later one does not move the match back", () => {
+  it("5.3: a reordered acknowledgement does not lower the match index", () => {
     const node = leaderOver([1, 1, 3], 5);
     node.persisted();
     node.ack(1);
@@ -168,7 +169,7 @@ describe("5.3 consistency", () => {
     expect(node.view.commitIndex).toBe(4);
   });
 
-  it("5.3: an acceptance and then a refusal of older appends leave each peer its own position", () => {
+  it("5.3: the leader tracks nextIndex separately for each follower", () => {
     const node = leaderOver([1, 1, 3]);
     node.ack(1, { accepted: false, matchIndex: 0 });
     expect(node.asked(1).prevIndex).toBe(0);
@@ -177,8 +178,8 @@ describe("5.3 consistency", () => {
 
   it("figure 3, leader append-only: a leader never overwrites or deletes its own entries, it only appends", () => {
     const node = leaderOver([1, 1, 3]);
-    const refused = node.ack(1, { accepted: false, matchIndex: 0 });
-    const steps = [refused, node.persisted(), node.ack(1), node.wake(), node.resign(7)];
+    const rejected = node.ack(1, { accepted: false, matchIndex: 0 });
+    const steps = [rejected, node.persisted(), node.ack(1), node.wake(), node.resign(7)];
     for (const { persist } of steps) expect(persist?.truncateAfter).toBeUndefined();
     expect(termsOf(node.entries)).toEqual([1, 1, 3, 4]);
   });
@@ -195,13 +196,13 @@ describe("10.2.1 the leader's disk (dissertation)", () => {
     expect(node.view.commitIndex).toBe(2);
   });
 
-  it("10.2.1: it may commit before its own write is done, if a majority of followers has the entry", () => {
+  it("10.2.1: the leader may commit before its own write completes if a majority of followers has the entry", () => {
     const node = leaderOver([1], 5);
     for (const peer of [1, 2, 3]) node.ack(peer);
     expect(node.view.commitIndex).toBe(2);
   });
 
-  it("10.2.1: a report of an earlier term's write, or of less than before, changes nothing", () => {
+  it("10.2.1: a write completion for a previous term or a lower index is ignored", () => {
     const node = leaderOver([1]);
     node.ack(1);
     const stale = { kind: "persisted", index: node.view.lastIndex, term: noop(1, 1).term } as const;

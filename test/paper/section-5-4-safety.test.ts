@@ -1,6 +1,6 @@
 /**
- * Raft paper (extended version, 2014), section 5.4: safety. One test per claim, as init, act, check; figures 8 and 9
- * are also told step by step in test/transcript/scripts.
+ * Raft paper (extended version, 2014), section 5.4: safety. Each test checks one statement. test/transcript/scripts
+ * also walks through figures 8 and 9 step by step.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -10,14 +10,14 @@ import { appendReply, appendRequest, voteReply, voteRequest } from "../support/m
 import { only, raftNode, sent, type Solo } from "../support/solo.ts";
 
 describe("5.4.1 election restriction", () => {
-  it("5.4.1: a vote request tells where the candidate's log ends", () => {
+  it("5.4.1: a vote request carries the index and term of the candidate's last entry", () => {
     const node = raftNode({ hardState: hardStateOf(5), entries: logOf(1, 1, 3) });
     for (const request of sent(node.campaign(), "voteRequest")) {
       expect(request).toMatchObject({ lastIndex: 3, lastTerm: 3 });
     }
   });
 
-  // The voter's log; where the candidate's ends; whether the vote is given.
+  // Columns: the voter's log, the candidate's last index and term, and whether the vote is granted.
   it.each([
     [[], 0, 0, true],
     [[1], 0, 0, false],
@@ -29,34 +29,34 @@ describe("5.4.1 election restriction", () => {
     [[1, 3], 2, 3, true],
     [[1, 3], 5, 2, false],
     [[2], 1, 3, true],
-  ] as const)("5.4.1: a voter with log %j votes for one ending with %d of term %d: %s", (own, last, at, granted) => {
+  ] as const)("5.4.1: a voter with log %j grants a vote for last index %d, term %d: %s", (own, last, at, granted) => {
     const node = raftNode({ hardState: hardStateOf(3), entries: logOf(...own) });
     const effects = node.receive(1, voteRequest(7, last, at));
     expect(only(effects, "voteReply")).toMatchObject({ granted, term: 7 });
     expect(node.hardState.votedFor === null).toBe(!granted);
   });
 
-  it("5.4.1: a refused candidate leaves the vote of that term free for a better one", () => {
+  it("5.4.1: rejecting a candidate leaves the vote of that term available for another", () => {
     const node = raftNode({ hardState: hardStateOf(3), entries: logOf(1, 3) });
     node.receive(1, voteRequest(7, 1, 1));
     expect(only(node.receive(2, voteRequest(7, 2, 3)), "voteReply").granted).toBe(true);
   });
 
-  it("5.4.1: for any two logs, the vote goes by last term first and length second", () => {
+  it("5.4.1: any two logs are compared by last term first and by length second", () => {
     const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 6 });
-    const rising = terms.map((all) => all.toSorted((a, b) => a - b));
+    const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
     fc.assert(
-      fc.property(rising, rising, (own, asker) => {
+      fc.property(sortedTerms, sortedTerms, (own, candidate) => {
         const node = raftNode({ hardState: hardStateOf(4), entries: logOf(...own) });
-        const [ownTerm, askerTerm] = [own.at(-1) ?? 0, asker.at(-1) ?? 0];
-        const better = askerTerm > ownTerm || (askerTerm === ownTerm && asker.length >= own.length);
-        const effects = node.receive(1, voteRequest(5, asker.length, askerTerm));
-        expect(only(effects, "voteReply").granted).toBe(better);
+        const [ownTerm, candidateTerm] = [own.at(-1) ?? 0, candidate.at(-1) ?? 0];
+        const isUpToDate = candidateTerm > ownTerm || (candidateTerm === ownTerm && candidate.length >= own.length);
+        const effects = node.receive(1, voteRequest(5, candidate.length, candidateTerm));
+        expect(only(effects, "voteReply").granted).toBe(isUpToDate);
       }),
     );
   });
 
-  it("5.4.1: log entries flow from leaders to followers only: a leader takes none in its term", () => {
+  it("5.4.1: entries flow only from leaders to followers, so a leader accepts none in its term", () => {
     const node = raftNode({ hardState: hardStateOf(5), entries: logOf(1, 1, 3) });
     node.elect();
     expect(() => node.receive(1, appendRequest(6, { entries: [noop(9, 6)] }))).toThrow("one leader at a time");
@@ -72,7 +72,7 @@ describe("5.4.2 entries from previous terms", () => {
     expect(node.view).toMatchObject({ commitIndex: 0, lastIndex: 3 });
   });
 
-  it("5.4.2: only entries of the current term are committed by counting; all prior ones then indirectly", () => {
+  it("5.4.2: committing an entry of the current term commits all prior entries indirectly", () => {
     const node = raftNode({ hardState: hardStateOf(3), entries: logOf(1, 2) });
     node.elect();
     node.persisted();
@@ -81,7 +81,7 @@ describe("5.4.2 entries from previous terms", () => {
     expect(node.view.commitIndex).toBe(3);
   });
 
-  it("5.4.2: entries keep the term they were first appended with when a later leader replicates them", () => {
+  it("5.4.2: entries keep their original term when a later leader replicates them", () => {
     const node = raftNode({ hardState: hardStateOf(3), entries: logOf(1, 2) });
     node.elect();
     node.receive(1, appendReply(4, { round: 1, accepted: false, matchIndex: 0 }));
@@ -89,9 +89,9 @@ describe("5.4.2 entries from previous terms", () => {
   });
 });
 
-/** Figure 8: S1 … S5 are m0 … m4. S5 has an entry of term 3, S1 and S2 one of term 2, at the same index. */
+/** Figure 8: S1 to S5 are m0 to m4. At index 2, S5 has an entry of term 3, and S1 and S2 have one of term 2. */
 describe("figure 8", () => {
-  /** (c): S1, leader again in term 4, has its entry of term 2 on S1, S2 and S3. */
+  /** (c): S1 is the leader again in term 4, and has replicated its entry of term 2 to S2 and S3. */
   function s1InTermFour(): Solo {
     const s1 = raftNode({ voters: 5, hardState: hardStateOf(3), entries: logOf(1, 2) });
     s1.elect();
@@ -129,7 +129,7 @@ describe("figure 8", () => {
 });
 
 describe("5.4.3 leader completeness and state machine safety", () => {
-  it("figure 9: one server is in the majorities of a commit and of an election, and it decides the vote", () => {
+  it("figure 9: the server in both the commit majority and the election majority decides the vote", () => {
     const stored = [
       { hardState: hardStateOf(2, 0, 1), entries: logOf(1, 2) },
       { hardState: hardStateOf(2, 0, 1), entries: logOf(1, 2) },
@@ -139,7 +139,7 @@ describe("5.4.3 leader completeness and state machine safety", () => {
     ];
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster({ size: 5, seed, stored });
-      // S1 and S2 are gone: a majority needs S3, which alone has the committed entry.
+      // With S1 and S2 down, a majority needs S3, the only remaining server with the committed entry.
       cluster.crash(0);
       cluster.crash(1);
       cluster.run(6_000);
@@ -148,7 +148,7 @@ describe("5.4.3 leader completeness and state machine safety", () => {
     }
   });
 
-  it("5.4.3: an entry that is committed is in the logs of the leaders of all later terms", () => {
+  it("5.4.3: a committed entry is in the logs of the leaders of all later terms", () => {
     for (let seed = 1; seed <= 15; seed += 1) {
       const cluster = new Cluster({ size: 5, seed });
       cluster.run(1_500);
@@ -164,7 +164,7 @@ describe("5.4.3 leader completeness and state machine safety", () => {
     }
   });
 
-  it("5.4.3: no server applies another entry at an index that one has applied", () => {
+  it("5.4.3: no two servers apply different entries at the same index", () => {
     for (let seed = 1; seed <= 15; seed += 1) {
       const cluster = new Cluster({ size: 3, seed });
       const applied = new Map<number, string>();
@@ -187,7 +187,7 @@ describe("5.4.3 leader completeness and state machine safety", () => {
     }
   });
 
-  it("5.4.3: a committed entry that a leader contradicts is an impossible state, and ends", () => {
+  it("5.4.3: a follower fails an assertion if a leader contradicts a committed entry", () => {
     const node = raftNode({ hardState: hardStateOf(4, null, 1), entries: logOf(1, 2) });
     node.receive(1, appendRequest(4, { prevIndex: 2, prevTerm: 2, commitIndex: 2 }));
     const contradiction = appendRequest(5, { prevIndex: 1, prevTerm: 1, entries: [release(2, 5, 1)] });

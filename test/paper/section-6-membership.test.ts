@@ -1,8 +1,8 @@
 /**
- * Raft paper (extended version, 2014), section 6, and Ongaro's dissertation, chapter 4: membership, as a server obeys
- * the configuration entries of its log. Who appends them, and when, is in dissertation-4-1-changes.test.ts.
+ * Raft paper (extended version, 2014), section 6, and Ongaro's dissertation, chapter 4: how a server uses the
+ * configuration entries in its log. dissertation-4-1-changes.test.ts covers when a leader appends them.
  *
- * The paper's joint consensus is not used: one server is added or removed at a time (dissertation, 4.1).
+ * tenure does not use the paper's joint consensus. It adds or removes one server at a time (dissertation, 4.1).
  */
 import { describe, expect, it } from "vitest";
 import { majoritySize } from "../../src/lease/majority.ts";
@@ -19,12 +19,12 @@ import { eventsOf, only, positionOf, raftNode, Solo } from "../support/solo.ts";
 
 const FOUR = configurationOf([0, 1, 2, 3]);
 
-/** m0 of three, whose log ends with a configuration that the founders did not have. */
+/** Returns m0 of a three-voter group, with an uncommitted four-voter configuration at the end of its log. */
 function withEntry(): Solo {
   return new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), config(2, 1, FOUR)] });
 }
 
-function askedBy(node: Solo): readonly number[] {
+function preVoteRecipients(node: Solo): readonly number[] {
   return node.wake().send.map(({ to }) => positionOf(to));
 }
 
@@ -32,21 +32,21 @@ describe("6 and 4.1 configurations", () => {
   it("6: a server uses the latest configuration in its log, committed or not", () => {
     const node = withEntry();
     expect(node.view).toMatchObject({ commitIndex: 0, configuration: FOUR });
-    expect(askedBy(node)).toEqual([1, 2, 3]);
+    expect(preVoteRecipients(node)).toEqual([1, 2, 3]);
   });
 
-  it("6: from the moment it is appended: a follower that gets it campaigns among its voters", () => {
+  it("6: a follower campaigns among the new voters as soon as it has appended the configuration", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1, { entries: [noop(1, 1), config(2, 1, FOUR)] }));
     expect(node.view.commitIndex).toBe(0);
-    expect(askedBy(node)).toEqual([1, 2, 3]);
+    expect(preVoteRecipients(node)).toEqual([1, 2, 3]);
   });
 
-  it("4.1: a configuration that is cut off with a conflict falls back to the one before it", () => {
+  it("4.1: truncating a configuration restores the previous one", () => {
     const node = withEntry();
     node.receive(1, appendRequest(2, { prevIndex: 1, prevTerm: 1, entries: [noop(2, 2)] }));
     expect(node.view.configuration).toEqual(votersOf(3));
-    expect(askedBy(node)).toEqual([1, 2]);
+    expect(preVoteRecipients(node)).toEqual([1, 2]);
   });
 
   it("4.1: elections need a majority of the new configuration", () => {
@@ -74,19 +74,19 @@ describe("6 and 4.1 configurations", () => {
     expect(node.view).toMatchObject({ commitIndex: 4, leaseRuns: true });
   });
 
-  it("4.1: any majority of one configuration and any of the next, one server apart, share a server", () => {
+  it("4.1: majorities of two configurations that differ by one server always intersect", () => {
     for (let size = 1; size < 128; size += 1) {
       expect(majoritySize(size) + majoritySize(size + 1)).toBeGreaterThan(size + 1);
     }
   });
 
-  it("4.1: a server that the latest configuration does not name any more does not campaign", () => {
+  it("4.1: a server that is not in the latest configuration does not campaign", () => {
     const node = new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), config(2, 1, configurationOf([1, 2]))] });
-    expect(askedBy(node)).toEqual([]);
+    expect(preVoteRecipients(node)).toEqual([]);
     expect(node.view.role).toBe("follower");
   });
 
-  it("4.1: a server handles requests of servers that its configuration does not know", () => {
+  it("4.1: a server handles requests from servers outside its configuration", () => {
     const node = new Solo({ hardState: hardStateOf(1) });
     expect(only(node.receive(4, voteRequest(2, 5, 1)), "voteReply").granted).toBe(true);
     expect(only(node.receive(4, appendRequest(2)), "appendReply").accepted).toBe(true);
@@ -97,7 +97,7 @@ describe("6 and 4.1 configurations", () => {
 describe("6 and 4.2.1 learners", () => {
   const learner = baseOf(configurationOf([0, 1, 2], [3]));
 
-  it("6: a new server first joins as a non-voting member: it gets all entries and counts in no majority", () => {
+  it("6: a new server joins as a learner, which receives all entries but counts toward no majority", () => {
     const node = raftNode({ base: learner, voters: 3 });
     node.elect();
     node.persisted();
@@ -108,9 +108,9 @@ describe("6 and 4.2.1 learners", () => {
     expect(node.view.commitIndex).toBe(1);
   });
 
-  it("4.2.1: nobody asks a learner for a vote, and what it says is no ballot", () => {
+  it("4.2.1: a candidate requests no vote from a learner and ignores its replies", () => {
     const node = new Solo({ base: learner });
-    expect(askedBy(node)).toEqual([1, 2]);
+    expect(preVoteRecipients(node)).toEqual([1, 2]);
     node.receive(3, preVoteReply(1, true));
     expect(node.view.role).toBe("preCandidate");
     node.receive(1, preVoteReply(1, true));
@@ -118,7 +118,7 @@ describe("6 and 4.2.1 learners", () => {
     expect(node.view.role).toBe("candidate");
   });
 
-  it("4.2.1: what a learner promised makes nobody wait, and what it refuses or grants decides nothing", () => {
+  it("4.2.1: a learner's promise causes no wait, and its vote does not affect the outcome", () => {
     const node = new Solo({ base: learner });
     node.campaign();
     node.receive(3, voteReply(1, true, 9_000));
@@ -132,9 +132,9 @@ describe("6 and 4.2.1 learners", () => {
     expect(loser.view.role).toBe("follower");
   });
 
-  it("4.2.1: a learner never campaigns, however long it hears nothing", () => {
+  it("4.2.1: a learner never campaigns, however long it has no leader", () => {
     const node = new Solo({ self: 3, base: learner });
-    for (let tries = 0; tries < 20; tries += 1) expect(node.wake().send).toEqual([]);
+    for (let attempt = 0; attempt < 20; attempt += 1) expect(node.wake().send).toEqual([]);
     expect(node.view).toMatchObject({ role: "follower", term: 0 });
   });
 
@@ -145,13 +145,13 @@ describe("6 and 4.2.1 learners", () => {
     expect(effects.apply).toHaveLength(2);
   });
 
-  it("4.2.1: a promoted learner counts from then on, with what it has already stored", () => {
+  it("4.2.1: a promoted learner campaigns as a voter", () => {
     const promoted = [noop(1, 1), config(2, 1, FOUR)];
     const node = new Solo({ self: 3, base: learner, hardState: hardStateOf(1), entries: promoted });
-    expect(askedBy(node)).toEqual([0, 1, 2]);
+    expect(preVoteRecipients(node)).toEqual([0, 1, 2]);
   });
 
-  it("4.2.2: a removed server counts for nothing: neither its ballot nor its ack", () => {
+  it("4.2.2: votes and acknowledgements from a removed server are ignored", () => {
     const node = new Solo({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1]))] });
     node.wake();
     node.receive(2, preVoteReply(2, true));
@@ -167,7 +167,7 @@ describe("6 and 4.2.1 learners", () => {
 });
 
 describe("6 and 4.2.3 disruptive servers", () => {
-  it("6: removed servers that hear nothing and campaign are refused while a leader is heard; no term is spent", () => {
+  it("6: a removed server's PreVote is rejected while a leader is active, and the term is unchanged", () => {
     const node = new Solo({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1, 2]))] });
     node.receive(1, appendRequest(1, { prevIndex: 1, prevTerm: 1 }));
     const effects = node.receive(4, preVoteRequest(9, 9, 1));

@@ -1,8 +1,9 @@
 /**
- * Raft paper (extended version, 2014), section 7 and figure 13: log compaction. One test per claim.
+ * Raft paper (extended version, 2014), section 7 and figure 13: log compaction. Each test checks one statement.
  *
- * Two rules of figure 13 are not used: `offset`, `data` and `done` (2 to 4), because the state travels in one message;
- * and a snapshot older than what the receiver has committed replaces nothing, it is only acknowledged.
+ * tenure differs from figure 13 in two ways. It has no `offset`, `data` and `done` fields (rules 2 to 4), because a
+ * snapshot fits in one message. A snapshot that is older than the receiver's commit index is acknowledged but not
+ * installed.
  */
 import { describe, expect, it } from "vitest";
 import { COMPACT_AFTER_ENTRIES as FULL } from "../../src/base/limits.ts";
@@ -15,19 +16,19 @@ import { only, raftNode, sentTo, type Solo } from "../support/solo.ts";
 import { follower, leaderWith, noops, snapshotAt } from "../support/snapshots.ts";
 import { U } from "../support/timing.ts";
 
-/** m0, leader in term 2, which has compacted all but its claim; m1 has everything up to that, m2 is not known. */
+/** Returns m0 as leader of term 2, compacted up to its claim. m1 matches up to there; m2's progress is unknown. */
 const compacted = (): Solo => leaderWith(FULL);
 const indexes = (entries: readonly Entry[]): readonly number[] => entries.map(({ index }) => index);
-const lost = (matchIndex: number) => appendReply(2, { accepted: false, matchIndex });
+const rejection = (matchIndex: number) => appendReply(2, { accepted: false, matchIndex });
 
 describe("7 a snapshot", () => {
-  it("7: has the last included index and term: the position of the last entry that it replaces", () => {
+  it("7: records the index and term of the last entry that it replaces", () => {
     const entries = [...noops(FULL - 1), noop(FULL, 1), noop(FULL + 1, 1)];
     expect(follower(entries, FULL).snapshot).toMatchObject({ index: FULL, term: 1 });
     expect(compacted().snapshot).toMatchObject({ index: FULL, term: 2 });
   });
 
-  it("7: keeps these two for the consistency check of the first append behind it", () => {
+  it("7: provides that index and term for the consistency check of the next append", () => {
     const node = follower(noops(FULL), FULL);
     const behind = { prevIndex: FULL, entries: [noop(FULL + 1, 1)] };
     expect(only(node.receive(0, appendRequest(1, { ...behind, prevTerm: 1 })), "appendReply").accepted).toBe(true);
@@ -36,28 +37,28 @@ describe("7 a snapshot", () => {
     expect(leader.asked(1)).toMatchObject({ prevIndex: FULL, prevTerm: 2 });
   });
 
-  it("7: has the latest configuration as of the last included index, not one that comes after it", () => {
+  it("7: contains the configuration as of the last included index, not a later one", () => {
     const [three, four] = [configurationOf([0, 1, 3]), configurationOf([0, 1, 3, 4])];
     const node = follower([config(1, 1, three), ...noops(FULL - 1, 2), config(FULL + 1, 1, four)], FULL);
     expect(node.snapshot?.configuration).toEqual(three);
     expect(node.view.configuration).toEqual(four);
   });
 
-  it("7: has the state of the state machine: tenures, and who is out for good", () => {
+  it("7: contains the state machine: the tenures and the removed members", () => {
     const entries = [claim(1, 1, 0), config(2, 1, configurationOf([0, 1])), ...noops(FULL - 2, 3)];
     const { snapshot } = follower(entries, FULL);
     expect(snapshot?.lock).toMatchObject([{ claim: 1, holder: memberAt(0), token: TOKEN_BASE + 1 }]);
     expect(snapshot?.removed).toEqual([memberAt(2).id]);
   });
 
-  it("7: covers committed entries only, and lets the log up to it be deleted", () => {
+  it("7: covers only committed entries, which are then deleted from the log", () => {
     const node = follower(noops(FULL + 5), FULL + 2);
     expect(node.snapshot?.index).toBe(FULL + 2);
     expect(indexes(node.entries)).toEqual([FULL + 3, FULL + 4, FULL + 5]);
     expect(node.view).toMatchObject({ commitIndex: FULL + 2, lastIndex: FULL + 5 });
   });
 
-  it("7: is taken when the log has reached a fixed size, and takes the place of the one before", () => {
+  it("7: is taken when the log reaches a fixed size, and replaces the previous snapshot", () => {
     const node = follower(noops(FULL - 1), FULL - 1);
     expect(node.snapshot).toBeNull();
     const more = { prevIndex: FULL - 1, prevTerm: 1, entries: noops(FULL + 1, FULL), commitIndex: FULL };
@@ -68,7 +69,7 @@ describe("7 a snapshot", () => {
     expect(node.entries).toEqual([]);
   });
 
-  it("7: is taken by each server by itself, also without the leader", () => {
+  it("7: is taken by each server independently", () => {
     const stored = { hardState: hardStateOf(1), entries: noops(FULL) };
     const cluster = new Cluster({ size: 3, stored: [stored, stored, stored] });
     cluster.run(2_000);
@@ -81,7 +82,7 @@ describe("7 a snapshot", () => {
     expect(own).toHaveLength(3);
   });
 
-  it("7: is what a server starts from: it applies nothing of it again, and knows all of it", () => {
+  it("7: restores a restarted server's state without reapplying its entries", () => {
     const before = follower([claim(1, 1, 0), ...noops(FULL, 2)], FULL);
     const after = before.restarted();
     expect(after.view).toMatchObject({ commitIndex: FULL, lastIndex: FULL + 1, history: before.view.history });
@@ -90,17 +91,17 @@ describe("7 a snapshot", () => {
   });
 });
 
-describe("7 InstallSnapshot, by the leader", () => {
-  it("7: is sent to a follower whose next entry has been discarded, and to no other", () => {
+describe("7 InstallSnapshot on the leader", () => {
+  it("7: is sent only to a follower whose next entry has been discarded", () => {
     const leader = compacted();
-    const [far] = sentTo(leader.receive(2, lost(3)), 2);
+    const [far] = sentTo(leader.receive(2, rejection(3)), 2);
     expect(far).toMatchObject({ kind: "installSnapshot", term: 2, snapshot: leader.snapshot });
     const [near] = sentTo(leader.receive(2, appendReply(2, { matchIndex: FULL })), 2);
     expect(near).toMatchObject({ kind: "appendRequest", prevIndex: FULL, entries: [claim(FULL + 1, 2, 0)] });
     expect(sentTo(leader.after(100).tick(), 1).map(({ kind }) => kind)).toEqual(["appendRequest"]);
   });
 
-  it("7: brings a slow or new server up to date, which then follows by appends", () => {
+  it("7: brings a slow or new server up to date, after which appends resume", () => {
     const stored = { hardState: hardStateOf(1), entries: noops(FULL) };
     const cluster = new Cluster({ size: 3, stored: [stored, stored, undefined] });
     cluster.crash(2);
@@ -120,11 +121,11 @@ describe("7 InstallSnapshot, by the leader", () => {
   });
 });
 
-describe("figure 13 InstallSnapshot, by the receiver", () => {
+describe("figure 13 InstallSnapshot on the receiver", () => {
   const tenure = { claim: logIndex(2), term: term(1), holder: memberAt(0), token: fencingToken(TOKEN_BASE + 2) };
   const lock = [{ ...tenure, released: false }];
 
-  it("rule 1: one of a stale term is refused at once, with the newer term, and changes nothing", () => {
+  it("rule 1: is rejected with the current term if its term is stale, and changes nothing", () => {
     const node = raftNode({ self: 1, hardState: hardStateOf(4) });
     const effects = node.receive(0, installSnapshot(3, snapshotAt(9, 2)));
     expect(only(effects, "appendReply")).toMatchObject({ term: 4, accepted: false });
@@ -132,14 +133,14 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.view).toMatchObject({ commitIndex: 0, leader: null });
   });
 
-  it("all servers: one of a newer term makes the receiver a follower of its sender in that term", () => {
+  it("all servers: makes the receiver a follower of the sender if its term is newer", () => {
     const node = raftNode({ self: 1, hardState: hardStateOf(1) });
     node.campaign();
     node.receive(0, installSnapshot(5, snapshotAt(9, 2)));
     expect(node.view).toMatchObject({ role: "follower", term: 5, leader: memberAt(0).id });
   });
 
-  it("7 and 5.2: it is a sign of life like every append: the receiver keeps from campaigning", () => {
+  it("7 and 5.2: resets the election timer like an append", () => {
     const node = raftNode({ self: 1, hardState: hardStateOf(1) });
     node.at(50).receive(0, installSnapshot(1, snapshotAt(9, 1)));
     node.at(50 + U - 0.001);
@@ -148,7 +149,7 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("rule 5: it is saved before it is acknowledged, in the place of an earlier one", () => {
+  it("rule 5: is saved before it is acknowledged, and replaces the previous snapshot", () => {
     const node = follower(noops(FULL), FULL);
     const effects = node.receive(0, installSnapshot(1, snapshotAt(FULL + 9, 1)));
     expect(effects.snapshot?.index).toBe(FULL + 9);
@@ -156,14 +157,14 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.snapshot?.index).toBe(FULL + 9);
   });
 
-  it("rule 6: the entries that follow its last one stay, where the log has that one", () => {
+  it("rule 6: keeps the following entries if the log contains its last entry", () => {
     const node = follower(logOf(1, 1, 1, 1, 1), 1);
     node.receive(0, installSnapshot(1, snapshotAt(3, 1)));
     expect(indexes(node.entries)).toEqual([4, 5]);
     expect(node.view).toMatchObject({ commitIndex: 3, lastIndex: 5 });
   });
 
-  it("rule 7: else the whole log is discarded, also where it is longer", () => {
+  it("rule 7: otherwise discards the whole log, even a longer one", () => {
     const node = follower(logOf(1, 1, 1, 1, 1), 1);
     node.receive(2, installSnapshot(3, snapshotAt(3, 2)));
     expect(node.entries).toEqual([]);
@@ -173,7 +174,7 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(shorter.view).toMatchObject({ commitIndex: 9, lastIndex: 9 });
   });
 
-  it("rule 8: state machine and configuration are the snapshot's from then on", () => {
+  it("rule 8: resets the state machine and the configuration", () => {
     const node = follower(logOf(1, 1), 1);
     const four = configurationOf([0, 1, 4], [5]);
     node.receive(0, installSnapshot(1, snapshotAt(9, 1, { configuration: four, removed: [memberAt(2).id], lock })));
@@ -183,7 +184,7 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.wake().send.map(({ to }) => to.name)).toEqual(["m0", "m4"]);
   });
 
-  it("7: one that describes a prefix of what is committed already is acknowledged and takes nothing back", () => {
+  it("7: is acknowledged without any rollback if it covers only committed entries", () => {
     const node = follower([...logOf(1), claim(2, 1, 0), ...noops(4, 3)], 5);
     const before = node.view;
     const effects = node.receive(0, installSnapshot(1, snapshotAt(1, 1)));
@@ -193,7 +194,7 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.entries).toHaveLength(6);
   });
 
-  it("7: a repeated one is acknowledged again and changes nothing: requests may be repeated", () => {
+  it("7: is idempotent", () => {
     const node = follower(logOf(1, 1), 1);
     const message = installSnapshot(1, snapshotAt(9, 1, { lock }));
     node.receive(0, message);
@@ -204,9 +205,9 @@ describe("figure 13 InstallSnapshot, by the receiver", () => {
     expect(node.view).toEqual(before);
   });
 
-  it("7: a late one, of before what was appended since, is no reason to send or to commit less", () => {
+  it("7: does not lower the match index when its acknowledgement is delayed", () => {
     const leader = compacted();
-    leader.receive(2, lost(3));
+    leader.receive(2, rejection(3));
     leader.receive(2, appendReply(2, { matchIndex: FULL + 1 }));
     leader.receive(2, appendReply(2, { matchIndex: FULL }));
     expect(leader.view.peers.find(({ member }) => member.name === "m2")?.matchIndex).toBe(FULL + 1);

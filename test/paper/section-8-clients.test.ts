@@ -1,6 +1,6 @@
 /**
- * Raft paper (extended version, 2014), section 8: client interaction. tenure's only read is "am I the holder", so the
- * section's two precautions for reads are rules of the lock. One test per claim, as init, act, check.
+ * Raft paper (extended version, 2014), section 8: client interaction. tenure's only read is whether this node holds the
+ * lock, so the section's two precautions for reads apply to the lock. Each test checks one statement.
  */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
@@ -16,7 +16,7 @@ describe("8 read-only requests", () => {
     expect(node.ack(1).apply.at(-1)).toEqual(noop(3, 4));
   });
 
-  it("8: until then it does not know what is committed: it holds nothing before the no-op's commit", () => {
+  it("8: a leader does not hold the lock before its no-op is committed", () => {
     const node = new Solo({ hardState: hardStateOf(3), entries: logOf(1, 3) });
     node.elect();
     node.ack(1, { matchIndex: 2 });
@@ -28,14 +28,14 @@ describe("8 read-only requests", () => {
     expect(node.view.held?.tenure.claim).toBe(4);
   });
 
-  it("8: a leader checks that it has not been deposed, by an exchange with a majority, before it answers", () => {
+  it("8: a leader holds the lock only after a recent exchange with a majority", () => {
     const node = new Solo().hold();
     expect(node.view.held).not.toBeNull();
     node.after(U);
     expect(node.view.held).toBeNull();
   });
 
-  it("8: a deposed leader that does not know of it yet answers no longer than its lease", () => {
+  it("8: a deposed leader that is unaware of it stops holding the lock when its lease expires", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(1_500);
     const [old = -1] = cluster.holders();
@@ -50,7 +50,7 @@ describe("8 read-only requests", () => {
     expect(cluster.holders()).toHaveLength(1);
   });
 
-  it("8: followers know the leader from its appends, so that clients can be told where to go", () => {
+  it("8: followers learn the leader from its appends, so that they can redirect clients", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(1_500);
     const leader = cluster.leader();

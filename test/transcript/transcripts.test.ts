@@ -1,8 +1,8 @@
 /**
- * Runs each script under scripts/ and compares its output with the recorded one.
+ * Runs each script in scripts/ and compares its output with the recorded output.
  *
- * `UPDATE_TRANSCRIPTS=1 npx vitest run test/transcript` records it again; `expect` in a script still fails then. The
- * diff shows what has changed about the protocol.
+ * `UPDATE_TRANSCRIPTS=1 npx vitest run test/transcript` records the output again, and the diff then shows how the
+ * protocol's behavior has changed. The `expect` commands in a script are still checked while recording.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";

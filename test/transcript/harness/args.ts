@@ -1,35 +1,36 @@
 /**
- * The words of a command: positional ones and `key=value` options. A word that the command does not use is an error.
+ * Parses the arguments of a script command: positional arguments and `key=value` options. An unused argument is an
+ * error.
  */
 import { type Member, memberId } from "../../../src/base/types.ts";
 import type { Configuration } from "../../../src/raft/entry.ts";
 
-/** A script that cannot be run, or an expectation that does not hold. */
+/** An invalid script, or a failed expectation. */
 export class ScriptError extends Error {
   override readonly name = "ScriptError";
 }
 
 export class Args {
-  readonly #words: string[] = [];
+  readonly #positionals: string[] = [];
   readonly #options = new Map<string, string>();
 
   constructor(text: string) {
-    for (const part of text.split(/\s+/).filter((word) => word !== "")) {
+    for (const part of text.split(/\s+/).filter((argument) => argument !== "")) {
       const at = part.indexOf("=");
       if (at > 0) this.#options.set(part.slice(0, at), part.slice(at + 1));
-      else this.#words.push(part);
+      else this.#positionals.push(part);
     }
   }
 
-  /** The next positional word. */
-  word(what: string): string {
-    const word = this.#words.shift();
-    if (word === undefined) throw new ScriptError(`missing: ${what}`);
-    return word;
+  /** Consumes the next positional argument. `name` describes it in the error if it is missing. */
+  positional(name: string): string {
+    const argument = this.#positionals.shift();
+    if (argument === undefined) throw new ScriptError(`missing argument: ${name}`);
+    return argument;
   }
 
-  optionalWord(): string | null {
-    return this.#words.shift() ?? null;
+  optionalPositional(): string | null {
+    return this.#positionals.shift() ?? null;
   }
 
   option(key: string): string | null {
@@ -38,46 +39,46 @@ export class Args {
     return value ?? null;
   }
 
-  number(key: string, otherwise: number): number {
+  number(key: string, fallback: number): number {
     const value = this.option(key);
-    return value === null ? otherwise : numberOf(value);
+    return value === null ? fallback : numberOf(value);
   }
 
-  /** `-` is null. */
+  /** Returns null if the option is absent or is `-`. */
   numberOrNull(key: string): number | null {
     const value = this.option(key);
     return value === null || value === "-" ? null : numberOf(value);
   }
 
-  flag(key: string, otherwise: boolean): boolean {
+  flag(key: string, fallback: boolean): boolean {
     const value = this.option(key);
-    return value === null ? otherwise : booleanOf(value);
+    return value === null ? fallback : booleanOf(value);
   }
 
-  /** A comma-separated list; empty when it is absent. */
+  /** Parses a comma-separated list, which is empty if the option is absent. */
   numbers(key: string): readonly number[] {
     return numbersOf(this.option(key) ?? "");
   }
 
-  /** Call it last: it fails if a word was not used. */
+  /** Throws if any argument has not been consumed. */
   done(): void {
-    const left = [...this.#words, ...this.#options.keys()];
-    if (left.length > 0) throw new ScriptError(`not understood: ${left.join(" ")}`);
+    const unused = [...this.#positionals, ...this.#options.keys()];
+    if (unused.length > 0) throw new ScriptError(`unexpected arguments: ${unused.join(" ")}`);
   }
 }
 
 export function numberOf(text: string): number {
   const value = Number(text);
-  if (text === "" || !Number.isFinite(value)) throw new ScriptError(`not a number: ${text}`);
+  if (text === "" || !Number.isFinite(value)) throw new ScriptError(`expected a number, got ${text}`);
   return value;
 }
 
 export function booleanOf(text: string): boolean {
-  if (text !== "true" && text !== "false") throw new ScriptError(`neither true nor false: ${text}`);
+  if (text !== "true" && text !== "false") throw new ScriptError(`expected true or false, got ${text}`);
   return text === "true";
 }
 
-/** `1,1,2`; `1*250` is 250 times a 1. */
+/** Parses a list such as `1,1,2`. `1*250` repeats 1 250 times. */
 export function numbersOf(text: string): readonly number[] {
   if (text === "" || text === "-") return [];
   return text.split(",").flatMap((part) => {
@@ -86,20 +87,20 @@ export function numbersOf(text: string): readonly number[] {
   });
 }
 
-/** `m3` is 3. */
+/** Returns 3 for `m3`. */
 export function positionOf(name: string): number {
-  if (!/^m\d+$/.test(name)) throw new ScriptError(`not a member: ${name}`);
+  if (!/^m\d+$/.test(name)) throw new ScriptError(`expected a member name such as m0, got ${name}`);
   return Number(name.slice(1));
 }
 
-/** `m0,m1+m3`: voters, then learners behind a plus. */
+/** Parses a configuration such as `m0,m1+m3`: the voters, then the learners after a plus sign. */
 export function configurationNamed(text: string): Configuration {
   const [voters = "", learners = ""] = text.split("+");
   const membersOf = (names: string): readonly Member[] => names.split(",").filter(Boolean).map(memberNamed);
   return { voters: membersOf(voters), learners: membersOf(learners) };
 }
 
-/** The member of that name, also one that the group does not know. */
+/** Returns the member with this name, whether or not it is in the group. */
 export function memberNamed(name: string): Member {
   return { id: memberId(String(positionOf(name)).padStart(32, "0")), name };
 }

@@ -1,4 +1,4 @@
-/** Messages on their way. Each is in flight, held, or gone, and the script moves them. */
+/** The simulated network. A message stays in flight or held until a script command delivers or drops it. */
 import type { Member } from "../../../src/base/types.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { type Args, positionOf } from "./args.ts";
@@ -9,7 +9,7 @@ export interface Flight {
   readonly message: Message;
 }
 
-/** Which messages a command is about; what is null is any. */
+/** Selects the messages that a command applies to. A null field matches any value. */
 export interface Selector {
   readonly from: string | null;
   readonly to: string | null;
@@ -34,7 +34,7 @@ export class Network {
   #holds: Selector[] = [];
   readonly #cuts = new Set<string>();
 
-  /** Takes a message; returns what became of it. */
+  /** Accepts a message and returns its outcome. */
   send(flight: Flight): "sent" | "cut" | "held" {
     if (this.#cuts.has(`${flight.from.name}>${flight.to.name}`)) return "cut";
     if (this.#holds.some((selector) => selects(selector, flight))) {
@@ -45,14 +45,14 @@ export class Network {
     return "sent";
   }
 
-  /** Removes and returns the messages in flight that are meant; at most `limit`, oldest first. */
+  /** Removes and returns up to `limit` matching messages in flight, oldest first. */
   take(selector: Selector, limit = Number.POSITIVE_INFINITY): readonly Flight[] {
     const taken = this.flights.filter((flight) => selects(selector, flight)).slice(0, limit);
     this.flights = this.flights.filter((flight) => !taken.includes(flight));
     return taken;
   }
 
-  /** From now on such messages wait aside, those in flight included. */
+  /** Holds back matching messages, both those in flight and future ones. */
   hold(selector: Selector): readonly Flight[] {
     this.#holds.push(selector);
     const taken = this.take(selector);
@@ -60,20 +60,20 @@ export class Network {
     return taken;
   }
 
-  /** Held messages are in flight again, after the present ones. */
+  /** Puts all held messages back in flight, after the current ones. */
   unhold(): readonly Flight[] {
-    const back = this.held;
+    const released = this.held;
     this.#holds = [];
     this.held = [];
-    this.flights.push(...back);
-    return back;
+    this.flights.push(...released);
+    return released;
   }
 
   cut(from: string, to: string): void {
     this.#cuts.add(`${from}>${to}`);
   }
 
-  /** Cuts a member off from all others, both ways. */
+  /** Partitions a member from all others, in both directions. */
   isolate(name: string, names: readonly string[]): void {
     for (const other of names.filter((candidate) => candidate !== name)) {
       this.cut(name, other);
@@ -85,7 +85,7 @@ export class Network {
     this.#cuts.clear();
   }
 
-  /** Drops the messages that are on their way to a dead member. */
+  /** Drops the messages that are addressed to a crashed member. */
   dropTo(name: string): void {
     this.flights = this.flights.filter(({ to }) => positionOf(to.name) !== positionOf(name));
     this.held = this.held.filter(({ to }) => positionOf(to.name) !== positionOf(name));

@@ -1,6 +1,6 @@
 /**
- * One member of a transcript's world: its core, its disk, its clocks, and what waits for it while it is paused. All
- * steps are kept, so that a second core can be brought to the same state and asked for its promise.
+ * One simulated member: its Raft core, disk and clocks, and the inputs queued while it is paused. Every step is
+ * recorded, so that a copy of the core can be replayed and queried without side effects.
  */
 import { assert, present } from "../../../src/base/assert.ts";
 import { type HolderMs, holderMs, type MemberId, monotonicMs, type Member, type Now } from "../../../src/base/types.ts";
@@ -23,7 +23,7 @@ export interface NodeOptions {
   readonly seed: number;
   readonly base: LogBase;
   readonly tokenBase: number;
-  /** Null: none, so that a leader claims nothing. */
+  /** Null means no group lease, in which case a leader never claims the lock. */
   readonly groupLeaseEnd: HolderMs | null;
 }
 
@@ -33,7 +33,7 @@ export interface Membership {
   readonly removed: readonly MemberId[];
 }
 
-interface Life {
+interface NodeProcess {
   readonly core: Core;
   readonly options: CoreOptions;
   readonly steps: { readonly input: Input; readonly now: Now }[];
@@ -42,14 +42,14 @@ interface Life {
 export class Node {
   readonly options: NodeOptions;
   disk: Disk = { hardState: hardStateOf(0), entries: [], snapshot: null };
-  /** How far the holder clock is ahead: a machine that was suspended. */
+  /** The total suspended time, by which the holder clock is ahead of the monotonic clock. */
   suspendedMs = 0;
   paused = false;
-  /** Inputs that came while it was paused, oldest first. */
+  /** The inputs that arrived during a pause, oldest first. */
   waiting: Input[] = [];
-  #life: Life | null = null;
-  /** How many lives did something before this one. */
-  #livesBefore = 0;
+  #process: NodeProcess | null = null;
+  /** The number of previous processes that executed at least one step. */
+  #previousProcesses = 0;
 
   constructor(options: NodeOptions) {
     this.options = options;
@@ -60,7 +60,7 @@ export class Node {
   }
 
   get running(): boolean {
-    return this.#life !== null;
+    return this.#process !== null;
   }
 
   at(nowMs: number): Now {
@@ -68,16 +68,16 @@ export class Node {
   }
 
   start(nowMs: number): void {
-    assert(this.#life === null, "a node that runs is not started");
+    assert(this.#process === null, "a running node is not started again");
     const { hardState, entries, snapshot } = this.disk;
-    const formation = { ...this.options.base, lock: [], removed: [] };
-    const base = snapshot ?? formation;
+    const bootstrapState = { ...this.options.base, lock: [], removed: [] };
+    const base = snapshot ?? bootstrapState;
     const { lock, removed } = base;
     const bootedAt = this.at(nowMs);
     const options: CoreOptions = {
       ...this.options,
-      // Each process draws its own.
-      seed: this.options.seed + 10_000 * this.#livesBefore,
+      // Each process needs its own seed, which is also its boot ID.
+      seed: this.options.seed + 10_000 * this.#previousProcesses,
       base,
       lock,
       removed,
@@ -85,18 +85,18 @@ export class Node {
       entries,
       bootedAt,
     };
-    this.#life = { core: new Core(options), options, steps: [] };
+    this.#process = { core: new Core(options), options, steps: [] };
   }
 
   crash(): void {
-    if (this.#life !== null && this.#life.steps.length > 0) this.#livesBefore += 1;
-    this.#life = null;
+    if (this.#process !== null && this.#process.steps.length > 0) this.#previousProcesses += 1;
+    this.#process = null;
     this.paused = false;
     this.waiting = [];
   }
 
   step(input: Input, nowMs: number): Effects {
-    const { core, steps } = this.#alive();
+    const { core, steps } = this.#runningProcess();
     const now = this.at(nowMs);
     steps.push({ input, now });
     const effects = core.step(input, now);
@@ -105,41 +105,41 @@ export class Node {
   }
 
   view(nowMs: number): CoreView {
-    return this.#alive().core.view(this.at(nowMs));
+    return this.#runningProcess().core.view(this.at(nowMs));
   }
 
-  /** What it knows of the members: appended, committed, and out for good. */
+  /** The latest and the committed configuration, and the removed members. */
   get membership(): Membership {
-    const { configuration, committedConfiguration, removed } = this.#alive().core;
+    const { configuration, committedConfiguration, removed } = this.#runningProcess().core;
     return { latest: configuration, committed: committedConfiguration, removed };
   }
 
-  /** The number of its leadership; null: it does not lead one of two voters. */
+  /** The number of this node's leadership, or null unless it is the leader of two voters. */
   get leadership(): number | null {
-    return this.#alive().core.pair?.leadership ?? null;
+    return this.#runningProcess().core.pair?.leadership ?? null;
   }
 
-  /** What it would give a pod that is taken in. */
+  /** Returns the snapshot that this node would send to a joining pod. */
   committedState(): CoreSnapshot {
-    return this.#alive().core.snapshot();
+    return this.#runningProcess().core.snapshot();
   }
 
   wakeAt(nowMs: number): number {
-    return this.#alive().core.wakeAt(this.at(nowMs));
+    return this.#runningProcess().core.wakeAt(this.at(nowMs));
   }
 
-  /** What is left of its promise, as it would tell a candidate now; asked of a copy, so that nothing changes. */
+  /** Returns the remaining promise that this node would report to a candidate. Queries a replayed copy of the core. */
   promisedMs(nowMs: number): number {
-    const { options, steps } = this.#alive();
+    const { options, steps } = this.#runningProcess();
     const copy = new Core(options);
     for (const { input, now } of steps) copy.step(input, now);
-    const asked: Input = { kind: "message", from: memberNamed("m99"), message: voteRequest(0) };
-    const answer = present(copy.step(asked, this.at(nowMs)).send[0]?.message, "a vote request is answered");
-    assert(answer.kind === "voteReply", "by a vote reply");
-    return answer.remainingMs;
+    const request: Input = { kind: "message", from: memberNamed("m99"), message: voteRequest(0) };
+    const reply = present(copy.step(request, this.at(nowMs)).send[0]?.message, "a vote request gets a reply");
+    assert(reply.kind === "voteReply", "the reply to a vote request is a vote reply");
+    return reply.remainingMs;
   }
 
-  #alive(): Life {
-    return present(this.#life, `${this.name} is running`);
+  #runningProcess(): NodeProcess {
+    return present(this.#process, `${this.name} is running`);
   }
 }

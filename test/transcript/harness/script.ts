@@ -1,4 +1,7 @@
-/** Scripts: blocks of commands, each followed by `----` and their output. Recording changes only the outputs. */
+/**
+ * Parses and runs scripts. A script consists of blocks of commands, each followed by `----` and the recorded output.
+ * Recording a script changes only the outputs.
+ */
 import { VERBS } from "../verbs/index.ts";
 import { Args, ScriptError } from "./args.ts";
 import { World } from "./world.ts";
@@ -6,12 +9,12 @@ import { World } from "./world.ts";
 const SEPARATOR = "----";
 
 interface Block {
-  /** Lines of prose before the commands, each beginning with `#`. */
-  readonly prose: readonly string[];
+  /** The comment lines before the commands, each starting with `#`. */
+  readonly comments: readonly string[];
   readonly commands: readonly string[];
 }
 
-/** The blocks of a script, without what was recorded. A blank line ends a block. */
+/** Splits a script into blocks at blank lines, and discards the recorded output. */
 export function parse(text: string): readonly Block[] {
   const blocks = text.split(/\n{2,}/).map((block) => block.split("\n").filter((line) => line !== ""));
   return blocks
@@ -19,18 +22,18 @@ export function parse(text: string): readonly Block[] {
     .map((lines) => {
       const end = lines.indexOf(SEPARATOR);
       const head = end === -1 ? lines : lines.slice(0, end);
-      const prose = head.filter((line) => line.startsWith("#"));
-      return { prose, commands: head.filter((line) => !line.startsWith("#")) };
+      const comments = head.filter((line) => line.startsWith("#"));
+      return { comments, commands: head.filter((line) => !line.startsWith("#")) };
     });
 }
 
-/** Runs all commands in a world of their own; returns the script with what they produced. */
+/** Runs the commands in a fresh world, and returns the script with the actual output. */
 export function run(text: string): string {
   const world = new World();
-  const blocks = parse(text).map(({ prose, commands }) => {
-    if (commands.length === 0) return prose.join("\n");
+  const blocks = parse(text).map(({ comments, commands }) => {
+    if (commands.length === 0) return comments.join("\n");
     const output = commands.flatMap((line) => runCommand(world, line));
-    return [...prose, ...commands, SEPARATOR, ...output].join("\n");
+    return [...comments, ...commands, SEPARATOR, ...output].join("\n");
   });
   return `${blocks.join("\n\n")}\n`;
 }
@@ -39,7 +42,7 @@ function runCommand(world: World, line: string): readonly string[] {
   const [, name = "", rest = ""] = /^(\S+)\s*(.*)$/.exec(line) ?? [];
   const verb = VERBS.get(name);
   try {
-    if (verb === undefined) throw new ScriptError("no such command");
+    if (verb === undefined) throw new ScriptError("unknown command");
     const args = new Args(rest);
     verb.run(world, args);
     args.done();
@@ -52,7 +55,7 @@ function runCommand(world: World, line: string): readonly string[] {
   return lines.length === 0 ? ["ok"] : lines;
 }
 
-/** The first words of all commands of a script. */
+/** Returns the verb of every command in a script. */
 export function verbsOf(text: string): readonly string[] {
   return parse(text).flatMap(({ commands }) => commands.map((line) => line.split(" ")[0] ?? ""));
 }

@@ -1,7 +1,4 @@
-/**
- * How steps, effects, messages and entries are written in a transcript: everything that a core says, in the order in
- * which it must be carried out. Numbers are rounded to a tenth of a millisecond.
- */
+/** Formats inputs, effects, messages and entries for a transcript. Times are rounded to a tenth of a millisecond. */
 import { present, unreachable } from "../../../src/base/assert.ts";
 import type { MemberId } from "../../../src/base/types.ts";
 import type { Append, CoreEvent, Effects, Input, MemberChange } from "../../../src/raft/effect.ts";
@@ -33,7 +30,7 @@ export function describeEntry(entry: Entry): string {
   }
 }
 
-/** A long run of noops of one term is written as one: `1..255/1 noop`. */
+/** A run of at least this many no-ops of one term is abbreviated, as in `1..255/1 noop`. */
 const LONG_RUN = 9;
 
 export function describeEntries(entries: readonly Entry[]): string {
@@ -49,7 +46,7 @@ export function describeEntries(entries: readonly Entry[]): string {
   return `[${parts.join(", ")}]`;
 }
 
-/** The entry at `at`, and the noops of the same term behind it if it is one. */
+/** Returns the entry at `at` and, if it is a no-op, the consecutive no-ops of the same term. */
 function runAt(entries: readonly Entry[], at: number): readonly Entry[] {
   const first = entries[at];
   const isSame = (entry: Entry): boolean =>
@@ -58,7 +55,7 @@ function runAt(entries: readonly Entry[], at: number): readonly Entry[] {
   return entries.slice(at, length < 0 ? entries.length : at + 1 + length);
 }
 
-/** Voters, then learners behind a plus. */
+/** Formats the voters, then the learners after a plus sign. */
 export function describeConfiguration({ voters, learners }: Configuration): string {
   const names = voters.map((voter) => voter.name).join(",");
   return learners.length === 0 ? names : `${names}+${learners.map((learner) => learner.name).join(",")}`;
@@ -92,8 +89,8 @@ export function describeMessage(message: Message): string {
       return `${head} round=${round} ${describeSnapshot(snapshot)} ${lease}`;
     }
     case "handover": {
-      const { round, lastIndex, leaseLeftMs, word } = message;
-      return `${head} round=${round} end=${lastIndex} left=${ms(leaseLeftMs)} word=${word.life}@${ms(word.at)}`;
+      const { round, lastIndex, leaseLeftMs, word: origin } = message;
+      return `${head} round=${round} end=${lastIndex} left=${ms(leaseLeftMs)} origin=${origin.life}@${ms(origin.at)}`;
     }
     default:
       return unreachable(message);
@@ -121,7 +118,7 @@ export function describeInput(input: Input): string {
     case "setAsking":
       return input.named ? "asking by name" : input.asking ? "asking" : "not asking";
     case "namedAlone":
-      return `named alone: ${input.leadership ?? "no more"}`;
+      return `tiebreaker: ${input.leadership ?? "released"}`;
     case "leave":
       return "leave";
     case "change":
@@ -131,7 +128,7 @@ export function describeInput(input: Input): string {
   }
 }
 
-/** What a start finds on the disk. */
+/** Formats the state that a node would load at startup. */
 export function describeDisk({ hardState, entries, snapshot }: Disk): string {
   const start = snapshot === null ? "" : `snapshot ${describeSnapshot(snapshot)}; `;
   return `${describePersist({ hardState, entries: [] })}; ${start}${describeEntries(entries)}`;
@@ -146,7 +143,6 @@ export function describeChange(change: MemberChange): string {
   return change.kind === "addLearner" ? `add ${change.member.name}` : `${change.kind} ${nameOf(change.id)}`;
 }
 
-/** Without messages, which the network reports. */
 export function describePersist({ hardState, truncateAfter, entries }: Append): string {
   const parts: string[] = [];
   if (hardState !== undefined) {
@@ -158,7 +154,7 @@ export function describePersist({ hardState, truncateAfter, entries }: Append): 
   return parts.join("; ");
 }
 
-export function isNothing({ persist, snapshot, send, apply, events }: Effects): boolean {
+export function hasNoEffects({ persist, snapshot, send, apply, events }: Effects): boolean {
   return persist === null && snapshot === null && send.length === 0 && apply.length === 0 && events.length === 0;
 }
 

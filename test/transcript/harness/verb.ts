@@ -1,9 +1,9 @@
-/** What a command of a script is. It must use all of its words, in the order of its usage. */
+/** A script command. It must consume all of its arguments, in the order given by `usage`. */
 import type { Args } from "./args.ts";
 import type { World } from "./world.ts";
 
 export interface Verb {
-  /** As it is written, with what it does. */
+  /** The syntax, followed by `--` and a description. */
   readonly usage: string;
   run(world: World, args: Args): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The world of a transcript: members, network, one clock, and the trace. Nothing happens but by a command of the
- * script.
+ * The simulated world of a transcript: the members, the network, a shared clock, and the trace. It changes only in
+ * response to script commands.
  */
 import { assert, present } from "../../../src/base/assert.ts";
 import type { Effects, Input } from "../../../src/raft/effect.ts";
@@ -15,16 +15,16 @@ import {
   describeMessage,
   describePersist,
   describeSnapshot,
-  isNothing,
+  hasNoEffects,
   ms,
 } from "./trace.ts";
 
-/** How much of each step is traced: everything; its events only, without renewals; or nothing. */
+/** `full` traces every effect, `events` traces only events other than renewals, and `quiet` traces nothing. */
 export const TRACE_LEVELS = ["full", "events", "quiet"] as const;
 export type TraceLevel = (typeof TRACE_LEVELS)[number];
 
-/** A run of this many steps at one instant does not end. */
-const MAX_STEPS_AT_ONCE = 10_000;
+/** More steps than this at a single instant indicate an endless message loop. */
+const MAX_STEPS_PER_INSTANT = 10_000;
 
 export class World {
   readonly network = new Network();
@@ -34,15 +34,15 @@ export class World {
   #lines: string[] = [];
 
   form(options: readonly NodeOptions[]): void {
-    if (this.#nodes.size > 0) throw new ScriptError("there is a cluster already");
+    if (this.#nodes.size > 0) throw new ScriptError("the cluster already exists");
     this.#nodes = new Map(options.map((option) => [option.self.name, new Node(option)]));
     for (const node of this.nodes) node.start(this.nowMs);
   }
 
-  /** One more pod, with what it was given to start from. */
+  /** Adds a pod that starts from the given snapshot. */
   join(options: NodeOptions, snapshot: CoreSnapshot): Node {
     const { name } = options.self;
-    if (this.#nodes.has(name)) throw new ScriptError(`there is a ${name} already`);
+    if (this.#nodes.has(name)) throw new ScriptError(`${name} already exists`);
     const node = new Node(options);
     node.disk = { ...node.disk, snapshot };
     this.#nodes.set(name, node);
@@ -60,39 +60,39 @@ export class World {
 
   node(name: string): Node {
     const node = this.#nodes.get(name);
-    if (node === undefined) throw new ScriptError(`no such member: ${name}`);
+    if (node === undefined) throw new ScriptError(`unknown member: ${name}`);
     return node;
   }
 
-  say(line: string): void {
+  print(line: string): void {
     this.#lines.push(line);
   }
 
-  /** What became of messages: each of them at full trace, their number otherwise. */
-  sayFlights(fate: string, flights: readonly Flight[]): void {
-    if (this.traceLevel !== "full") return this.say(`${fate} ${flights.length}`);
+  /** Traces the outcome of messages: each message at the `full` level, and otherwise their count. */
+  printFlights(outcome: string, flights: readonly Flight[]): void {
+    if (this.traceLevel !== "full") return this.print(`${outcome} ${flights.length}`);
     for (const { from, to, message } of flights) {
-      this.say(`${fate} ${from.name} to ${to.name}: ${describeMessage(message)}`);
+      this.print(`${outcome} ${from.name} to ${to.name}: ${describeMessage(message)}`);
     }
   }
 
-  /** Everything said since the last call. */
+  /** Returns and clears the trace output. */
   takeLines(): readonly string[] {
     const lines = this.#lines;
     this.#lines = [];
     return lines;
   }
 
-  /** One input into one core, and its effects out in their order. */
+  /** Runs one step on a node, and carries out its effects in order. */
   step(node: Node, input: Input): void {
     if (node.paused) {
       node.waiting.push(input);
-      if (this.traceLevel === "full") this.say(`${node.name} is paused; waits: ${describeInput(input)}`);
+      if (this.traceLevel === "full") this.print(`${node.name} is paused; waits: ${describeInput(input)}`);
       return;
     }
     const effects = node.step(input, this.nowMs);
-    const fates = effects.send.map(({ to, message }) => this.network.send({ from: node.options.self, to, message }));
-    this.#trace(node, input, effects, fates);
+    const outcomes = effects.send.map(({ to, message }) => this.network.send({ from: node.options.self, to, message }));
+    this.#trace(node, input, effects, outcomes);
     const last = effects.persist?.entries.at(-1);
     if (last !== undefined) this.step(node, { kind: "persisted", index: last.index, term: last.term });
   }
@@ -106,22 +106,22 @@ export class World {
     // A member that was just added may not have started yet.
     const node = this.#nodes.get(to.name);
     if (node?.running === true) return this.step(node, { kind: "message", from, message });
-    if (this.traceLevel === "full") this.say(`${to.name} is down; lost: ${describeMessage(message)}`);
+    if (this.traceLevel === "full") this.print(`${to.name} is down; lost: ${describeMessage(message)}`);
   }
 
-  /** Delivers everything in flight, and what that causes, in order, at this instant. */
+  /** Delivers all messages in flight and all that they trigger, in order and without advancing time. */
   settle(): void {
     for (let steps = 0; ; steps += 1) {
       const [flight] = this.network.take({ from: null, to: null, kind: null }, 1);
       if (flight === undefined) return;
-      assert(steps < MAX_STEPS_AT_ONCE, "messages at one instant come to an end");
+      assert(steps < MAX_STEPS_PER_INSTANT, "the message exchange at one instant terminates");
       this.deliver(flight);
     }
   }
 
-  /** Moves time on, waking each node when it asks for it; with `deliver`, messages arrive as soon as they are sent. */
+  /** Advances time, ticking each node when it is due. With `deliver`, messages arrive without delay. */
   runUntil(untilMs: number, deliver: boolean): void {
-    if (untilMs < this.nowMs) throw new ScriptError(`it is ${ms(this.nowMs)} already`);
+    if (untilMs < this.nowMs) throw new ScriptError(`the time is already ${ms(this.nowMs)}`);
     for (;;) {
       if (deliver) this.settle();
       const first = this.#nextToWake();
@@ -138,39 +138,39 @@ export class World {
     return wakes.toSorted((a, b) => a.at - b.at)[0] ?? null;
   }
 
-  /** Those that hold the lock at this instant, by their own word. */
+  /** The members that currently consider themselves the holder. */
   get holders(): readonly string[] {
-    return this.#thatAre((node) => node.view(this.nowMs).held !== null);
+    return this.#namesWhere((node) => node.view(this.nowMs).held !== null);
   }
 
   get leaders(): readonly string[] {
-    return this.#thatAre((node) => node.view(this.nowMs).role === "leader");
+    return this.#namesWhere((node) => node.view(this.nowMs).role === "leader");
   }
 
-  #thatAre(is: (node: Node) => boolean): readonly string[] {
-    return this.nodes.filter((node) => node.running && is(node)).map((node) => node.name);
+  #namesWhere(predicate: (node: Node) => boolean): readonly string[] {
+    return this.nodes.filter((node) => node.running && predicate(node)).map((node) => node.name);
   }
 
-  #trace(node: Node, input: Input, effects: Effects, fates: readonly string[]): void {
+  #trace(node: Node, input: Input, effects: Effects, outcomes: readonly string[]): void {
     const heading = `${ms(this.nowMs)} ${node.name} ${describeInput(input)}`;
     const { persist, snapshot, send, apply, events } = effects;
     if (this.traceLevel === "quiet") return;
     if (this.traceLevel === "events") {
-      const told = events.filter((event) => event.kind !== "renewed");
-      for (const event of told) this.say(`${ms(this.nowMs)} ${node.name} ${describeEvent(event)}`);
+      const traced = events.filter((event) => event.kind !== "renewed");
+      for (const event of traced) this.print(`${ms(this.nowMs)} ${node.name} ${describeEvent(event)}`);
       return;
     }
-    // A follower's disk that has caught up is no news.
-    if (input.kind === "persisted" && isNothing(effects)) return;
-    this.say(heading);
-    if (persist !== null) this.say(`  persist ${describePersist(persist)}`);
-    if (snapshot !== null) this.say(`  snapshot ${describeSnapshot(snapshot)}`);
+    // A completed write without effects, as on a follower, is not worth tracing.
+    if (input.kind === "persisted" && hasNoEffects(effects)) return;
+    this.print(heading);
+    if (persist !== null) this.print(`  persist ${describePersist(persist)}`);
+    if (snapshot !== null) this.print(`  snapshot ${describeSnapshot(snapshot)}`);
     for (const [at, { to, message }] of send.entries()) {
-      const fate = present(fates[at], "each message has a fate");
-      this.say(`  send ${to.name} ${describeMessage(message)}${fate === "sent" ? "" : ` (${fate})`}`);
+      const outcome = present(outcomes[at], "each message has an outcome");
+      this.print(`  send ${to.name} ${describeMessage(message)}${outcome === "sent" ? "" : ` (${outcome})`}`);
     }
-    if (apply.length > 0) this.say(`  apply ${describeEntries(apply)}`);
-    for (const event of events) this.say(`  event ${describeEvent(event)}`);
-    if (isNothing(effects)) this.say("  nothing");
+    if (apply.length > 0) this.print(`  apply ${describeEntries(apply)}`);
+    for (const event of events) this.print(`  event ${describeEvent(event)}`);
+    if (hasNoEffects(effects)) this.print("  nothing");
   }
 }

@@ -1,23 +1,22 @@
-/** `change`: a member is told to change the members, as a leader's policy would tell it. */
+/** `change`: proposes a membership change to a member, as the membership policy would. */
 import type { MemberChange } from "../../../src/raft/effect.ts";
 import { memberNamed, ScriptError } from "../harness/args.ts";
 import type { Verb } from "../harness/verb.ts";
 
 export const change: Verb = {
-  usage:
-    "change m0 add|promote|demote|remove m3 -- a learner more, a voter of a learner or back, or one less; where it may",
+  usage: "change m0 add|promote|demote|remove m3 -- proposes the change; ignored if it is not allowed",
   run(world, args) {
-    const node = world.node(args.word("member"));
+    const node = world.node(args.positional("member"));
     world.step(node, {
       kind: "change",
-      change: changeOf(args.word("add, promote, demote or remove"), args.word("whom")),
+      change: changeOf(args.positional("add, promote, demote or remove"), args.positional("target member")),
     });
   },
 };
 
-function changeOf(word: string, name: string): MemberChange {
+function changeOf(action: string, name: string): MemberChange {
   const member = memberNamed(name);
-  if (word === "add") return { kind: "addLearner", member };
-  if (word === "promote" || word === "demote" || word === "remove") return { kind: word, id: member.id };
-  throw new ScriptError(`no such change: ${word}`);
+  if (action === "add") return { kind: "addLearner", member };
+  if (action === "promote" || action === "demote" || action === "remove") return { kind: action, id: member.id };
+  throw new ScriptError(`unknown change: ${action}`);
 }

@@ -1,4 +1,4 @@
-/** `cluster`: forms the group that the script is about. */
+/** `cluster`: creates the group that the script runs against. */
 import { baseOf, configurationOf } from "../../support/entries.ts";
 import { TOKEN_BASE } from "../../support/cluster.ts";
 import { FOREVER } from "../../support/timing.ts";
@@ -8,8 +8,8 @@ import type { Verb } from "../harness/verb.ts";
 export const cluster: Verb = {
   usage:
     "cluster voters=3 [learners=0] [lease=1100] [leases=A,B,...] [heartbeat=100] [drift=0.1] [priorities=A,B,...]" +
-    " [seed=1] [claims=true] -- m0, m1 ...: the voters, then the learners; empty disks; all started;" +
-    " claims=false: without a group lease, so that leaders claim nothing, as in the Raft paper",
+    " [seed=1] [claims=true] -- starts the voters and then the learners as m0, m1 ... with empty disks;" +
+    " claims=false omits the group lease, so that leaders never claim, as in the Raft paper",
   run(world, args) {
     const voters = args.number("voters", 3);
     const learners = args.number("learners", 0);

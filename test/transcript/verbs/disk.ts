@@ -1,4 +1,4 @@
-/** `disk`: gives a member the disk of a life before, and starts it from there. */
+/** `disk`: replaces the contents of a member's disk, and restarts the member from it. */
 import { hardStateOf, noop } from "../../support/entries.ts";
 import { numbersOf, positionOf } from "../harness/args.ts";
 import { describeDisk } from "../harness/trace.ts";
@@ -6,10 +6,10 @@ import type { Verb } from "../harness/verb.ts";
 
 export const disk: Verb = {
   usage:
-    "disk m0 [term=0] [vote=m1] [promised=0] [log=1,1,2] -- the log's terms, from index 1 (3*250: so many of" +
-    " one); then a start",
+    "disk m0 [term=0] [vote=m1] [promised=0] [log=1,1,2] -- log lists the terms from index 1" +
+    " (3*250 is 250 entries of term 3)",
   run(world, args) {
-    const node = world.node(args.word("member"));
+    const node = world.node(args.positional("member"));
     const vote = args.option("vote");
     node.crash();
     const votedFor = vote === null ? null : positionOf(vote);
@@ -17,6 +17,6 @@ export const disk: Verb = {
     const entries = numbersOf(args.option("log") ?? "").map((entryTerm, at) => noop(at + 1, entryTerm));
     node.disk = { hardState, entries, snapshot: null };
     node.start(world.nowMs);
-    world.say(`${node.name} ${describeDisk(node.disk)}`);
+    world.print(`${node.name} ${describeDisk(node.disk)}`);
   },
 };

@@ -1,11 +1,11 @@
-/** `eligible`: a member's application makes itself ineligible, or eligible again. */
+/** `eligible`: sets a member's eligibility. */
 import { booleanOf } from "../harness/args.ts";
 import type { Verb } from "../harness/verb.ts";
 
 export const eligible: Verb = {
   usage: "eligible m0 true|false",
   run(world, args) {
-    const node = world.node(args.word("member"));
-    world.step(node, { kind: "setEligible", eligible: booleanOf(args.word("true or false")) });
+    const node = world.node(args.positional("member"));
+    world.step(node, { kind: "setEligible", eligible: booleanOf(args.positional("true or false")) });
   },
 };

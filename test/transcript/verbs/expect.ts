@@ -1,4 +1,4 @@
-/** `expect`: what the script must show. It also fails while transcripts are recorded. */
+/** `expect`: asserts on the state. Expectations are also checked while transcripts are being recorded. */
 import { unreachable } from "../../../src/base/assert.ts";
 import { type Args, numberOf, ScriptError } from "../harness/args.ts";
 import { selectorOf, selects } from "../harness/network.ts";
@@ -29,25 +29,26 @@ type ValueSubject = Exclude<(typeof SUBJECTS)[number], "holder" | "leader" | "pr
 
 export const expectation: Verb = {
   usage:
-    "expect holder|leader m0|none -- exactly that one; expect role|term|vote|commit|token|names m0 VALUE;" +
-    " expect log m0 1,1,2 -- its terms behind the snapshot; expect config|committed m0 m0,m1+m2 -- voters+learners;" +
-    " expect removed m0 m2,m1; expect snapshot m0 9/2|none -- the last one on the disk;" +
+    "expect holder|leader m0|none -- and no other member; expect role|term|vote|commit|token|names m0 VALUE;" +
+    " expect log m0 1,1,2 -- the terms after the snapshot; expect config|committed m0 m0,m1+m2 -- voters+learners;" +
+    " expect removed m0 m2,m1; expect snapshot m0 9/2|none -- the latest one on disk;" +
     " expect promise m0 [min=MS] [max=MS]; expect revoked m0 true|false;" +
     " expect flights COUNT [from=m0] [to=m1] [kind=...]",
   run(world, args) {
-    const word = args.word("subject");
-    const subject = SUBJECTS.find((known) => known === word);
-    if (subject === undefined) throw new ScriptError(`nothing to expect: ${word}`);
+    const argument = args.positional("subject");
+    const subject = SUBJECTS.find((known) => known === argument);
+    if (subject === undefined) throw new ScriptError(`unknown subject: ${argument}`);
     if (subject === "promise") return expectPromise(world, args);
     if (subject === "flights") return expectFlights(world, args);
-    if (subject === "holder" || subject === "leader") return same(namesOf(world, subject), args.word("members"));
-    const node = world.node(args.word("member"));
-    same(valueOf(world, subject, node), args.word("value"));
+    if (subject === "holder" || subject === "leader")
+      return expectEqual(namesOf(world, subject), args.positional("members"));
+    const node = world.node(args.positional("member"));
+    expectEqual(valueOf(world, subject, node), args.positional("value"));
   },
 };
 
-function same(is: string, wanted: string): void {
-  if (is !== wanted) throw new ScriptError(`it is ${is}`);
+function expectEqual(actual: string, expected: string): void {
+  if (actual !== expected) throw new ScriptError(`actual: ${actual}`);
 }
 
 function namesOf(world: World, subject: "holder" | "leader"): string {
@@ -92,14 +93,14 @@ function snapshotOf({ disk: { snapshot } }: Node): string {
 }
 
 function expectPromise(world: World, args: Args): void {
-  const remainingMs = world.node(args.word("member")).promisedMs(world.nowMs);
+  const remainingMs = world.node(args.positional("member")).promisedMs(world.nowMs);
   const [min, max] = [args.number("min", 0), args.number("max", Number.POSITIVE_INFINITY)];
-  if (remainingMs < min || remainingMs > max) throw new ScriptError(`it is ${ms(remainingMs)} ms`);
+  if (remainingMs < min || remainingMs > max) throw new ScriptError(`actual: ${ms(remainingMs)} ms`);
 }
 
 function expectFlights(world: World, args: Args): void {
-  const count = numberOf(args.word("count"));
+  const count = numberOf(args.positional("count"));
   const selector = selectorOf(args);
-  const there = world.network.flights.filter((flight) => selects(selector, flight)).length;
-  same(String(there), String(count));
+  const inFlight = world.network.flights.filter((flight) => selects(selector, flight)).length;
+  expectEqual(String(inFlight), String(count));
 }

@@ -1,4 +1,4 @@
-/** `heal`: no link is cut any more. */
+/** `heal`: restores all links. */
 import type { Verb } from "../harness/verb.ts";
 
 export const heal: Verb = {

@@ -1,6 +1,5 @@
-/** The commands of the scripts, by their names; one file each. */
+/** All script commands, by name. Each is defined in its own file. */
 import type { Verb } from "../harness/verb.ts";
-import { alone } from "./alone.ts";
 import { change } from "./change.ts";
 import { cluster } from "./cluster.ts";
 import { crash } from "./crash.ts";
@@ -27,13 +26,13 @@ import { show } from "./show.ts";
 import { suspend } from "./suspend.ts";
 import { tick } from "./tick.ts";
 import { tickTo } from "./tick-to.ts";
+import { tiebreaker } from "./tiebreaker.ts";
 import { trace } from "./trace.ts";
 import { unhold } from "./unhold.ts";
 import { wake } from "./wake.ts";
 
 export const VERBS: ReadonlyMap<string, Verb> = new Map(
   Object.entries({
-    alone,
     change,
     cluster,
     crash,
@@ -60,6 +59,7 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map(
     suspend,
     tick,
     "tick-to": tickTo,
+    tiebreaker,
     trace,
     unhold,
     wake,

@@ -1,9 +1,9 @@
-/** `leave`: a member is about to go for good, and asks its leader to be removed. */
+/** `leave`: makes a member request its removal from the group. */
 import type { Verb } from "../harness/verb.ts";
 
 export const leave: Verb = {
-  usage: "leave m0 -- it says so at once, and with each reply from then on",
+  usage: "leave m0 -- sends the request immediately and in every later reply",
   run(world, args) {
-    world.step(world.node(args.word("member")), { kind: "leave" });
+    world.step(world.node(args.positional("member")), { kind: "leave" });
   },
 };

@@ -1,4 +1,4 @@
-/** `message`: hands a member any message, as if from another one: late, forged, or from a stranger. */
+/** `message`: injects an arbitrary message, such as a delayed or forged one, or one from a non-member. */
 import { unreachable } from "../../../src/base/assert.ts";
 import { logIndex } from "../../../src/base/types.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -11,19 +11,19 @@ export const message: Verb = {
   usage:
     "message m0 m1 KIND term=N [last=I/T] [priority=P] [granted=true] [remaining=MS] [round=R]" +
     " [prev=I/T] [entries=I/T,I/T] [commit=I] [lease=MS] [holding=I] [accepted=true] [match=I]" +
-    " [at=I/T] [config=m0,m1+m2] [end=I] [left=MS] [word=LIFE@MS]" +
-    " -- from the first to the second, at once; what is left out is 0, none or yes",
+    " [at=I/T] [config=m0,m1+m2] [end=I] [left=MS] [origin=BOOT_ID@MS]" +
+    " -- delivers immediately from m0 to m1; omitted fields default to 0, none or true",
   run(world, args) {
-    const from = memberNamed(args.word("sender"));
-    const node = world.node(args.word("receiver"));
+    const from = memberNamed(args.positional("sender"));
+    const node = world.node(args.positional("receiver"));
     world.step(node, { kind: "message", from, message: messageOf(args) });
   },
 };
 
 function messageOf(args: Args): Message {
-  const word = args.word("kind");
-  const kind = messages.MESSAGE_KINDS.find((known) => known === word);
-  if (kind === undefined) throw new ScriptError(`no such message: ${word}`);
+  const argument = args.positional("kind");
+  const kind = messages.MESSAGE_KINDS.find((known) => known === argument);
+  if (kind === undefined) throw new ScriptError(`unknown message kind: ${argument}`);
   const term = args.number("term", 0);
   switch (kind) {
     case "preVoteRequest":
@@ -66,7 +66,7 @@ function appendRequestOf(term: number, args: Args): Message {
   });
 }
 
-/** With no tenures and nobody removed. */
+/** Builds a snapshot without tenures or removed members. */
 function installSnapshotOf(term: number, args: Args): Message {
   const [index, lastTerm] = position(args, "at");
   const configuration = configurationNamed(args.option("config") ?? "m0,m1,m2");
@@ -75,16 +75,16 @@ function installSnapshotOf(term: number, args: Args): Message {
 }
 
 function handoverOf(term: number, args: Args): Message {
-  const [life = "", at = ""] = (args.option("word") ?? "0@0").split("@");
+  const [bootId = "", at = ""] = (args.option("origin") ?? "0@0").split("@");
   return messages.handover(term, {
     round: args.number("round", 0),
     lastIndex: logIndex(args.number("end", 0)),
     leaseLeftMs: args.number("left", 0),
-    word: messages.wordAt(numberOf(at), numberOf(life)),
+    word: messages.wordAt(numberOf(at), numberOf(bootId)),
   });
 }
 
-/** `index/term`. */
+/** Parses an option of the form `index/term`. */
 function position(args: Args, key: string): readonly [number, number] {
   const [index = "", term = ""] = (args.option(key) ?? "0/0").split("/");
   return [numberOf(index), numberOf(term)];

@@ -1,9 +1,9 @@
-/** `pause`: a member stands still, as by SIGSTOP. Its clocks go on. */
+/** `pause`: pauses a member, like SIGSTOP. Its clocks keep running. */
 import type { Verb } from "../harness/verb.ts";
 
 export const pause: Verb = {
-  usage: "pause m0 -- it is not woken, and what is delivered to it waits in its queue",
+  usage: "pause m0 -- stops ticking the member and queues its messages",
   run(world, args) {
-    world.node(args.word("member")).paused = true;
+    world.node(args.positional("member")).paused = true;
   },
 };

@@ -1,9 +1,9 @@
-/** `reclaim`: the process that had the lock has stopped, and another one of its pod is to have it next. */
+/** `reclaim`: makes the leader release the lock and claim it again for another client in its pod. */
 import type { Verb } from "../harness/verb.ts";
 
 export const reclaim: Verb = {
   usage: "reclaim m0",
   run(world, args) {
-    world.step(world.node(args.word("member")), { kind: "reclaim" });
+    world.step(world.node(args.positional("member")), { kind: "reclaim" });
   },
 };

@@ -1,10 +1,10 @@
-/** `resign`: a member is told to release and hand over; its application has stopped, or has run out of time. */
+/** `resign`: makes a member release the lock and hand over, after its application has stopped or timed out. */
 import type { Verb } from "../harness/verb.ts";
 
 export const resign: Verb = {
   usage: "resign m0 [to=m1] [stopped=true]",
   run(world, args) {
-    const node = world.node(args.word("member"));
+    const node = world.node(args.positional("member"));
     world.step(node, { kind: "resign", to: args.option("to"), stopped: args.flag("stopped", true) });
   },
 };

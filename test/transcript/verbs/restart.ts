@@ -1,12 +1,12 @@
-/** `restart`: a member that crashed starts again, from its disk. */
+/** `restart`: restarts a crashed member from its disk. */
 import { describeDisk } from "../harness/trace.ts";
 import type { Verb } from "../harness/verb.ts";
 
 export const restart: Verb = {
-  usage: "restart m0 -- from what it had persisted",
+  usage: "restart m0 -- restarts from the persisted state",
   run(world, args) {
-    const node = world.node(args.word("member"));
+    const node = world.node(args.positional("member"));
     node.start(world.nowMs);
-    world.say(`${node.name} ${describeDisk(node.disk)}`);
+    world.print(`${node.name} ${describeDisk(node.disk)}`);
   },
 };

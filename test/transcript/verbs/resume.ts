@@ -1,13 +1,13 @@
-/** `resume`: a member goes on after a pause: with what waits in its queue, or with its timer. */
+/** `resume`: resumes a paused member, starting with either its queued inputs or its timer. */
 import { ScriptError } from "../harness/args.ts";
 import type { Verb } from "../harness/verb.ts";
 
 export const resume: Verb = {
-  usage: "resume m0 queue|timer -- which of the two is looked at first; then the other",
+  usage: "resume m0 queue|timer -- processes the named source first, then the other",
   run(world, args) {
-    const node = world.node(args.word("member"));
-    const first = args.word("queue or timer");
-    if (first !== "queue" && first !== "timer") throw new ScriptError(`neither queue nor timer: ${first}`);
+    const node = world.node(args.positional("member"));
+    const first = args.positional("queue or timer");
+    if (first !== "queue" && first !== "timer") throw new ScriptError(`expected queue or timer, got ${first}`);
     node.paused = false;
     const { waiting } = node;
     node.waiting = [];

@@ -1,10 +1,10 @@
-/** `run-to`: lets time pass over a network that delivers at once. */
+/** `run-to`: advances time over a network without delay. */
 import type { Verb } from "../harness/verb.ts";
 import { numberOf } from "../harness/args.ts";
 
 export const runTo: Verb = {
-  usage: "run-to 1200 -- moves to that instant, wakes each member whenever it is due, delivers everything at once",
+  usage: "run-to 1200 -- advances to that time, ticking members when due and delivering messages immediately",
   run(world, args) {
-    world.runUntil(numberOf(args.word("instant")), true);
+    world.runUntil(numberOf(args.positional("instant")), true);
   },
 };

@@ -1,8 +1,8 @@
-/** `settle`: delivers until nothing is in flight. */
+/** `settle`: delivers messages until none are in flight. */
 import type { Verb } from "../harness/verb.ts";
 
 export const settle: Verb = {
-  usage: "settle -- delivers everything in flight, and all that it causes, at this instant",
+  usage: "settle -- delivers all messages and those that they trigger, without advancing time",
   run(world) {
     world.settle();
   },

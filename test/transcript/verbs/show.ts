@@ -1,4 +1,4 @@
-/** `show`: what the members, and the network between them, are now. Changes nothing. */
+/** `show`: prints the state of the members or the network, without changing it. */
 import { unreachable } from "../../../src/base/assert.ts";
 import { ScriptError } from "../harness/args.ts";
 import type { Node } from "../harness/node.ts";
@@ -19,22 +19,23 @@ type NodeSubject = Exclude<(typeof SUBJECTS)[number], "flights">;
 export const show: Verb = {
   usage: "show roles|logs|promises|leases|members|history|flights",
   run(world, args) {
-    const word = args.word("subject");
-    const subject = SUBJECTS.find((known) => known === word);
-    if (subject === undefined) throw new ScriptError(`nothing to show: ${word}`);
-    world.say(`at ${ms(world.nowMs)}`);
+    const argument = args.positional("subject");
+    const subject = SUBJECTS.find((known) => known === argument);
+    if (subject === undefined) throw new ScriptError(`unknown subject: ${argument}`);
+    world.print(`at ${ms(world.nowMs)}`);
     if (subject === "flights") return showFlights(world);
     for (const node of world.nodes) {
-      world.say(`  ${node.name} ${node.running ? line(subject, node, world.nowMs) : "down"}`);
+      world.print(`  ${node.name} ${node.running ? line(subject, node, world.nowMs) : "down"}`);
     }
   },
 };
 
 function showFlights(world: World): void {
   const { flights, held } = world.network;
-  for (const { from, to, message } of flights) world.say(`  ${from.name} to ${to.name}: ${describeMessage(message)}`);
-  for (const { from, to, message } of held) world.say(`  held ${from.name} to ${to.name}: ${describeMessage(message)}`);
-  if (flights.length + held.length === 0) world.say("  none");
+  for (const { from, to, message } of flights) world.print(`  ${from.name} to ${to.name}: ${describeMessage(message)}`);
+  for (const { from, to, message } of held)
+    world.print(`  held ${from.name} to ${to.name}: ${describeMessage(message)}`);
+  if (flights.length + held.length === 0) world.print("  none");
 }
 
 function line(subject: NodeSubject, node: Node, nowMs: number): string {

@@ -1,13 +1,13 @@
-/** `suspend`: a member's machine sleeps: CLOCK_MONOTONIC does not notice, the boot-time clock does. */
+/** `suspend`: simulates a machine suspend, which advances the boot-time clock but not CLOCK_MONOTONIC. */
 import { numberOf } from "../harness/args.ts";
 import { ms } from "../harness/trace.ts";
 import type { Verb } from "../harness/verb.ts";
 
 export const suspend: Verb = {
-  usage: "suspend m0 5000 -- its holder clock leaps by that many ms; its other clock does not",
+  usage: "suspend m0 5000 -- advances only the member's holder clock by that many ms",
   run(world, args) {
-    const node = world.node(args.word("member"));
-    node.suspendedMs += numberOf(args.word("ms"));
-    world.say(`${node.name} holder clock ${ms(world.nowMs + node.suspendedMs)}, other clock ${ms(world.nowMs)}`);
+    const node = world.node(args.positional("member"));
+    node.suspendedMs += numberOf(args.positional("ms"));
+    world.print(`${node.name} holder clock ${ms(world.nowMs + node.suspendedMs)}, other clock ${ms(world.nowMs)}`);
   },
 };

@@ -1,9 +1,9 @@
-/** `unhold`: what waited aside is in flight again. */
+/** `unhold`: puts held messages back in flight. */
 import type { Verb } from "../harness/verb.ts";
 
 export const unhold: Verb = {
-  usage: "unhold -- all that waited aside is in flight again, and nothing is held any more",
+  usage: "unhold -- releases all held messages and stops holding new ones",
   run(world) {
-    world.sayFlights("in flight", world.network.unhold());
+    world.printFlights("in flight", world.network.unhold());
   },
 };

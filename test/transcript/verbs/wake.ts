@@ -1,10 +1,10 @@
-/** `wake`: lets time pass until a member is due, and wakes that one alone. */
+/** `wake`: advances time until a member is due, and ticks only that member. */
 import type { Verb } from "../harness/verb.ts";
 
 export const wake: Verb = {
-  usage: "wake m0 -- moves to the instant at which it asked to be woken, if that is to come, and wakes it alone",
+  usage: "wake m0 -- advances to the member's next deadline, if it is in the future, and ticks it",
   run(world, args) {
-    const node = world.node(args.word("member"));
+    const node = world.node(args.positional("member"));
     world.nowMs = Math.max(world.nowMs, node.wakeAt(world.nowMs));
     world.tick(node);
   },

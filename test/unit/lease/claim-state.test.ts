@@ -4,56 +4,56 @@ import { logIndex } from "../../../src/base/types.ts";
 import { ClaimState } from "../../../src/lease/claim-state.ts";
 
 function held(claim: number): ClaimState {
-  const tenancy = new ClaimState();
-  tenancy.appended(logIndex(claim));
-  tenancy.secured(logIndex(claim));
-  tenancy.hold();
-  return tenancy;
+  const claimState = new ClaimState();
+  claimState.appended(logIndex(claim));
+  claimState.secured(logIndex(claim));
+  claimState.hold();
+  return claimState;
 }
 
-describe("the leader's own claim", () => {
-  it("is none, then appended, then committed, then held", () => {
-    const tenancy = new ClaimState();
-    expect([tenancy.claim, tenancy.held, tenancy.revoked]).toEqual([null, false, false]);
-    tenancy.appended(logIndex(3));
-    expect([tenancy.claim, tenancy.held]).toEqual([3, false]);
-    expect(() => tenancy.hold()).toThrow(AssertionError);
-    tenancy.secured(logIndex(3));
-    expect([tenancy.isSecured, tenancy.held]).toEqual([true, false]);
-    tenancy.hold();
-    expect([tenancy.claim, tenancy.held]).toEqual([3, true]);
+describe("ClaimState", () => {
+  it("moves from none to appended, secured and held", () => {
+    const claimState = new ClaimState();
+    expect([claimState.claim, claimState.held, claimState.revoked]).toEqual([null, false, false]);
+    claimState.appended(logIndex(3));
+    expect([claimState.claim, claimState.held]).toEqual([3, false]);
+    expect(() => claimState.hold()).toThrow(AssertionError);
+    claimState.secured(logIndex(3));
+    expect([claimState.isSecured, claimState.held]).toEqual([true, false]);
+    claimState.hold();
+    expect([claimState.claim, claimState.held]).toEqual([3, true]);
   });
 
-  it("L6: what lapsed is gone; holding again takes a new claim", () => {
-    const tenancy = held(3);
-    tenancy.lapse();
-    expect([tenancy.claim, tenancy.held, tenancy.revoked]).toEqual([null, false, false]);
-    expect(() => tenancy.hold()).toThrow(AssertionError);
-    tenancy.appended(logIndex(5));
-    expect([tenancy.isSecured, tenancy.held]).toEqual([false, false]);
+  it("requires a new claim after an expiry (L6)", () => {
+    const claimState = held(3);
+    claimState.expire();
+    expect([claimState.claim, claimState.held, claimState.revoked]).toEqual([null, false, false]);
+    expect(() => claimState.hold()).toThrow(AssertionError);
+    claimState.appended(logIndex(5));
+    expect([claimState.isSecured, claimState.held]).toEqual([false, false]);
   });
 
-  it("L6: a claim that lapsed before its commit cannot be committed any more", () => {
-    const tenancy = new ClaimState();
-    tenancy.appended(logIndex(3));
-    tenancy.lapse();
-    expect(() => tenancy.secured(logIndex(3))).toThrow(AssertionError);
+  it("does not secure a claim that expired before its commit (L6)", () => {
+    const claimState = new ClaimState();
+    claimState.appended(logIndex(3));
+    claimState.expire();
+    expect(() => claimState.secured(logIndex(3))).toThrow(AssertionError);
   });
 
-  it("L7: a revocation ends what is held, and allows no further claim", () => {
-    const tenancy = held(3);
-    tenancy.revoke();
-    expect([tenancy.claim, tenancy.held, tenancy.revoked]).toEqual([null, false, true]);
-    expect(() => tenancy.appended(logIndex(5))).toThrow(AssertionError);
-    tenancy.lapse();
-    expect(tenancy.revoked).toBe(true);
+  it("ends the claim and forbids new ones after a revocation (L7)", () => {
+    const claimState = held(3);
+    claimState.revoke();
+    expect([claimState.claim, claimState.held, claimState.revoked]).toEqual([null, false, true]);
+    expect(() => claimState.appended(logIndex(5))).toThrow(AssertionError);
+    claimState.expire();
+    expect(claimState.revoked).toBe(true);
   });
 
-  it("takes one claim at a time, and commits that one only", () => {
-    const tenancy = new ClaimState();
-    tenancy.appended(logIndex(3));
-    expect(() => tenancy.appended(logIndex(4))).toThrow(AssertionError);
-    expect(() => tenancy.secured(logIndex(4))).toThrow(AssertionError);
+  it("accepts one claim at a time, and secures only that claim", () => {
+    const claimState = new ClaimState();
+    claimState.appended(logIndex(3));
+    expect(() => claimState.appended(logIndex(4))).toThrow(AssertionError);
+    expect(() => claimState.secured(logIndex(4))).toThrow(AssertionError);
     expect(() => new ClaimState().secured(logIndex(1))).toThrow(AssertionError);
   });
 });

@@ -12,22 +12,22 @@ const id = (position: number): MemberId => memberAt(position).id;
 
 const ELECTED: TransferredLease = { round: 0, end: null };
 
-/** Of m0, with a round opened at each of the instants. */
-function leaseWith(...instants: readonly number[]): HolderLease {
+/** Returns the lease of m0, with one round opened at each of the given times. */
+function leaseWith(...sendTimes: readonly number[]): HolderLease {
   const lease = new HolderLease(id(0), USABLE_MS, ELECTED);
-  for (const instant of instants) lease.openRound(holderMs(instant));
+  for (const sentAt of sendTimes) lease.openRound(holderMs(sentAt));
   return lease;
 }
 
-describe("the holder's lease", () => {
-  it("L1: is measured from the instant before the round, however late its ack (hashicorp/raft#108)", () => {
+describe("HolderLease", () => {
+  it("is measured from the send time of the round, however late the ack arrives (L1, hashicorp/raft#108)", () => {
     const lease = leaseWith(1_000, 1_100, 1_200);
     lease.acknowledge(id(1), 1);
     expect(lease.start(ids(0, 1, 2))).toBe(1_000);
     expect(lease.end(ids(0, 1, 2))).toBe(1_000 + USABLE_MS);
   });
 
-  it("has no end before a majority acknowledged, and self alone is none", () => {
+  it("has no expiry until a majority has acknowledged a round", () => {
     const lease = leaseWith(1_000);
     expect(lease.end(ids(0, 1, 2))).toBeNull();
     expect(lease.end(ids(0, 1))).toBeNull();
@@ -37,14 +37,14 @@ describe("the holder's lease", () => {
     expect(lease.end(ids(0, 1, 2, 3, 4))).toBe(1_900);
   });
 
-  it("L3: self acknowledges each round as it is noted; a lone voter needs nobody else", () => {
+  it("counts the leader's own acknowledgement immediately, which suffices for a sole voter (L3)", () => {
     const lease = leaseWith(1_000);
     expect(lease.end(ids(0))).toBe(1_900);
     lease.openRound(holderMs(1_500));
     expect(lease.end(ids(0))).toBe(2_400);
   });
 
-  it("takes the newest instant that a majority acked, not the newest that anyone acked", () => {
+  it("starts at the newest round that a majority acknowledged, not the newest that any voter did", () => {
     const lease = leaseWith(1_000, 1_100, 1_200);
     lease.acknowledge(id(1), 1);
     lease.acknowledge(id(2), 2);
@@ -53,7 +53,7 @@ describe("the holder's lease", () => {
     expect(lease.start(ids(0, 1, 2, 3, 4))).toBe(1_100);
   });
 
-  it("a repeated or overtaken ack changes nothing", () => {
+  it("ignores duplicate and reordered acks", () => {
     const lease = leaseWith(1_000, 1_100);
     lease.acknowledge(id(1), 2);
     lease.acknowledge(id(1), 1);
@@ -61,31 +61,31 @@ describe("the holder's lease", () => {
     expect(lease.start(ids(0, 1, 2))).toBe(1_100);
   });
 
-  it("acks of one member are one voice, however many", () => {
+  it("counts several acks from one member once", () => {
     const lease = leaseWith(1_000, 1_100, 1_200);
     for (const round of [1, 2, 3, 3]) lease.acknowledge(id(1), round);
     expect(lease.end(ids(0, 1, 2, 3, 4))).toBeNull();
   });
 
-  it("an ack of a round that was never opened counts for nothing", () => {
+  it("ignores an ack of a round that was never opened", () => {
     const lease = leaseWith(1_000);
     for (const round of [0, 2, 99, -1, 1.5]) lease.acknowledge(id(1), round);
     expect(lease.end(ids(0, 1, 2))).toBeNull();
   });
 
-  it("an ack of a forgotten round counts for nothing; the newest round is never forgotten", () => {
+  it("ignores an ack of a discarded round, and never discards the newest round", () => {
     const lease = leaseWith(1_000, 1_100, 1_200);
-    lease.forgetBefore(holderMs(1_150));
+    lease.discardRoundsBefore(holderMs(1_150));
     lease.acknowledge(id(1), 2);
     expect(lease.end(ids(0, 1, 2))).toBeNull();
-    lease.forgetBefore(holderMs(9_000));
+    lease.discardRoundsBefore(holderMs(9_000));
     lease.acknowledge(id(1), 3);
     expect(lease.start(ids(0, 1, 2))).toBe(1_200);
   });
 
-  it("a round noted at the very instant is not before it", () => {
+  it("keeps a round that was opened exactly at the cutoff", () => {
     const lease = leaseWith(1_000, 1_100);
-    lease.forgetBefore(holderMs(1_000));
+    lease.discardRoundsBefore(holderMs(1_000));
     lease.acknowledge(id(1), 1);
     expect(lease.start(ids(0, 1, 2))).toBe(1_000);
   });
@@ -98,7 +98,7 @@ describe("the holder's lease", () => {
     expect(lease.start(ids(0, 1, 2))).toBe(1_001);
   });
 
-  it("counts the voters it is asked about: a learner and a removed voter count for nothing", () => {
+  it("counts only the given voters, not learners or removed members", () => {
     const lease = leaseWith(1_000);
     lease.acknowledge(id(3), 1);
     lease.acknowledge(id(4), 1);
@@ -106,80 +106,80 @@ describe("the holder's lease", () => {
     expect(lease.end(ids(0, 3, 4))).toBe(1_900);
   });
 
-  it("a grown configuration needs a majority of the new one", () => {
+  it("needs a majority of the new configuration after a voter is added", () => {
     const lease = leaseWith(1_000);
     lease.acknowledge(id(1), 1);
     expect(lease.end(ids(0, 1, 2))).toBe(1_900);
     expect(lease.end(ids(0, 1, 2, 3))).toBeNull();
   });
 
-  it("self counts only where it is a voter", () => {
+  it("counts the leader only if it is a voter", () => {
     const lease = leaseWith(1_000);
     expect(lease.end(ids(1))).toBeNull();
     lease.acknowledge(id(1), 1);
     expect(lease.end(ids(1, 2, 3))).toBeNull();
   });
 
-  it("forgets removed members: their old acks do not count when they come back as voters", () => {
+  it("discards the acks of removed members, so that they do not count if the members return", () => {
     const lease = leaseWith(1_000);
     for (const voter of [1, 2]) lease.acknowledge(id(voter), 1);
     const three = ids(0, 1, 2);
     expect(lease.end(three)).toBe(1_900);
-    lease.keepOnly(ids(0, 2));
-    expect(lease.end(ids(0, 2)), "those who stay lose nothing").toBe(1_900);
+    lease.retainMembers(ids(0, 2));
+    expect(lease.end(ids(0, 2)), "remaining members keep their acks").toBe(1_900);
     expect(lease.end(ids(0, 1))).toBeNull();
     expect(lease.end(three)).toBe(1_900);
-    lease.keepOnly(ids(0));
-    expect(lease.end(three), "also where the same voters were looked at just before").toBeNull();
+    lease.retainMembers(ids(0));
+    expect(lease.end(three), "the cached result is invalidated").toBeNull();
     lease.acknowledge(id(1), 1);
     expect(lease.end(three)).toBe(1_900);
   });
 
-  it("a repeated look is never stale: about the same voters it knows each ack and each round since", () => {
+  it("invalidates its cached result on every ack and every round", () => {
     const lease = leaseWith(1_000);
     const [three, lone, five] = [ids(0, 1, 2), ids(0), ids(0, 1, 2, 3, 4)];
-    const looks = () => [lease.start(three), lease.start(lone), lease.start(five), lease.start(three)];
-    expect(looks()).toEqual([null, 1_000, null, null]);
+    const starts = () => [lease.start(three), lease.start(lone), lease.start(five), lease.start(three)];
+    expect(starts()).toEqual([null, 1_000, null, null]);
     lease.acknowledge(id(1), 1);
-    expect(looks()).toEqual([1_000, 1_000, null, 1_000]);
+    expect(starts()).toEqual([1_000, 1_000, null, 1_000]);
     expect(lease.start(lone)).toBe(1_000);
     lease.openRound(holderMs(1_100));
     expect(lease.start(lone)).toBe(1_100);
-    expect(looks()).toEqual([1_000, 1_100, null, 1_000]);
+    expect(starts()).toEqual([1_000, 1_100, null, 1_000]);
     lease.acknowledge(id(2), 2);
     lease.acknowledge(id(3), 2);
     expect(lease.start(three)).toBe(1_100);
-    expect(looks()).toEqual([1_100, 1_100, 1_100, 1_100]);
+    expect(starts()).toEqual([1_100, 1_100, 1_100, 1_100]);
   });
 
-  it("L7: is what was inherited until a majority has acknowledged a round of its own, and never again", () => {
+  it("uses the transferred expiry only until a majority acknowledges one of its own rounds (L7)", () => {
     const lease = new HolderLease(id(0), USABLE_MS, { round: 7, end: holderMs(1_500) });
-    expect(lease.openRound(holderMs(1_000)), "rounds go on in number").toBe(8);
+    expect(lease.openRound(holderMs(1_000)), "round numbers continue").toBe(8);
     expect(lease.end(ids(0, 1, 2))).toBe(1_500);
     lease.acknowledge(id(1), 7);
-    expect(lease.end(ids(0, 1, 2)), "a round of the leader before").toBe(1_500);
+    expect(lease.end(ids(0, 1, 2)), "a round of the previous leader").toBe(1_500);
     lease.acknowledge(id(1), 8);
     expect(lease.end(ids(0, 1, 2))).toBe(1_000 + USABLE_MS);
     expect(lease.end(ids(0, 2, 3)), "other voters").toBeNull();
   });
 
-  it("numbers rounds without a gap, and refuses a clock that goes back", () => {
+  it("numbers rounds consecutively, and rejects a clock that goes backwards", () => {
     const lease = leaseWith(1_000, 1_000);
     expect(lease.openRound(holderMs(1_001))).toBe(3);
     expect(() => lease.openRound(holderMs(1_000))).toThrow(AssertionError);
     expect(() => new HolderLease(id(0), 0, ELECTED)).toThrow(AssertionError);
   });
 
-  it("agrees with the rule read word by word, for any acks in any order", () => {
+  it("matches a literal implementation of L1 for any acks in any order", () => {
     const ack = fc.record({ member: fc.integer({ min: 1, max: 4 }), round: fc.integer({ min: 0, max: 9 }) });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(ack, { maxLength: 30 }), (size, acks) => {
-        const instants = [1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 1_600];
-        const lease = leaseWith(...instants);
+        const sendTimes = [1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 1_600];
+        const lease = leaseWith(...sendTimes);
         for (const { member, round } of acks) lease.acknowledge(id(member), round);
         const voters = [...Array(size).keys()];
-        // L1: the newest noted time such that a majority acked a round noted at or after it.
-        const expected = instants.findLast((_, at) => {
+        // L1: the newest send time such that a majority acknowledged a round sent at or after it.
+        const expected = sendTimes.findLast((_, at) => {
           const acked = voters.filter(
             (voter) => voter === 0 || acks.some(({ member, round }) => member === voter && round > at && round <= 7),
           );

@@ -1,12 +1,12 @@
 /**
- * Majorities as a truth table: what each voter has reached, and what a majority has. Every row is checked in every
- * order of its voters, and against a count by hand.
+ * Quorum arithmetic, checked against a table of per-voter values and expected results. Each row is tested in every
+ * permutation, and against a brute-force implementation.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { majoritySize, newestOfMajority, soonestOfMajority } from "../../../src/lease/majority.ts";
+import { majoritySize, largestOfMajority, soonestOfMajority } from "../../../src/lease/majority.ts";
 
-/** `.` is a voter that has reached nothing; `-` is "no majority". */
+/** `.` is a voter without a value, and `-` means that there is no majority. */
 const TABLE = `
                     | -
   .                 | -
@@ -51,53 +51,53 @@ const ROWS: readonly Row[] = TABLE.split("\n")
   .filter((line) => line.includes("|"))
   .map((line) => {
     const [left = "", right = ""] = line.split("|").map((part) => part.trim());
-    const values = left.split(/\s+/).filter((word) => word !== "");
+    const values = left.split(/\s+/).filter((cell) => cell !== "");
     return {
       title: `${values.length} voters: ${left === "" ? "none" : left} -> ${right}`,
-      values: values.map((word) => (word === "." ? null : Number(word))),
+      values: values.map((cell) => (cell === "." ? null : Number(cell))),
       expected: right === "-" ? null : Number(right),
     };
   });
 
-function* ordersOf<T>(values: readonly T[]): Generator<readonly T[], void> {
+function* permutationsOf<T>(values: readonly T[]): Generator<readonly T[], void> {
   if (values.length === 0) {
     yield [];
     return;
   }
   for (const [at, value] of values.entries()) {
-    for (const rest of ordersOf(values.toSpliced(at, 1))) yield [value, ...rest];
+    for (const rest of permutationsOf(values.toSpliced(at, 1))) yield [value, ...rest];
   }
 }
 
 /** The definition: the largest value that more than half of all voters have reached. */
-function countedByHand(values: readonly (number | null)[]): number | null {
+function bruteForce(values: readonly (number | null)[]): number | null {
   const reached = values.filter((value) => value !== null);
   const agreed = reached.filter((value) => 2 * reached.filter((other) => other >= value).length > values.length);
   return agreed.length === 0 ? null : Math.max(...agreed);
 }
 
-describe("the newest of a majority", () => {
+describe("largestOfMajority", () => {
   it.each(ROWS)("$title", ({ values, expected }) => {
-    for (const order of ordersOf(values)) expect(newestOfMajority(order)).toBe(expected);
-    expect(countedByHand(values)).toBe(expected);
+    for (const order of permutationsOf(values)) expect(largestOfMajority(order)).toBe(expected);
+    expect(bruteForce(values)).toBe(expected);
   });
 
-  it("is what the definition counts, for any values", () => {
+  it("matches the brute-force implementation for any values", () => {
     fc.assert(
       fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 12 }), (values) => {
-        expect(newestOfMajority(values)).toBe(countedByHand(values));
+        expect(largestOfMajority(values)).toBe(bruteForce(values));
       }),
     );
   });
 
-  it("leaves the values as they were", () => {
+  it("does not modify its input", () => {
     const values = [1, 3, 2];
-    newestOfMajority(values);
+    largestOfMajority(values);
     expect(values).toEqual([1, 3, 2]);
   });
 });
 
-describe("the soonest of a majority", () => {
+describe("the smallest value of a majority", () => {
   it("is the smallest value that more than half of all voters do not exceed, for any values", () => {
     fc.assert(
       fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 12 }), (values) => {
@@ -109,7 +109,7 @@ describe("the soonest of a majority", () => {
   });
 });
 
-describe("the size of a majority", () => {
+describe("majoritySize", () => {
   it.each([
     [1, 1],
     [2, 2],
@@ -122,15 +122,15 @@ describe("the size of a majority", () => {
     expect(majoritySize(voters)).toBe(size);
   });
 
-  it("makes any two majorities of the same voters share one, and is the smallest that does", () => {
+  it("is the smallest size for which any two majorities intersect", () => {
     for (let voters = 1; voters <= 128; voters += 1) {
       expect(2 * majoritySize(voters)).toBeGreaterThan(voters);
       expect(2 * (majoritySize(voters) - 1)).toBeLessThanOrEqual(voters);
     }
   });
 
-  it("an empty set has none", () => {
+  it("cannot be reached by an empty set of voters", () => {
     expect(majoritySize(0)).toBe(1);
-    expect(newestOfMajority([])).toBeNull();
+    expect(largestOfMajority([])).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ function registerWith(...claims: readonly number[]): LockRegister {
   return register;
 }
 
-describe("the lock register", () => {
+describe("LockRegister", () => {
   it("starts without a tenure", () => {
     const register = registerWith();
     expect(register.latest).toBeNull();
@@ -26,7 +26,7 @@ describe("the lock register", () => {
     expect(register.state.map(({ token }) => token)).toEqual([1_005, 1_002]);
   });
 
-  it("a released tenure stays the newest, as released, and the next claim has a new token", () => {
+  it("keeps a released tenure as the latest until the next claim, which gets a new token", () => {
     const register = registerWith(2);
     register.release(logIndex(2));
     expect(register.latest).toMatchObject({ claim: 2, released: true });
@@ -34,27 +34,27 @@ describe("the lock register", () => {
     expect(register.state.map(({ released }) => released)).toEqual([false, true]);
   });
 
-  it("a late release of an older tenure leaves the newest alone", () => {
+  it("does not change the newest tenure when an older one is released", () => {
     const register = registerWith(2, 5);
     register.release(logIndex(2));
     expect(register.latest).toMatchObject({ claim: 5, released: false });
     expect(register.state[1]).toMatchObject({ claim: 2, released: true });
   });
 
-  it("a release of a claim that is not known changes nothing", () => {
+  it("ignores the release of an unknown claim", () => {
     const register = registerWith(2);
     register.release(logIndex(3));
     expect(register.state).toHaveLength(1);
     expect(register.latest).toMatchObject({ claim: 2, released: false });
   });
 
-  it("refuses a token that does not rise", () => {
+  it("rejects a token that does not increase", () => {
     const register = registerWith(5);
     expect(() => register.claim(logIndex(5), term(2), memberAt(1))).toThrow(AssertionError);
     expect(() => register.claim(logIndex(4), term(2), memberAt(1))).toThrow(AssertionError);
   });
 
-  it("goes on from a stored state: the next token is above the stored ones", () => {
+  it("continues above the tokens of a restored state", () => {
     const stored = registerWith(2, 7).state;
     const register = new LockRegister(1_000, stored);
     expect(register.latest?.token).toBe(1_007);
@@ -69,11 +69,11 @@ describe("the lock register", () => {
     expect(register.latest?.claim).toBe(MAX_HISTORY + 3);
   });
 
-  it("the same entries give the same register", () => {
+  it("reaches the same state from the same entries", () => {
     expect(registerWith(1, 4, 9).state).toEqual(registerWith(1, 4, 9).state);
   });
 
-  it("a state that was handed out does not change afterwards", () => {
+  it("does not mutate a state that it has returned", () => {
     const register = registerWith(1);
     const before = register.state;
     register.release(logIndex(1));

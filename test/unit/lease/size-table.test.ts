@@ -1,4 +1,4 @@
-/** The table of docs/operations/tuning.md is what the code computes. */
+/** Checks the table of lease durations in docs/operations/tuning.md against the code. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -15,11 +15,11 @@ const ROW = new RegExp(
 describe("the table of lease durations", () => {
   const rows = [...readFileSync(PAGE, "utf8").matchAll(ROW)].map(({ groups }) => groups ?? {});
 
-  it("has its rows", () => {
+  it("has the expected rows", () => {
     expect(rows.map(({ lease }) => lease)).toEqual(["0.3", "0.5", "1", "2", "5", "15"]);
   });
 
-  it.each(rows)("is right for $lease s", ({ lease, usable, heartbeat, stall, next, named }) => {
+  it.each(rows)("is correct for $lease s", ({ lease, usable, heartbeat, stall, next, named }) => {
     const leaseMs = Number(lease) * 1_000;
     const heartbeatMs = leaseMs / 5;
     const usableMs = usableLeaseMs(leaseMs, CLOCK_DRIFT);

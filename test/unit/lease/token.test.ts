@@ -15,7 +15,7 @@ describe("fencing tokens", () => {
     expect(tokenOf(0, logIndex(1))).toBe(1);
   });
 
-  it("the base is the seconds since 2025 times 2^22, rounded down", () => {
+  it("have a base of 2^22 per second since 2025, rounded down", () => {
     expect(tokenBaseOf(0)).toBe(0);
     expect(tokenBaseOf(1)).toBe(BASE_STEP);
     expect(tokenBaseOf(1.5)).toBe(1.5 * BASE_STEP);
@@ -23,7 +23,7 @@ describe("fencing tokens", () => {
     expect(tokenBaseOf(59_875_200)).toBe(59_875_200 * BASE_STEP);
   });
 
-  it("rise with the index inside a group, and with the second across groups", () => {
+  it("increase with the index within a group, and with time across groups", () => {
     const seconds = fc.integer({ min: 0, max: SECONDS_TO_2093 });
     const index = fc.integer({ min: 1, max: BASE_STEP });
     fc.assert(
@@ -35,7 +35,7 @@ describe("fencing tokens", () => {
     );
   });
 
-  it("rise from group to group, also where the wall clock was set back to its beginning", () => {
+  it("increase across groups even if the wall clock was reset", () => {
     const tokenBase = tokenBaseOf(59_875_200);
     const range = { tokenBase, tokenCeiling: tokenBase + 500 };
     expect(tokenBaseAfter([range], 59_875_201)).toBe(tokenBaseOf(59_875_201));
@@ -58,21 +58,21 @@ describe("fencing tokens", () => {
     expect(last).toBeLessThan(2 ** 53);
   });
 
-  it("a base that would reach 2^53 is refused, not rounded", () => {
+  it("fail an assertion rather than round a base that would reach 2^53", () => {
     const lastSecond = 2 ** 31 - LEGACY_TOKEN_RANGE / BASE_STEP;
     expect(tokenBaseOf(lastSecond)).toBe(lastSecond * BASE_STEP);
     expect(() => tokenBaseOf(lastSecond + 1)).toThrow(AssertionError);
     expect(() => tokenBaseOf(2 ** 40)).toThrow(AssertionError);
   });
 
-  it("a token that would reach 2^53 is refused, not rounded", () => {
+  it("fail an assertion rather than round a token that would reach 2^53", () => {
     const base = Number.MAX_SAFE_INTEGER - 5;
     expect(tokenOf(base, logIndex(5))).toBe(Number.MAX_SAFE_INTEGER);
     expect(() => tokenOf(base, logIndex(6))).toThrow(AssertionError);
     expect(() => tokenOf(base, logIndex(7))).toThrow(AssertionError);
   });
 
-  it("rise with every millisecond", () => {
+  it("have a higher base every millisecond", () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: SECONDS_TO_2093 * 1_000 }), (ms) => {
         const [base, next] = [tokenBaseOf(ms / 1_000), tokenBaseOf((ms + 1) / 1_000)];
@@ -82,7 +82,7 @@ describe("fencing tokens", () => {
     );
   });
 
-  it("need a claim and seconds that are no negative number", () => {
+  it("require a positive index and a finite, non-negative time", () => {
     expect(() => tokenOf(1_000, logIndex(0))).toThrow(AssertionError);
     expect(() => tokenBaseOf(-1)).toThrow(AssertionError);
     expect(() => tokenBaseOf(Number.NaN)).toThrow(AssertionError);

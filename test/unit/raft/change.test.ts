@@ -1,4 +1,4 @@
-/** Changes of members: when a leader may append one, what it leads to, and who learns of it (ADR 8). */
+/** Membership changes: when a leader may append one, its effects, and which members are notified (ADR 8). */
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { MAX_MEMBERS, MAX_REMOVED } from "../../../src/base/limits.ts";
@@ -23,12 +23,12 @@ import { appendReply, appendRequest, voteRequest } from "../../support/messages.
 import { eventsOf, sent, sentTo, Solo } from "../../support/solo.ts";
 import { D, U } from "../../support/timing.ts";
 
-/** m0, holder of a group of m0, m1, m2 and the learner m3; everything in its log is committed. */
+/** Returns m0 as the holder, with voters m0 to m2 and learner m3. The whole log is committed. */
 function holder(): Solo {
   return new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
 }
 
-/** The entry that was appended, if one was. */
+/** Proposes the change, and returns the configuration that was appended, if any. */
 function appended(node: Solo, change: MemberChange): ConfigEntry["configuration"] | null {
   const entry = node.change(change).persist?.entries[0];
   return entry?.kind === "config" ? entry.configuration : null;
@@ -39,14 +39,14 @@ function commit(node: Solo): void {
   node.ackAll();
 }
 
-describe("a change", () => {
+describe("a membership change", () => {
   it.each([
     { change: add(4), voters: [0, 1, 2], learners: [3, 4] },
     { change: promote(3), voters: [0, 1, 2, 3], learners: [] },
     { change: demote(1), voters: [0, 2], learners: [1, 3] },
     { change: remove(1), voters: [0, 2], learners: [3] },
     { change: remove(3), voters: [0, 1, 2], learners: [] },
-  ])("is one entry, effective at once: $change.kind", ({ change, voters, learners }) => {
+  ])("is a single entry that takes effect immediately: $change.kind", ({ change, voters, learners }) => {
     const node = holder();
     const effects = node.change(change);
     const configuration = configurationOf(voters, learners);
@@ -54,35 +54,35 @@ describe("a change", () => {
     expect(node.view.configuration).toEqual(configuration);
     expect(node.core.committedConfiguration).toEqual(configurationOf([0, 1, 2], [3]));
     expect(eventsOf(effects, "configurationChanged")).toEqual([{ kind: "configurationChanged", configuration }]);
-    const asked = [...voters, ...learners].filter((position) => position !== 0);
-    expect(effects.send.map(({ to }) => to)).toEqual(asked.map(memberAt));
+    const recipients = [...voters, ...learners].filter((position) => position !== 0);
+    expect(effects.send.map(({ to }) => to)).toEqual(recipients.map(memberAt));
   });
 
   it.each([
-    ["adds no member twice", add(1)],
-    ["adds no learner twice", add(3)],
-    ["does not add itself", add(0)],
-    ["promotes no voter", promote(1)],
-    ["promotes no stranger", promote(9)],
-    ["demotes no learner", demote(3)],
-    ["demotes no stranger", demote(9)],
-    ["does not demote itself", demote(0)],
-    ["removes no stranger", remove(9)],
-    ["does not remove itself", remove(0)],
-  ])("that is none leads to nothing: it %s", (_, change) => {
+    ["adds an existing voter", add(1)],
+    ["adds an existing learner", add(3)],
+    ["adds the leader", add(0)],
+    ["promotes a voter", promote(1)],
+    ["promotes a non-member", promote(9)],
+    ["demotes a learner", demote(3)],
+    ["demotes a non-member", demote(9)],
+    ["demotes the leader", demote(0)],
+    ["removes a non-member", remove(9)],
+    ["removes the leader", remove(0)],
+  ])("is ignored if it %s", (_, change) => {
     const node = holder();
     expect(node.change(change)).toMatchObject({ persist: null, send: [], events: [] });
   });
 
-  it("adds nobody to a full group", () => {
+  it("cannot add a member to a full group", () => {
     const positions = [...Array(MAX_MEMBERS).keys()];
     const full = new Solo({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3))) }).hold();
     expect(appended(full, add(MAX_MEMBERS))).toBeNull();
-    const room = new Solo({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3, -1))) }).hold();
-    expect(appended(room, add(MAX_MEMBERS))).not.toBeNull();
+    const almostFull = new Solo({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3, -1))) }).hold();
+    expect(appended(almostFull, add(MAX_MEMBERS))).not.toBeNull();
   });
 
-  it("in one entry cannot swap two members: there is no such change, and the second waits for the first", () => {
+  it("cannot swap two members: the second change waits for the first to commit", () => {
     const node = holder();
     expect(appended(node, remove(1))).toEqual(configurationOf([0, 2], [3]));
     expect(appended(node, promote(3))).toBeNull();
@@ -92,8 +92,8 @@ describe("a change", () => {
   });
 });
 
-describe("a leader may change the members only", () => {
-  it("if it is one", () => {
+describe("a node may change the membership only", () => {
+  it("if it is the leader", () => {
     const node = new Solo({ hardState: hardStateOf(1) });
     node.receive(1, appendRequest(1));
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(false);
@@ -110,17 +110,17 @@ describe("a leader may change the members only", () => {
     expect(appended(node, add(4))).toEqual(configurationOf([0, 1, 2], [4]));
   });
 
-  it("once the change before is committed, by a majority of its own voters", () => {
+  it("once a majority of the new voters has committed the previous change", () => {
     const node = holder();
     expect(appended(node, promote(3))).not.toBeNull();
     node.persisted();
     node.ack(1);
-    expect(appended(node, remove(2)), "two of four are no majority").toBeNull();
+    expect(appended(node, remove(2)), "two of four are not a majority").toBeNull();
     node.ack(3);
     expect(appended(node, remove(2))).toEqual(configurationOf([0, 1, 3]));
   });
 
-  it("once its own wait is over: promises to earlier leaders lie with the majorities of their time", () => {
+  it("once its wait is over, because previous leases depend on the previous quorums", () => {
     const node = new Solo();
     node.elect(500);
     const electedAt = node.nowMs;
@@ -142,7 +142,7 @@ describe("a leader may change the members only", () => {
 });
 
 describe("the lease", () => {
-  it("rests on the voters of the entry from the moment it is appended", () => {
+  it("depends on the new voters as soon as the change is appended", () => {
     const node = holder();
     node.after(300).tick();
     node.ack(1);
@@ -150,11 +150,11 @@ describe("the lease", () => {
     node.change(promote(3));
     expect(node.view.held, "m3 has acknowledged nothing yet").toBeNull();
     node.ack(3);
-    expect(node.view.held, "what was seen to lapse is over").toBeNull();
+    expect(node.view.held, "an expired claim is not resumed").toBeNull();
     expect(before).toBeGreaterThan(node.nowMs);
   });
 
-  it("goes on over the step from one voter to two, where the second has kept up", () => {
+  it("continues from one voter to two if the second is up to date", () => {
     const node = new Solo({ base: baseOf(configurationOf([0], [1])) });
     node.elect();
     for (let entries = 0; entries < 2; entries += 1) node.persisted();
@@ -166,7 +166,7 @@ describe("the lease", () => {
     expect(node.view.held?.tenure).toEqual(tenure);
     expect(node.view.held?.end).toBeCloseTo(node.nowMs + U);
     node.after(50).persisted();
-    expect(node.view.held?.end, "alone it renews nothing any more").toBeCloseTo(node.nowMs - 50 + U);
+    expect(node.view.held?.end, "the leader can no longer renew alone").toBeCloseTo(node.nowMs - 50 + U);
     node.ack(1);
     expect(node.view.commitIndex).toBe(node.view.lastIndex);
     node.change(remove(1));
@@ -175,17 +175,17 @@ describe("the lease", () => {
     expect(node.view.commitIndex).toBe(node.view.lastIndex);
   });
 
-  /** Told an end, which a change then moved back: m3 has acknowledged nothing. */
-  function movedBack(): { readonly node: Solo; readonly told: number } {
+  /** Issues a deadline, then shortens the lease by promoting m3, which has acknowledged nothing. */
+  function shortenedLease(): { readonly node: Solo; readonly deadline: number } {
     const node = holder();
     node.after(100).tick();
     node.ack(1);
-    const told = node.view.held?.end ?? 0;
+    const deadline = node.view.held?.end ?? 0;
     node.change(promote(3));
     expect(node.view.held).toBeNull();
-    // Heard lately, so that there is somebody to hand over to; it acknowledges no round.
-    node.at(told - 10).receive(1, appendReply(1, { round: 0, matchIndex: 2 }));
-    return { node, told };
+    // A recent reply makes m1 a possible successor, without acknowledging a round.
+    node.at(deadline - 10).receive(1, appendReply(1, { round: 0, matchIndex: 2 }));
+    return { node, deadline };
   }
 
   const handsOver = (node: Solo, stopped: boolean): boolean => {
@@ -195,35 +195,35 @@ describe("the lease", () => {
     return sent(node.ack(1), "handover").length === 1;
   };
 
-  it("does not hand over while an end that was told before a change is still ahead", () => {
-    const { node, told } = movedBack();
-    expect(handsOver(node.at(told - 1), false)).toBe(false);
-    expect(sent(node.at(told).tick(), "handover")).toHaveLength(1);
+  it("is not handed over before a deadline that was issued before a change", () => {
+    const { node, deadline } = shortenedLease();
+    expect(handsOver(node.at(deadline - 1), false)).toBe(false);
+    expect(sent(node.at(deadline).tick(), "handover")).toHaveLength(1);
   });
 
-  it("hands over once the furthest end has passed, or when the application has stopped", () => {
-    const passed = movedBack();
-    expect(handsOver(passed.node.at(passed.told), false)).toBe(true);
-    const stopped = movedBack();
-    expect(handsOver(stopped.node.at(stopped.told - 1), true)).toBe(true);
+  it("is handed over once the latest deadline has passed or the application has stopped", () => {
+    const passed = shortenedLease();
+    expect(handsOver(passed.node.at(passed.deadline), false)).toBe(true);
+    const stopped = shortenedLease();
+    expect(handsOver(stopped.node.at(stopped.deadline - 1), true)).toBe(true);
   });
 });
 
 describe("a removed member", () => {
-  it("is told of the commit once, and then nothing any more", () => {
+  it("receives the commit of its removal once, and no further messages", () => {
     const node = holder();
     const effects = node.change(remove(2));
     expect(sentTo(effects, 2)).toEqual([]);
     node.persisted();
     const committed = node.ack(1);
-    const [farewell] = sentTo(committed, 2);
-    expect(eventsOf(committed, "removed"), "not the leader is out").toEqual([]);
-    expect(farewell).toMatchObject({ kind: "appendRequest", commitIndex: 3 });
+    const [finalAppend] = sentTo(committed, 2);
+    expect(eventsOf(committed, "removed"), "the leader itself is not removed").toEqual([]);
+    expect(finalAppend).toMatchObject({ kind: "appendRequest", commitIndex: 3 });
     expect(sentTo(node.after(100).tick(), 2)).toEqual([]);
     expect(node.view.peers.map(({ member }) => member)).toEqual([memberAt(1), memberAt(3)]);
   });
 
-  it("is told no sooner than its own removal is committed, whatever else is", () => {
+  it("is not notified until its own removal is committed, even if an earlier change commits", () => {
     const node = holder();
     node.change(add(4));
     const { round } = node.asked(2);
@@ -235,28 +235,28 @@ describe("a removed member", () => {
     expect(sentTo(node.ack(2), 1)).toMatchObject([{ kind: "appendRequest", commitIndex: 4 }]);
   });
 
-  it("learns of it by the commit, not by the entry", () => {
+  it("reports its removal when the entry is committed, not when it is appended", () => {
     const node = new Solo({ self: 2, hardState: hardStateOf(1) });
     const entries = [noop(1, 1), config(2, 1, configurationOf([0, 1]))];
-    const heard = node.receive(0, appendRequest(1, { entries, commitIndex: 1 }));
+    const received = node.receive(0, appendRequest(1, { entries, commitIndex: 1 }));
     expect(node.core.isMember).toBe(false);
-    expect(eventsOf(heard, "removed")).toEqual([]);
+    expect(eventsOf(received, "removed")).toEqual([]);
     const committed = node.receive(0, appendRequest(1, { prevIndex: 2, prevTerm: 1, commitIndex: 2 }));
     expect(eventsOf(committed, "removed")).toHaveLength(1);
     expect(node.core.isRemoved(memberAt(2).id)).toBe(true);
   });
 
-  it("is never taken in again, however the others learnt of it", () => {
+  it("is never readmitted, whether the leader learned of the removal from the log or from a snapshot", () => {
     const node = holder();
     node.change(remove(2));
     commit(node);
     expect(node.core.removed).toEqual([memberAt(2).id]);
     expect(appended(node, add(2))).toBeNull();
-    const heir = new Solo({ base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] }).hold();
-    expect(appended(heir, add(2))).toBeNull();
+    const successor = new Solo({ base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] }).hold();
+    expect(appended(successor, add(2))).toBeNull();
   });
 
-  it("answers late, and nothing comes of it", () => {
+  it("has its late replies ignored", () => {
     const node = holder();
     node.change(remove(2));
     commit(node);
@@ -274,8 +274,8 @@ describe("a removed member", () => {
   });
 });
 
-describe("a leader of term 1 that comes back", () => {
-  it("with a change that was never committed, gives it up for the one that was", () => {
+describe("a leader of term 1 that returns", () => {
+  it("replaces its uncommitted change with that of the new leader", () => {
     const node = holder();
     node.change(remove(1));
     node.persisted();
@@ -287,7 +287,7 @@ describe("a leader of term 1 that comes back", () => {
     expect(node.core.removed).toEqual([]);
   });
 
-  it("does not assert on votes, appends and acks of members that it does not know", () => {
+  it("tolerates votes, appends and acks from unknown members", () => {
     const node = holder();
     expect(() => {
       node.receive(7, appendReply(1, { matchIndex: 2 }));

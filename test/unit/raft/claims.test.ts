@@ -1,4 +1,4 @@
-/** Claiming, holding, lapsing and stepping down, rule by rule (L6 and L8), on one core. */
+/** Claiming, holding, expiry (L6) and stepping down without a quorum (L8), tested on a single core. */
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, claim, configurationOf, hardStateOf, noop } from "../../support/entries.ts";
@@ -6,7 +6,7 @@ import { appendReply } from "../../support/messages.ts";
 import { eventsOf, sent, Solo } from "../../support/solo.ts";
 import { D, H, U } from "../../support/timing.ts";
 
-describe("L6 the claim", () => {
+describe("a claim (L6)", () => {
   it("is committed while the leader waits, and held from the end of the wait", () => {
     const node = new Solo();
     expect(node.elect(200).persist?.entries).toEqual([noop(1, 1), claim(2, 1, 0)]);
@@ -18,7 +18,7 @@ describe("L6 the claim", () => {
     expect(node.view.held?.tenure).toMatchObject({ claim: 2, token: 1_000_002, holder: memberAt(0) });
   });
 
-  it("is not held while the lease is over, even if all else is there", () => {
+  it("is not held while the lease is expired, even if all other conditions hold", () => {
     const node = new Solo();
     node.elect(D - 50);
     node.persisted();
@@ -28,17 +28,17 @@ describe("L6 the claim", () => {
     expect(node.view).toMatchObject({ role: "leader", leaseRuns: false, commitIndex: 2, held: null });
   });
 
-  it("comes no sooner than the furthest end that was told, where a change of members has moved the end back", () => {
+  it("is not held before the latest issued deadline when a membership change has shortened the lease", () => {
     const node = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
     node.after(100).tick();
     node.ack(1);
-    const told = node.view.held?.end ?? 0;
+    const deadline = node.view.held?.end ?? 0;
     node.change({ kind: "promote", id: memberAt(3).id });
     node.tick();
-    const holdsAt = (instant: number): boolean => {
-      while (node.nowMs < instant) {
-        node.at(Math.min(instant, node.nowMs + 50)).tick();
-        // First what was changed is durable and committed, then the claim that follows.
+    const holdsAt = (atMs: number): boolean => {
+      while (node.nowMs < atMs) {
+        node.at(Math.min(atMs, node.nowMs + 50)).tick();
+        // The first pass commits the change, and the second commits the claim that follows it.
         for (let round = 0; round < 2; round += 1) {
           node.persisted();
           for (const position of [1, 2, 3]) node.ack(position);
@@ -46,11 +46,11 @@ describe("L6 the claim", () => {
       }
       return node.view.held !== null;
     };
-    expect(holdsAt(told - 1)).toBe(false);
-    expect(holdsAt(told + 100)).toBe(true);
+    expect(holdsAt(deadline - 1)).toBe(false);
+    expect(holdsAt(deadline + 100)).toBe(true);
   });
 
-  it("is not held before it is committed, nor by a minority's disks", () => {
+  it("is not held until a majority has stored it", () => {
     const node = new Solo();
     node.elect();
     expect(node.persisted().events).toEqual([]);
@@ -58,7 +58,7 @@ describe("L6 the claim", () => {
     expect(eventsOf(node.ack(1), "holding")).toHaveLength(1);
   });
 
-  it("is looked at twice: a commit that took longer than the lease gives nothing (etcd#11456)", () => {
+  it("is not held if the lease expired during its commit (etcd#11456)", () => {
     const node = new Solo();
     node.elect();
     node.persisted();
@@ -70,7 +70,7 @@ describe("L6 the claim", () => {
     expect(node.view).toMatchObject({ held: null, commitIndex: 2 });
   });
 
-  it("of an earlier leader that is committed now is not one's own", () => {
+  it("of a previous leader is not held when it commits", () => {
     const node = new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), claim(2, 1, 2)] });
     node.elect();
     node.persisted();
@@ -79,7 +79,7 @@ describe("L6 the claim", () => {
     expect(node.view.history).toMatchObject([{ claim: 2, holder: memberAt(2) }]);
   });
 
-  it("of one's own earlier term that is committed now is not held either (a restarted holder)", () => {
+  it("from the same node's previous term is not held when it commits after a restart", () => {
     const node = new Solo({ hardState: hardStateOf(1, 0, 0), entries: [noop(1, 1), claim(2, 1, 0)] });
     node.elect();
     node.persisted();
@@ -90,7 +90,7 @@ describe("L6 the claim", () => {
     expect(node.view.held?.tenure.claim).toBe(4);
   });
 
-  it("a lapse is for good: acks that come later renew the lease, not the tenure, and the next token is larger", () => {
+  it("is not resumed after an expiry: later acks renew the lease, and a new claim gets a larger token", () => {
     const node = new Solo().hold();
     const first = node.view.held?.tenure.token;
     const held = node.nowMs;
@@ -106,7 +106,7 @@ describe("L6 the claim", () => {
     expect(Number(node.view.held?.tenure.token)).toBeGreaterThan(Number(first));
   });
 
-  it("that is committed late is held as soon as the lease runs: nobody was told of it yet", () => {
+  it("that commits late is held as soon as the lease is valid, because no deadline was issued for it", () => {
     const node = new Solo();
     node.elect();
     node.persisted();
@@ -115,7 +115,7 @@ describe("L6 the claim", () => {
     expect(eventsOf(node.ack(2), "holding")).toMatchObject([{ tenure: { claim: 2 } }]);
   });
 
-  it("an ineligible leader does not claim; what it holds it keeps", () => {
+  it("is not made by an ineligible leader, which keeps a claim that it already holds", () => {
     const holder = new Solo().hold();
     holder.step({ kind: "setEligible", eligible: false });
     holder.wake();
@@ -123,7 +123,7 @@ describe("L6 the claim", () => {
     expect(holder.view.held).not.toBeNull();
     const waiting = new Solo({ voters: 1 });
     waiting.step({ kind: "setEligible", eligible: false });
-    for (let tries = 0; tries < 7; tries += 1) waiting.wake();
+    for (let attempt = 0; attempt < 7; attempt += 1) waiting.wake();
     waiting.persisted();
     expect(waiting.view).toMatchObject({ role: "leader", commitIndex: 1, lastIndex: 1, held: null });
     waiting.step({ kind: "setEligible", eligible: true });
@@ -131,8 +131,8 @@ describe("L6 the claim", () => {
   });
 });
 
-describe("L8 a leader without a majority", () => {
-  it("stops D after the newest round that a majority acknowledged: no heartbeat at or after it", () => {
+describe("a leader without a quorum (L8)", () => {
+  it("steps down D after the newest round that a majority acknowledged, and sends no more heartbeats", () => {
     const node = new Solo().hold();
     const acked = node.nowMs;
     let heartbeats = 0;
@@ -144,7 +144,7 @@ describe("L8 a leader without a majority", () => {
     expect(node.after(H).tick().send).toEqual([]);
   });
 
-  it("counts from its election when nobody ever acknowledged", () => {
+  it("measures that time from its election if no round was ever acknowledged", () => {
     const node = new Solo();
     node.elect();
     const elected = node.nowMs;
@@ -154,7 +154,7 @@ describe("L8 a leader without a majority", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("an ack of a minority does not keep it", () => {
+  it("steps down despite acks from a minority", () => {
     const node = new Solo({ voters: 5 }).hold();
     const acked = node.nowMs;
     while (node.nowMs < acked + D - H) {
@@ -165,7 +165,7 @@ describe("L8 a leader without a majority", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("by the faster of its clocks: a suspended machine does not lead on", () => {
+  it("measures that time on the holder clock, so that it steps down after a suspend", () => {
     const node = new Solo().hold();
     node.suspendedMs = D;
     node.tick();

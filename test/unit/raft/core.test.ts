@@ -20,8 +20,8 @@ function wakeAt(node: Solo): number {
   return node.core.wakeAt(nowOf(node.nowMs, node.nowMs + node.suspendedMs));
 }
 
-describe("the core is deterministic", () => {
-  it("the same options and the same steps give the same effects, byte for byte", () => {
+describe("determinism", () => {
+  it("the same options and steps produce identical effects", () => {
     const runs = [1, 2].map(() => {
       const cluster = new Cluster({ size: 3, seed: 7, priorities: [0, 3, 0] });
       const steps: string[] = [];
@@ -38,12 +38,12 @@ describe("the core is deterministic", () => {
     expect(runs[0]).toEqual(runs[1]);
   });
 
-  it("another seed gives other instants", () => {
+  it("different seeds produce different election deadlines", () => {
     const wakes = [1, 2, 3].map((seed) => wakeAt(new Solo({ seed })));
     expect(new Set(wakes).size).toBe(3);
   });
 
-  it("a step leaves its input as it was", () => {
+  it("a step does not modify its input", () => {
     const node = new Solo();
     const request = appendRequest(1, { entries: logOf(1, 1) });
     const before = structuredClone(request);
@@ -53,8 +53,8 @@ describe("the core is deterministic", () => {
   });
 });
 
-describe("a programmer's error ends the step", () => {
-  it("a clock that goes back", () => {
+describe("a step fails an assertion", () => {
+  it("if a clock goes backwards", () => {
     const node = new Solo();
     node.at(100).tick();
     expect(() => node.at(99).tick()).toThrow(AssertionError);
@@ -65,7 +65,7 @@ describe("a programmer's error ends the step", () => {
     expect(() => suspended.tick()).toThrow(AssertionError);
   });
 
-  it("a message to itself, an entry persisted that is not there, a log of a term to come", () => {
+  it("on a message from itself, a persisted index beyond the log, or a log from a future term", () => {
     const node = new Solo();
     expect(() => node.receive(0, preVoteRequest(1))).toThrow(AssertionError);
     const leader = new Solo();
@@ -76,8 +76,8 @@ describe("a programmer's error ends the step", () => {
   });
 });
 
-describe("the wake-up", () => {
-  it("of a follower is its election deadline; a tick before it does nothing", () => {
+describe("Core.wakeAt", () => {
+  it("is a follower's election deadline, before which a tick does nothing", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1));
     const at = wakeAt(node);
@@ -87,23 +87,23 @@ describe("the wake-up", () => {
     expect(wakeAt(node)).toBeGreaterThan(at);
   });
 
-  it("of a new node that never promised anything comes within the window, without waiting for U", () => {
+  it("is within the election window, without waiting for U, for a node that has never promised", () => {
     expect(wakeAt(new Solo())).toBeLessThan(D - U);
     expect(wakeAt(new Solo({ hardState: hardStateOf(1, null, 1) }))).toBeGreaterThanOrEqual(U);
   });
 
-  it("of a leader is its next round", () => {
+  it("is a leader's next round", () => {
     const node = new Solo().hold();
     expect(wakeAt(node)).toBe(node.nowMs + H);
   });
 
-  it("of a leader that waits is the end of the wait, if that comes before the next round", () => {
+  it("is the end of a new leader's wait if that precedes the next round", () => {
     const node = new Solo();
     node.elect(40);
     expect(wakeAt(node)).toBeCloseTo(node.nowMs + 40, 9);
   });
 
-  it("an overdue wake-up is not forgotten: whatever comes first, the claim does not wait for a round", () => {
+  it("stays due when it is overdue, so that the claim does not wait for the next round", () => {
     const node = new Solo();
     node.elect(40);
     node.persisted();
@@ -116,7 +116,7 @@ describe("the wake-up", () => {
     expect(node.entries.at(-1)?.kind).toBe("claim");
   });
 
-  it("of a holder is the end of its lease, of a leader the end of its quorum, when they come first", () => {
+  it("is the lease expiry or the quorum deadline if either precedes the next round", () => {
     const node = new Solo({ timing: { heartbeatIntervalMs: 400 } }).hold();
     const held = node.nowMs;
     node.wake();
@@ -129,19 +129,19 @@ describe("the wake-up", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("of a holder whose machine was suspended comes earlier by what the other clock did not see", () => {
+  it("is earlier by the time for which the holder's machine was suspended", () => {
     const node = new Solo({ timing: { heartbeatIntervalMs: 400 } }).hold();
     node.suspendedMs = 600;
     expect(wakeAt(node)).toBeCloseTo(node.nowMs + U - 600, 6);
   });
 
-  it("of a leader whom nobody can follow is when it steps down", () => {
+  it("is the step-down time of a resigning leader without a successor", () => {
     const node = new Solo({ voters: 1 }).hold();
     node.resign();
     expect(wakeAt(node)).toBe(node.nowMs + H);
   });
 
-  it("never stands still: ticking whenever asked goes on in time, in every role", () => {
+  it("always advances when the node ticks on time, in every role", () => {
     for (const node of [new Solo(), new Solo({ voters: 1 }), new Solo().hold(), new Solo({ voters: 1 }).hold()]) {
       for (let step = 0; step < 200; step += 1) {
         const before = node.nowMs;
@@ -154,8 +154,8 @@ describe("the wake-up", () => {
   });
 });
 
-describe("what a node tells of itself", () => {
-  it("hears of a new term: the leader of the old one is no leader any more, and observers are told", () => {
+describe("events and views", () => {
+  it("report that the leader is unknown when a new term starts", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1));
     const { events } = node.receive(2, voteRequest(2, 9, 9));
@@ -163,12 +163,12 @@ describe("what a node tells of itself", () => {
     expect(events).toContainEqual({ kind: "leaderChanged", leader: null, term: 2 });
   });
 
-  it("a holder that is deposed says which claim lapsed, in the term of that claim", () => {
+  it("report the expired claim of a deposed holder with the claim's own term", () => {
     const node = new Solo().hold();
     expect(node.receive(2, voteRequest(9, 9, 9)).events).toContainEqual({ kind: "lapsed", claim: 2, term: 1 });
   });
 
-  it("a campaign that another leader ends is reported as lost, or as refused if it cost no term", () => {
+  it("report a campaign that another leader ends as lost, or as refused during the PreVote", () => {
     const candidate = new Solo();
     candidate.campaign();
     const ended = candidate.receive(1, appendRequest(1)).events;
@@ -179,7 +179,7 @@ describe("what a node tells of itself", () => {
     expect(refused).toContainEqual({ kind: "electionEnded", outcome: "refused", term: 0 });
   });
 
-  it("a configuration that is appended or cut off is told; one that stays is not", () => {
+  it("report a configuration when it is appended or truncated, but not when it is unchanged", () => {
     const four = configurationOf([0, 1, 2, 3]);
     const node = new Solo();
     const appended = node.receive(1, appendRequest(1, { entries: [noop(1, 1), config(2, 1, four)] }));
@@ -190,12 +190,12 @@ describe("what a node tells of itself", () => {
     expect(cut.events).toContainEqual({ kind: "configurationChanged", configuration: node.configuration });
   });
 
-  it("knows everyone of the latest configuration, itself included", () => {
+  it("list all members of the latest configuration, including this node", () => {
     const node = new Solo({ base: baseOf(configurationOf([0, 1], [2])) });
     expect(node.core.members).toEqual([memberAt(0), memberAt(1), memberAt(2)]);
   });
 
-  it("names the holder only while its leader's word is fresh, and no longer once the leader holds no more", () => {
+  it("show the holder only while the leader's report is fresh", () => {
     const node = new Solo({ self: 1 });
     const leader = new Solo();
     leader.elect();
@@ -213,7 +213,7 @@ describe("what a node tells of itself", () => {
     expect(node.view.current).toBeNull();
   });
 
-  it("never names a holder whose leader says that it no longer holds", () => {
+  it("show no holder once the leader reports that it no longer holds the lock", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1, { entries: [noop(1, 1), claim(2, 1, 1)], commitIndex: 2, holding: 2 }));
     expect(node.view.current?.holder).toEqual(memberAt(1));
@@ -221,7 +221,7 @@ describe("what a node tells of itself", () => {
     expect(node.view.current).toBeNull();
   });
 
-  it("does not name a released holder again because of an append that was overtaken", () => {
+  it("do not show a released holder again after a reordered append", () => {
     const node = new Solo();
     const early = appendRequest(1, { prevIndex: 2, prevTerm: 1, commitIndex: 2, holding: 2 });
     node.receive(1, appendRequest(1, { entries: [noop(1, 1), claim(2, 1, 1)], commitIndex: 2, holding: 2 }));
@@ -233,14 +233,14 @@ describe("what a node tells of itself", () => {
     expect(node.view.current).toBeNull();
   });
 
-  it("has seen a leader until a majority followed it for the last time, where it has led itself", () => {
+  it("give a former leader's last quorum contact as the time at which it last saw a leader", () => {
     const node = new Solo().hold();
     const followedAt = node.nowMs;
     while (node.view.role === "leader") node.wake();
     expect(node.view.leaderSeenAt).toBeCloseTo(followedAt, 6);
   });
 
-  it("knows the token of any claim, and which ones were released", () => {
+  it("provide the token of any claim, and whether it was released", () => {
     const node = new Solo({ voters: 1 }).hold();
     expect(node.core.tokenOf(noop(7, 1).index)).toBe(1_000_007);
     expect(node.core.wasReleased(noop(2, 1).index)).toBe(false);

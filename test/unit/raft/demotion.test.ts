@@ -1,4 +1,4 @@
-/** A voter that a change makes a learner (ADR 8). */
+/** Demoting a voter to a learner (ADR 8). */
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, config, configurationOf, demote, hardStateOf, noop, votersOf } from "../../support/entries.ts";
@@ -7,7 +7,7 @@ import { sent, sentTo, Solo } from "../../support/solo.ts";
 import { D, U } from "../../support/timing.ts";
 
 describe("a demoted voter", () => {
-  it("is no longer needed for a commit, follows on, and may vote again", () => {
+  it("is not needed for commits, still receives appends, and can be promoted again", () => {
     const node = new Solo({ base: baseOf(configurationOf([0, 1])) }).hold();
     node.change(demote(1));
     node.persisted();
@@ -19,7 +19,7 @@ describe("a demoted voter", () => {
     expect(node.view.configuration).toEqual(votersOf(2));
   });
 
-  it("leaves the lock where it is, also when it has fallen silent", () => {
+  it("does not cost the leader the lock, even if it is unresponsive", () => {
     const node = new Solo({ base: baseOf(configurationOf([0, 1])) }).hold();
     const { tenure } = node.view.held ?? {};
     node.after(U - 1).tick();
@@ -29,7 +29,7 @@ describe("a demoted voter", () => {
     expect(node.view.held).toMatchObject({ tenure });
   });
 
-  it("does not run for leader", () => {
+  it("does not campaign", () => {
     const node = new Solo({ self: 1, hardState: hardStateOf(1) });
     const entries = [noop(1, 1), config(2, 1, configurationOf([0, 2], [1]))];
     node.receive(0, appendRequest(1, { entries, commitIndex: 2 }));

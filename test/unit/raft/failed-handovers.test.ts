@@ -1,10 +1,13 @@
-/** Handovers that fail: the word is lost, or the successor is. */
+/** Handovers that fail because the message is lost or the successor has crashed. */
 import { expect, it } from "vitest";
 import { Cluster, memberAt } from "../../support/cluster.ts";
 
 const D = 2_000;
 
-function afterLostWord(size: number, seed: number): { readonly waitedMs: number; readonly kinds: readonly string[] } {
+function afterLostHandover(
+  size: number,
+  seed: number,
+): { readonly waitedMs: number; readonly kinds: readonly string[] } {
   const cluster = new Cluster({ size, seed, leaseDurationMs: D, heartbeatIntervalMs: 250 });
   cluster.run(10_000 + seed * 17);
   const from = cluster.nowMs;
@@ -15,16 +18,16 @@ function afterLostWord(size: number, seed: number): { readonly waitedMs: number;
   return { waitedMs: cluster.nowMs - from, kinds };
 }
 
-it("a handover that fails is reported as one", () => {
-  expect(afterLostWord(3, 1).kinds).toContain("transferFailed");
+it("a lost handover message is reported as a failed transfer", () => {
+  expect(afterLostHandover(3, 1).kinds).toContain("transferFailed");
 });
 
-it.each([2, 3, 4, 5])("of %i voters one holds within D", (size) => {
-  const waits = Array.from({ length: 100 }, (_, seed) => afterLostWord(size, seed + 1).waitedMs);
+it.each([2, 3, 4, 5])("one of %i voters holds the lock within D of a lost handover message", (size) => {
+  const waits = Array.from({ length: 100 }, (_, seed) => afterLostHandover(size, seed + 1).waitedMs);
   expect(Math.max(...waits)).toBeLessThanOrEqual(D);
 });
 
-it("a handover to a pod that has just died costs no more than the crash of a holder", () => {
+it("a handover to a pod that has just crashed takes no longer than a failover", () => {
   const cluster = new Cluster({ size: 4, leaseDurationMs: D, heartbeatIntervalMs: 250 });
   cluster.run(10_000);
   const leader = cluster.leader();

@@ -1,11 +1,11 @@
-/** The group lease in the core: no lock is held beyond its end, and a leader is carried by its members. */
+/** The group lease in the core: no lock is held after it expires, and members' replies extend it on the leader. */
 import { describe, expect, it } from "vitest";
 import { type HolderMs, holderMs } from "../../../src/base/types.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
 import { eventsOf, only, Solo } from "../../support/solo.ts";
 import { H, U } from "../../support/timing.ts";
 
-/** A holder whose group lease ends at that instant. */
+/** Returns a holder whose group lease expires at `end`. */
 function holderUntil(end: number): Solo {
   const node = new Solo({ groupLeaseEnd: holderMs(end) });
   return node.hold();
@@ -15,7 +15,7 @@ function groupLease(end: HolderMs): { readonly kind: "groupLease"; readonly end:
   return { kind: "groupLease", end };
 }
 
-/** Members that know nothing of the group lease acknowledge for a while. */
+/** Renews the leader lease until `untilMs`, with acks that do not extend the group lease. */
 function renew(node: Solo, untilMs: number): void {
   while (node.nowMs + H < untilMs) {
     node.after(H).tick();
@@ -24,7 +24,7 @@ function renew(node: Solo, untilMs: number): void {
 }
 
 describe("the group lease", () => {
-  it("is needed for a claim", () => {
+  it("is required for a claim", () => {
     const node = new Solo({ groupLeaseEnd: null });
     node.elect();
     node.persisted();
@@ -34,7 +34,7 @@ describe("the group lease", () => {
     expect(node.entries.at(-1)?.kind).toBe("claim");
   });
 
-  it("bounds the deadline where it is the nearer end", () => {
+  it("limits the deadline if it expires before the leader lease", () => {
     const node = holderUntil(700);
     expect(node.view.held?.end).toBe(700);
     node.step(groupLease(holderMs(650)));
@@ -43,7 +43,7 @@ describe("the group lease", () => {
     expect(node.view.held?.end).toBeGreaterThan(700);
   });
 
-  it("ends the lock with it, at the instant itself, though the lock lease runs on", () => {
+  it("ends the tenure exactly when it expires, even though the leader lease is valid", () => {
     const node = holderUntil(3_000);
     renew(node, 3_000);
     node.at(2_999.9);
@@ -53,7 +53,7 @@ describe("the group lease", () => {
     expect(eventsOf(node.tick(), "lapsed")).toHaveLength(1);
   });
 
-  it("takes a new claim when it runs again", () => {
+  it("allows a new claim once it is valid again", () => {
     const node = holderUntil(3_000);
     const before = node.view.held?.tenure.token ?? 0;
     renew(node, 3_000);
@@ -65,13 +65,13 @@ describe("the group lease", () => {
     expect(node.view.held?.tenure.token).toBeGreaterThan(before);
   });
 
-  it("is measured on the clock that goes on while the machine sleeps", () => {
+  it("is measured on the holder clock, which includes suspended time", () => {
     const node = holderUntil(3_000);
     node.suspendedMs = 3_000;
     expect(node.view.held).toBeNull();
   });
 
-  it("goes on by the word of a member, counted from the sending of the round and shortened for the drift", () => {
+  it("is extended by a member's reply, measured from the round's send time and reduced by the drift margin", () => {
     const node = holderUntil(3_000);
     renew(node, 2_500);
     node.after(H).tick();
@@ -91,13 +91,13 @@ describe("the group lease", () => {
     expect(node.core.tokenUsage.ceiling).toBe(1_700);
   });
 
-  it("takes no word for a round that it does not know", () => {
+  it("is not extended by a reply to an unknown round", () => {
     const node = holderUntil(3_000);
     node.receive(1, appendReply(1, { round: 999, matchIndex: 2, groupLeaseLeftMs: 60_000 }));
     expect(node.view.groupLeaseEnd).toBe(3_000);
   });
 
-  it("is reported to the leader as the time that is left, never below 0", () => {
+  it("is reported to the leader as a remaining time that is never negative", () => {
     const node = new Solo({ groupLeaseEnd: holderMs(500) });
     node.at(100);
     expect(only(node.receive(1, appendRequest(1)), "appendReply").groupLeaseLeftMs).toBe(400);

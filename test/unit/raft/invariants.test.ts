@@ -1,10 +1,10 @@
-/** Each assertion of src/raft/invariants.ts fires when a state is wrong in that one way. */
+/** Checks that each assertion in src/raft/invariants.ts fails for a state that violates only that invariant. */
 import { describe, expect, it } from "vitest";
 import { HolderLease } from "../../../src/lease/holder-lease.ts";
 import { VoterPromise } from "../../../src/lease/promise.ts";
 import { ClaimState } from "../../../src/lease/claim-state.ts";
 import { logIndex, monotonicMs, term } from "../../../src/base/types.ts";
-import { checkState, checkTransition, remember } from "../../../src/raft/invariants.ts";
+import { checkState, checkTransition, captureBaseline } from "../../../src/raft/invariants.ts";
 import { Outbox } from "../../../src/raft/outbox.ts";
 import { CoreState, type Leadership } from "../../../src/raft/state.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
@@ -14,7 +14,7 @@ import { D, FOREVER, TIMING, U } from "../../support/timing.ts";
 const NOW = nowOf(10_000);
 const SELF = memberAt(0);
 
-/** A follower in term 5 that voted for m0 and whose log is committed up to 3 of 4. */
+/** Returns a follower in term 5 that voted for m0, with three of its four entries committed. */
 function follower(): CoreState {
   const state = new CoreState({
     self: SELF,
@@ -42,7 +42,7 @@ function leader(): CoreState {
   return state;
 }
 
-function leadershipOf(tenancy: ClaimState): Leadership {
+function leadershipOf(claimState: ClaimState): Leadership {
   return {
     number: 1,
     holdsTiebreaker: false,
@@ -55,67 +55,67 @@ function leadershipOf(tenancy: ClaimState): Leadership {
     persisted: logIndex(4),
     progress: new Map(),
     lease: new HolderLease(SELF.id, U, { round: 0, end: null }),
-    tenancy,
+    claimState,
     nextRoundAt: NOW.monotonicMs,
     resignation: null,
   };
 }
 
-describe("checks of a state", () => {
-  it("pass for a follower and for a leader", () => {
+describe("checkState", () => {
+  it("passes for a follower and for a leader", () => {
     expect(() => checkState(follower())).not.toThrow();
     expect(() => checkState(leader())).not.toThrow();
   });
 
-  it("a leadership outlives the role", () => {
+  it("fails if a follower has leader state", () => {
     const state = leader();
     state.role = "follower";
-    expect(() => checkState(state)).toThrow("a leadership belongs to the role of leader");
+    expect(() => checkState(state)).toThrow("leader state exists exactly while the role is leader");
   });
 
-  it("a leader has no leadership", () => {
+  it("fails if a leader has no leader state", () => {
     const state = leader();
     state.leadership = null;
-    expect(() => checkState(state)).toThrow("a leadership belongs to the role of leader");
+    expect(() => checkState(state)).toThrow("leader state exists exactly while the role is leader");
   });
 
-  it("the commit index lies before the snapshot", () => {
+  it("fails if the commit index precedes the snapshot", () => {
     const state = follower();
     state.commitIndex = logIndex(1);
-    expect(() => checkState(state)).toThrow("the snapshot is committed");
+    expect(() => checkState(state)).toThrow("the commit index does not precede the snapshot");
   });
 
-  it("the commit index lies behind the log", () => {
+  it("fails if the commit index is beyond the log", () => {
     const state = follower();
     state.commitIndex = logIndex(5);
-    expect(() => checkState(state)).toThrow("only entries of the log are committed");
+    expect(() => checkState(state)).toThrow("the commit index is within the log");
   });
 
-  it("an entry is newer than the current term", () => {
+  it("fails if an entry is newer than the current term", () => {
     const state = follower();
     state.term = term(4);
     expect(() => checkState(state)).toThrow("no entry is newer than the current term");
   });
 
-  it("a leader takes another for the leader", () => {
+  it("fails if a leader records another node as the leader", () => {
     const state = leader();
     state.leader = memberAt(1).id;
-    expect(() => checkState(state)).toThrow("a leader knows itself");
+    expect(() => checkState(state)).toThrow("a leader records itself as the leader");
   });
 
-  it("a leader keeps an acknowledgement of a node that it does not track", () => {
+  it("fails if a leader keeps an acknowledgement from an untracked member", () => {
     const state = leader();
     state.leadership?.lease.openRound(NOW.holderMs);
-    expect(() => checkState(state), "its own acknowledgement is its own").not.toThrow();
+    expect(() => checkState(state), "the leader's own acknowledgement is allowed").not.toThrow();
     state.leadership?.lease.acknowledge(memberAt(1).id, 1);
-    expect(() => checkState(state)).toThrow("acknowledgements are kept of those alone who are followed");
+    expect(() => checkState(state)).toThrow("acknowledgements are kept only for tracked members");
   });
 });
 
-describe("checks of a state against the one before", () => {
-  it("pass when nothing changed, and when everything rose", () => {
+describe("checkTransition", () => {
+  it("passes if nothing changed, and if every value increased", () => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     expect(() => checkTransition(before, state, NOW)).not.toThrow();
     state.term = term(6);
     state.votedFor = memberAt(2).id;
@@ -124,62 +124,62 @@ describe("checks of a state against the one before", () => {
     expect(() => checkTransition(before, state, nowOf(10_001, 10_002))).not.toThrow();
   });
 
-  it("the term fell", () => {
+  it("fails if the term decreased", () => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     state.term = term(4);
-    expect(() => checkTransition(before, state, NOW)).toThrow("terms never fall");
+    expect(() => checkTransition(before, state, NOW)).toThrow("the term never decreases");
   });
 
-  it("the commit index fell", () => {
+  it("fails if the commit index decreased", () => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     state.commitIndex = logIndex(2);
-    expect(() => checkTransition(before, state, NOW)).toThrow("the commit index never falls");
+    expect(() => checkTransition(before, state, NOW)).toThrow("the commit index never decreases");
   });
 
-  it("the promise shrank", () => {
+  it("fails if the promise was shortened", () => {
     const state = follower();
     state.makePromise(NOW, { leaseDurationMs: D }, new Outbox());
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     const shorter: Partial<CoreState> = { promise: new VoterPromise(monotonicMs(0), 0) };
-    expect(() => checkTransition(before, Object.assign(state, shorter), NOW)).toThrow("a promise never shrinks");
+    expect(() => checkTransition(before, Object.assign(state, shorter), NOW)).toThrow("a promise is never shortened");
   });
 
-  it("a promise that no restart would know of", () => {
+  it("fails if the persisted duration does not cover the promise", () => {
     const state = follower();
-    const before = remember(state, NOW);
-    const forgetful = new VoterPromise(NOW.monotonicMs, D, monotonicMs(NOW.monotonicMs + D + 1));
-    Object.assign(state, { promise: forgetful } satisfies Partial<CoreState>);
-    expect(() => checkTransition(before, state, NOW)).toThrow("a restart knows of every promise");
+    const before = captureBaseline(state, NOW);
+    const uncovered = new VoterPromise(NOW.monotonicMs, D, monotonicMs(NOW.monotonicMs + D + 1));
+    Object.assign(state, { promise: uncovered } satisfies Partial<CoreState>);
+    expect(() => checkTransition(before, state, NOW)).toThrow("the persisted duration covers the promise");
   });
 
-  it.each([null, memberAt(1).id])("the vote became %s in the same term", (votedFor) => {
+  it.each([null, memberAt(1).id])("fails if the vote changed to %s in the same term", (votedFor) => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     state.votedFor = votedFor;
     expect(() => checkTransition(before, state, NOW)).toThrow("one vote per term");
   });
 
-  it("a revocation was taken back in its term, and a new term may do so", () => {
+  it("fails if a revocation was undone in the same term, but not in a new one", () => {
     const state = leader();
-    state.leadership?.tenancy.revoke();
-    const before = remember(state, NOW);
+    state.leadership?.claimState.revoke();
+    const before = captureBaseline(state, NOW);
     state.leadership = leadershipOf(new ClaimState());
-    expect(() => checkTransition(before, state, NOW)).toThrow("a revocation is final for as long as one leads");
+    expect(() => checkTransition(before, state, NOW)).toThrow("a revocation lasts for the whole leadership");
     state.term = term(6);
     expect(() => checkTransition(before, state, NOW)).not.toThrow();
   });
 
-  it("CLOCK_MONOTONIC went back", () => {
+  it("fails if CLOCK_MONOTONIC went backwards", () => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     expect(() => checkTransition(before, state, nowOf(9_999, 10_000))).toThrow("CLOCK_MONOTONIC never goes backwards");
   });
 
-  it("the holder clock went back", () => {
+  it("fails if the holder clock went backwards", () => {
     const state = follower();
-    const before = remember(state, NOW);
+    const before = captureBaseline(state, NOW);
     expect(() => checkTransition(before, state, nowOf(10_000, 9_999))).toThrow("the holder clock never goes backwards");
   });
 });

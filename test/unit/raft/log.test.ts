@@ -12,7 +12,7 @@ function logWith(entries: readonly Entry[], baseIndex = 0, baseTerm = 0): RaftLo
   return new RaftLog(baseOf(THREE, baseIndex, baseTerm), entries);
 }
 
-describe("the log", () => {
+describe("RaftLog", () => {
   it("begins after its base", () => {
     const empty = logWith([], 7, 3);
     expect([empty.baseIndex, empty.lastIndex, empty.lastTerm]).toEqual([7, 7, 3]);
@@ -21,7 +21,7 @@ describe("the log", () => {
     expect(log.entryAt(logIndex(8))).toEqual(noop(8, 4));
   });
 
-  it("knows the term of the base and of each entry, and of nothing else", () => {
+  it("returns terms only for the base and its entries", () => {
     const log = logWith([noop(8, 4), noop(9, 5)], 7, 3);
     const terms = [6, 7, 8, 9, 10].map((index) => log.termAt(logIndex(index)));
     expect(terms).toEqual([null, 3, 4, 5, null]);
@@ -29,7 +29,7 @@ describe("the log", () => {
     expect(() => log.entryAt(logIndex(10))).toThrow(AssertionError);
   });
 
-  it("takes entries without a gap, of terms that never fall", () => {
+  it("accepts only contiguous entries with non-decreasing terms", () => {
     const log = logWith(logOf(1, 1, 2));
     expect(() => log.append(noop(5, 2))).toThrow(AssertionError);
     expect(() => log.append(noop(3, 2))).toThrow(AssertionError);
@@ -51,8 +51,8 @@ describe("the log", () => {
     expect(indexes(7, 9)).toEqual([7, 8]);
     expect(indexes(5, 2)).toEqual([5, 6]);
     expect(indexes(9, 9)).toEqual([]);
-    expect(indexes(5, 9, 1), "one entry goes, however long it is").toEqual([5]);
-    expect(indexes(5, 9, 1_400), "as much text as allowed").toEqual([5, 6]);
+    expect(indexes(5, 9, 1), "the first entry is included regardless of its size").toEqual([5]);
+    expect(indexes(5, 9, 1_400), "entries are included up to the size limit").toEqual([5, 6]);
     expect(() => indexes(4, 9)).toThrow(AssertionError);
   });
 
@@ -72,7 +72,7 @@ describe("configurations in the log (dissertation, 4.1)", () => {
   const four = configurationOf([0, 1, 2, 3]);
   const joined = configurationOf([0, 1, 2], [3]);
 
-  it("the latest appended one counts, committed or not", () => {
+  it("uses the latest appended configuration, committed or not", () => {
     const log = logWith([noop(1, 1)]);
     expect(log.configuration).toEqual(THREE);
     log.append(config(2, 1, joined));
@@ -82,7 +82,7 @@ describe("configurations in the log (dissertation, 4.1)", () => {
     expect(log.configuration).toEqual(four);
   });
 
-  it("the ids of the voters are one array for as long as the configuration stands, and another one afterwards", () => {
+  it("returns the same array of voter IDs until the configuration changes", () => {
     const log = logWith([noop(1, 1)]);
     const first = log.voterIds;
     log.append(noop(2, 1));
@@ -96,11 +96,11 @@ describe("configurations in the log (dissertation, 4.1)", () => {
     expect(first).toHaveLength(3);
   });
 
-  it("the latest stored one counts after a start", () => {
+  it("uses the latest stored configuration after a restart", () => {
     expect(logWith([config(1, 1, joined), noop(2, 1)]).configuration).toEqual(joined);
   });
 
-  it("truncation goes back to the one before, and at last to that of the base", () => {
+  it("falls back to the previous configuration on truncation, and finally to that of the base", () => {
     const log = logWith([config(1, 1, joined), noop(2, 1), config(3, 1, four), noop(4, 1)]);
     log.truncateAfter(logIndex(3));
     expect(log.configuration).toEqual(four);
@@ -111,7 +111,7 @@ describe("configurations in the log (dissertation, 4.1)", () => {
   });
 });
 
-describe("the back-up of a refused append (Raft paper, 5.3)", () => {
+describe("firstIndexOfTermAt (Raft paper, 5.3)", () => {
   it.each([
     [1, 1],
     [3, 1],
@@ -129,9 +129,9 @@ describe("the back-up of a refused append (Raft paper, 5.3)", () => {
 
   it("finds the first index of the term in any log", () => {
     const terms = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 20 });
-    const rising = terms.map((all) => all.toSorted((a, b) => a - b));
+    const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
     fc.assert(
-      fc.property(rising, fc.nat(), (log, pick) => {
+      fc.property(sortedTerms, fc.nat(), (log, pick) => {
         const index = (pick % log.length) + 1;
         const found = logWith(logOf(...log)).firstIndexOfTermAt(logIndex(index));
         expect(found).toBe(log.indexOf(log[index - 1] ?? 0) + 1);
@@ -140,8 +140,8 @@ describe("the back-up of a refused append (Raft paper, 5.3)", () => {
   });
 });
 
-describe("the newest entry of a kind", () => {
-  it("is found among several kinds, and gone when it was cut off", () => {
+describe("lastOf", () => {
+  it("finds the newest entry of the given kinds, ignoring truncated entries", () => {
     const log = logWith([noop(1, 1), claim(2, 1, 0), noop(3, 2), claim(4, 2, 0)]);
     expect(log.lastOf("noop")).toEqual(noop(3, 2));
     expect(log.lastOf("noop", "claim")).toEqual(claim(4, 2, 0));
@@ -151,7 +151,7 @@ describe("the newest entry of a kind", () => {
   });
 });
 
-describe("up to date (Raft paper, 5.4.1)", () => {
+describe("the up-to-date comparison (Raft paper, 5.4.1)", () => {
   // This log ends with (index 3, term 2).
   it.each([
     [3, 2, true],
@@ -160,17 +160,17 @@ describe("up to date (Raft paper, 5.4.1)", () => {
     [1, 3, true],
     [0, 3, true],
     [9, 1, false],
-  ])("a log that ends with index %d of term %d covers it: %s", (lastIndex, lastTerm, covers) => {
+  ])("a log that ends at index %d, term %d is at least as up to date: %s", (lastIndex, lastTerm, covers) => {
     expect(logWith(logOf(1, 1, 2)).isCoveredBy(logIndex(lastIndex), term(lastTerm))).toBe(covers);
   });
 
-  it("orders any two logs: one covers the other, and both only when they end alike", () => {
+  it("is a total order in which logs are equal only if they end at the same index and term", () => {
     const end = fc.record({ index: fc.integer({ min: 1, max: 6 }), atTerm: fc.integer({ min: 1, max: 6 }) });
     fc.assert(
       fc.property(end, end, (a, b) => {
         const logs = [a, b].map(({ index, atTerm }) => logWith(logOf(...Array<number>(index).fill(atTerm))));
         const [first, second] = logs;
-        if (first === undefined || second === undefined) throw new Error("two logs");
+        if (first === undefined || second === undefined) throw new Error("expected two logs");
         const covers = [
           first.isCoveredBy(second.lastIndex, second.lastTerm),
           second.isCoveredBy(first.lastIndex, first.lastTerm),

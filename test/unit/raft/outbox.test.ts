@@ -7,26 +7,26 @@ import { preVoteReply, voteReply } from "../../support/messages.ts";
 
 const STATE = hardStateOf(4, 1, 1_000);
 
-describe("the outbox", () => {
-  it("nothing happened: nothing to persist, send, apply or tell", () => {
+describe("Outbox", () => {
+  it("produces no effects if nothing happened", () => {
     expect(new Outbox().finish(STATE)).toEqual({ persist: null, snapshot: null, send: [], apply: [], events: [] });
   });
 
-  it("persists the hard state when it changed, as it is at the end of the step, and once", () => {
+  it("persists a changed hard state once, with its value at the end of the step", () => {
     const out = new Outbox();
     out.hardStateChanged();
     out.hardStateChanged();
     expect(out.finish(STATE).persist).toEqual({ hardState: STATE, entries: [] });
   });
 
-  it("leaves the hard state out when only entries were appended", () => {
+  it("omits the hard state if only entries were appended", () => {
     const out = new Outbox();
     out.appended(noop(3, 4));
     out.appended(noop(4, 4));
     expect(out.finish(STATE).persist).toEqual({ entries: [noop(3, 4), noop(4, 4)] });
   });
 
-  it("a truncation is persisted together with what replaces it, also a truncation to nothing", () => {
+  it("persists a truncation together with its replacement entries, or on its own", () => {
     const out = new Outbox();
     out.truncated(logIndex(0));
     out.appended(noop(1, 4));

@@ -1,6 +1,6 @@
 /**
- * Defects that other projects shipped, as far as they concern the core. docs/internals/pitfalls.md lists all of them;
- * the last test here checks that table.
+ * Regression tests for bugs that other Raft and lease implementations have had. docs/internals/pitfalls.md has the full
+ * list, and the last test here checks that page.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -11,18 +11,18 @@ import { only, Solo } from "../../support/solo.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 describe("lease", () => {
-  it("expiry found by a timer only, two leaders between ticks (sofa-jraft#34): asked, it is over to the moment", () => {
+  it("expires exactly on time without a tick (sofa-jraft#34)", () => {
     const node = new Solo().hold();
     const end = Number(node.view.held?.end);
     expect(node.core.view(nowOf(end - 0.001)).held).not.toBeNull();
     expect(node.core.view(nowOf(end)).held).toBeNull();
     expect(node.core.lockView(nowOf(end)).held).toBeNull();
-    // The append that is sent at that moment does not name it as holder either.
+    // An append that is sent at that instant does not report a holder either.
     node.at(end).tick();
     expect(node.asked(1).holding).toBeNull();
   });
 
-  it("a cached answer: each look is computed from the clock of that look, in either order", () => {
+  it("is evaluated against the time of each call, never from a cached result", () => {
     const node = new Solo().hold();
     const early = nowOf(node.nowMs);
     const late = nowOf(node.nowMs + U);
@@ -35,7 +35,7 @@ describe("lease", () => {
     }
   });
 
-  it("lasts 1.5 to 2 timeouts (etcd-io/raft#166): a cut-off leader leads for D and not a tick longer", () => {
+  it("ends a partitioned leadership after D, not after 1.5 to 2 timeouts (etcd-io/raft#166)", () => {
     const cluster = new Cluster({ size: 3 });
     cluster.run(1_500);
     const leader = cluster.leader();
@@ -47,14 +47,14 @@ describe("lease", () => {
   });
 
   it.each([
-    ["that hears nobody but is heard", true],
-    ["that is cut off both ways (jgroups-raft#79)", false],
-  ])("heartbeats of a leader %s block elections (openraft#2080)", (_, heard) => {
+    ["that can send but not receive", true],
+    ["that is fully partitioned (jgroups-raft#79)", false],
+  ])("of a leader %s does not block elections (openraft#2080)", (_, canSend) => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const cluster = new Cluster({ size: 3, seed });
       cluster.run(1_500);
       const leader = cluster.leader();
-      if (heard) for (const other of [0, 1, 2].filter((at) => at !== leader)) cluster.cut(other, leader);
+      if (canSend) for (const other of [0, 1, 2].filter((at) => at !== leader)) cluster.cut(other, leader);
       else cluster.isolate(leader);
       cluster.run(4 * cluster.options.leaseDurationMs);
       expect(cluster.holders()).toHaveLength(1);
@@ -62,7 +62,7 @@ describe("lease", () => {
     }
   });
 
-  it("kept across a transfer (tikv#1593): acks that arrive after the revocation give nothing back", () => {
+  it("does not restore the lock when acks arrive after a transfer has started (tikv#1593)", () => {
     const node = new Solo({ voters: 5 }).hold();
     node.wake();
     node.resign(7);
@@ -71,7 +71,7 @@ describe("lease", () => {
     expect(node.core.lockView(nowOf(node.nowMs)).current).toBeNull();
   });
 
-  it("step-down does not reset it (yugabyte-db#18121): a node that leads again has to earn it again", () => {
+  it("is reset by a step-down, so that a re-elected leader needs new acks (yugabyte-db#18121)", () => {
     const node = new Solo().hold();
     node.receive(2, voteRequest(2, 1, 1));
     expect(node.view).toMatchObject({ role: "follower", leaseRuns: false, held: null });
@@ -81,8 +81,8 @@ describe("lease", () => {
   });
 });
 
-describe("votes", () => {
-  it("a step-down in the same term erases the vote (redpanda#14, #19; CCF#8094)", () => {
+describe("elections", () => {
+  it("a step-down in the same term keeps the vote (redpanda#14, #19; CCF#8094)", () => {
     const leader = new Solo().hold();
     leader.resign(1);
     expect(leader.view).toMatchObject({ role: "follower", term: 1 });
@@ -98,7 +98,7 @@ describe("votes", () => {
     for (const node of [leader, candidate, loser]) expect(node.hardState.votedFor).toBe(memberAt(0).id);
   });
 
-  it("PreVote against CheckQuorum (raft-rs#84): a member of a higher term gets back in, and the group goes on", () => {
+  it("a member with a higher term rejoins despite PreVote and CheckQuorum (raft-rs#84)", () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const ahead = { hardState: hardStateOf(7, 2, 1), entries: [] };
       const others = { hardState: hardStateOf(1, null, 1), entries: logOf(1) };
@@ -116,14 +116,14 @@ describe("votes", () => {
     }
   });
 
-  it("an ex-leader's PreVote is always refused (hashicorp/raft#605): only within U of its last append", () => {
+  it("a former leader's PreVote is rejected only within U of its last append (hashicorp/raft#605)", () => {
     const node = new Solo();
     node.receive(1, appendRequest(4));
     expect(only(node.at(U - 1).receive(1, preVoteRequest(5)), "preVoteReply").granted).toBe(false);
     expect(only(node.at(U).receive(1, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
   });
 
-  it("the election timer is not refreshed on a rejected append (redpanda#30817)", () => {
+  it("a rejected append resets the election timer (redpanda#30817)", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1));
     for (let round = 1; round < 40; round += 1) {
@@ -136,7 +136,7 @@ describe("votes", () => {
     expect(node.view).toMatchObject({ role: "follower", term: 1 });
   });
 
-  it("an old-term heartbeat is accepted: it neither calms the timer nor makes a promise nor a leader", () => {
+  it("a heartbeat from an old term does not reset the timer, make a promise or set the leader", () => {
     const node = new Solo({ hardState: hardStateOf(4, null, 1) });
     const before = node.core.wakeAt(nowOf(0));
     node.at(before - 1).receive(1, appendRequest(3));
@@ -147,7 +147,7 @@ describe("votes", () => {
 });
 
 describe("log", () => {
-  it("ack before fsync: entries and the promise are in the persist of the very step that acknowledges them", () => {
+  it("persists entries and the promise in the same step that acknowledges them", () => {
     const node = new Solo();
     const effects = node.receive(1, appendRequest(3, { entries: logOf(1, 3) }));
     expect(only(effects, "appendReply")).toMatchObject({ accepted: true, matchIndex: 2 });
@@ -156,7 +156,7 @@ describe("log", () => {
 });
 
 describe("token", () => {
-  it("reused after release, by the same holder, by another one, or after a restart", () => {
+  it("is never reused after a release or a restart, by any holder", () => {
     const cluster = new Cluster({ size: 3 });
     const tokens: number[] = [];
     cluster.onStep = (_, __, { events }) => {
@@ -176,7 +176,7 @@ describe("token", () => {
   });
 });
 
-/** `test/…/file.test.ts: title` in a code span; the title of a transcript is its file's first line. */
+/** Matches a test file in a code span, optionally followed by a colon and a part of a test title. */
 const COVERED_BY = /`(?<file>test\/[\w./-]+\.(?:test\.ts|txt))`(?:: (?<title>[^;|]+))?/gu;
 
 describe("docs/internals/pitfalls.md", () => {

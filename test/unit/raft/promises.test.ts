@@ -1,43 +1,43 @@
-/** Leases, promises and votes, rule by rule (L1 to L5), on one core. */
+/** Leases, promises and votes (L1 to L5), tested on a single core. */
 import { describe, expect, it } from "vitest";
 import { baseOf, config, configurationOf, demote, hardStateOf, logOf, noop } from "../../support/entries.ts";
 import { appendReply, appendRequest, voteReply, voteRequest } from "../../support/messages.ts";
 import { eventsOf, only, sent, Solo } from "../../support/solo.ts";
 import { D, H, U } from "../../support/timing.ts";
 
-describe("L1 the lease of the holder", () => {
-  it("an ack extends the lease from the instant of its round, however long it was on its way", () => {
+describe("the holder's lease (L1)", () => {
+  it("is extended from the send time of the acknowledged round, however late the ack arrives", () => {
     const node = new Solo().hold();
     node.wake();
     const { round } = node.asked(1);
-    const notedAt = node.nowMs;
-    node.at(notedAt + H * 0.9);
+    const sentAt = node.nowMs;
+    node.at(sentAt + H * 0.9);
     node.receive(1, appendReply(1, { round, matchIndex: 2 }));
-    expect(node.view.held?.end).toBeCloseTo(notedAt + U, 9);
+    expect(node.view.held?.end).toBeCloseTo(sentAt + U, 9);
   });
 
-  it("the instant is noted before anything is sent: the round of an append is never a later one", () => {
+  it("is timed before sending: an append between rounds carries the previous round's number", () => {
     const node = new Solo({ hardState: hardStateOf(1), entries: logOf(1, 1) });
     const effects = node.elect();
     const rounds = new Set(sent(effects, "appendRequest").map(({ round }) => round));
     expect(rounds.size).toBe(1);
     node.after(H / 2);
-    // Sent between rounds: its ack counts for the old instant only.
+    // This append is sent between rounds, so its ack counts only for the earlier send time.
     const again = only(node.ack(1, { accepted: false, matchIndex: 0 }), "appendRequest");
     expect(rounds.has(again.round)).toBe(true);
   });
 
-  it("an ack that newer rounds have overtaken still counts for its own", () => {
+  it("is extended by an ack of an older round after newer rounds were sent", () => {
     const node = new Solo().hold();
     node.wake();
     const { round } = node.asked(1);
-    const notedAt = node.nowMs;
+    const sentAt = node.nowMs;
     for (let later = 0; later < 5; later += 1) node.wake();
     node.receive(1, appendReply(1, { round, matchIndex: 2 }));
-    expect(node.view.held?.end).toBeCloseTo(notedAt + U, 9);
+    expect(node.view.held?.end).toBeCloseTo(sentAt + U, 9);
   });
 
-  it("a refused append renews nothing, although it tells that the follower lives", () => {
+  it("is not renewed by a rejected append", () => {
     const node = new Solo().hold();
     const { end } = node.view.held ?? { end: 0 };
     node.wake();
@@ -45,7 +45,7 @@ describe("L1 the lease of the holder", () => {
     expect(node.view.held?.end).toBe(end);
   });
 
-  it("an ack of a minority renews nothing", () => {
+  it("is not renewed by acks from a minority", () => {
     const node = new Solo({ voters: 5 }).hold();
     const { end } = node.view.held ?? { end: 0 };
     node.wake();
@@ -56,7 +56,7 @@ describe("L1 the lease of the holder", () => {
     expect(Number(node.view.held?.end)).toBeGreaterThan(Number(end));
   });
 
-  it("an ack of a node that is no member does not count", () => {
+  it("is not renewed by an ack from a non-member", () => {
     const node = new Solo();
     node.elect();
     node.persisted();
@@ -64,7 +64,7 @@ describe("L1 the lease of the holder", () => {
     expect(node.view).toMatchObject({ leaseRuns: false, commitIndex: 0 });
   });
 
-  it("the majority is that of the latest appended configuration, learners and the removed left out", () => {
+  it("needs a majority of the latest appended configuration, excluding learners and removed members", () => {
     const base = baseOf(configurationOf([0, 1, 2], [3]));
     const entries = [config(1, 1, configurationOf([0, 1, 2, 4], [3]))];
     const node = new Solo({ base, hardState: hardStateOf(1), entries });
@@ -79,14 +79,14 @@ describe("L1 the lease of the holder", () => {
   });
 });
 
-describe("L2 and L3 promises", () => {
-  it("L2: an accepted append promises the leader's D, not the voter's own", () => {
+describe("promises (L2, L3)", () => {
+  it("L2: an accepted append promises the leader's lease duration, not the voter's", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1, { leaseDurationMs: 7_000 }));
     expect(node.promisedMs).toBe(7_000);
   });
 
-  it("L2: a refused append promises nothing, and does not shorten the promise", () => {
+  it("L2: a rejected append neither extends nor shortens the promise", () => {
     const node = new Solo();
     node.receive(1, appendRequest(1, { prevIndex: 5, prevTerm: 1, leaseDurationMs: 7_000 }));
     expect(node.promisedMs).toBe(0);
@@ -96,13 +96,13 @@ describe("L2 and L3 promises", () => {
     expect(node.hardState.largestPromiseMs).toBe(D);
   });
 
-  it("L2: an append of an old term promises nothing", () => {
+  it("L2: an append from an old term promises nothing", () => {
     const node = new Solo({ hardState: hardStateOf(4) });
     node.receive(1, appendRequest(3));
     expect(node.promisedMs).toBe(0);
   });
 
-  it("L2: the largest D is written down in the step that acknowledges it, and only when it grew", () => {
+  it("L2: the longest duration is persisted in the step that acknowledges it, and only if it grew", () => {
     const node = new Solo();
     const first = node.receive(1, appendRequest(1));
     expect(first.persist?.hardState?.largestPromiseMs).toBe(D);
@@ -113,7 +113,7 @@ describe("L2 and L3 promises", () => {
     expect(node.hardState.largestPromiseMs).toBe(D + 1);
   });
 
-  it("L3: the leader makes the promise to itself with every round, and writes it down before the first is sent", () => {
+  it("L3: the leader promises to itself with every round, and persists the duration before the first", () => {
     const node = new Solo();
     expect(node.elect().persist?.hardState?.largestPromiseMs).toBe(D);
     expect(node.promisedMs).toBe(D);
@@ -123,7 +123,7 @@ describe("L2 and L3 promises", () => {
     expect(node.promisedMs).toBeCloseTo(D - 30, 9);
   });
 
-  it("L3: after a step-down the promise to itself stands, and counts in its own next election", () => {
+  it("L3: the leader's own promise survives a step-down and counts in its next election", () => {
     const node = new Solo().hold();
     node.receive(2, voteRequest(2, 9, 9));
     expect(node.promisedMs).toBe(D);
@@ -133,40 +133,40 @@ describe("L2 and L3 promises", () => {
   });
 });
 
-describe("L4 and L5 votes", () => {
-  it("L4: a restarted voter votes at once and reports all of D", () => {
+describe("votes (L4, L5)", () => {
+  it("L4: a restarted voter votes immediately and reports a full lease duration", () => {
     const node = new Solo({ hardState: hardStateOf(4, 1, D), bootedAtMs: 5_000 });
     const reply = only(node.receive(2, voteRequest(5)), "voteReply");
     expect(reply).toMatchObject({ granted: true, remainingMs: D });
   });
 
-  it("L4: the largest D ever counts, whatever the latest was, and across any number of restarts", () => {
+  it("L4: the longest duration applies rather than the latest, across any number of restarts", () => {
     let node = new Solo();
     node.receive(1, appendRequest(1, { leaseDurationMs: 9_000 }));
     node.receive(1, appendRequest(1, { leaseDurationMs: 500 }));
-    for (let life = 0; life < 3; life += 1) {
+    for (let restart = 0; restart < 3; restart += 1) {
       node = new Solo({ hardState: node.hardState });
       expect(node.promisedMs).toBe(9_000);
     }
   });
 
-  it("L5: the wait is until the longest promise of the granting quorum, counted from the receipt of each vote", () => {
+  it("L5: the winner waits for the longest promise in its quorum, measured from the receipt of each vote", () => {
     const node = new Solo({ voters: 5 });
     node.campaign();
-    const asked = node.nowMs;
+    const requestedAt = node.nowMs;
     node.receive(1, voteReply(1, true, 700));
     node.after(50);
     const won = node.receive(2, voteReply(1, true, 680));
     expect(eventsOf(won, "waiting")[0]?.waitMs).toBeCloseTo(680, 9);
     node.persisted();
-    node.at(asked + 700).ack(1);
+    node.at(requestedAt + 700).ack(1);
     node.ack(2);
     expect(node.view).toMatchObject({ commitIndex: 2, held: null });
-    node.at(asked + 730).ack(1);
+    node.at(requestedAt + 730).ack(1);
     expect(node.view.held?.tenure.claim).toBe(2);
   });
 
-  it("L5: a promise that was received earlier and runs longer counts too", () => {
+  it("L5: a longer promise from an earlier vote also counts", () => {
     const node = new Solo({ voters: 5 });
     node.campaign();
     node.receive(1, voteReply(1, true, 700));
@@ -181,7 +181,7 @@ describe("L4 and L5 votes", () => {
     expect(eventsOf(node.elect(), "waiting")[0]?.waitMs).toBeCloseTo(promisedUntil - node.nowMs, 9);
   });
 
-  it("L5: a vote that comes while the winner waits ends the wait when a majority is free, and no sooner", () => {
+  it("L5: a late vote shortens the wait only to when the promises of a majority have expired", () => {
     const node = new Solo({ voters: 5 });
     node.elect(700);
     const electedAt = node.nowMs;
@@ -197,7 +197,7 @@ describe("L4 and L5 votes", () => {
     expect(node.view.held?.tenure.claim).toBe(2);
   });
 
-  it("L5: a vote that comes after the wait changes nothing, even if other members vote by then", () => {
+  it("L5: a vote that arrives after the wait is ignored, even if the voters have changed", () => {
     const node = new Solo().hold();
     node.ack(2);
     node.change(demote(1));
@@ -207,7 +207,7 @@ describe("L4 and L5 votes", () => {
     expect(node.view.held).not.toBeNull();
   });
 
-  it("L5: what a refusing voter promised does not count", () => {
+  it("L5: the promise of a voter that rejected the candidate does not count", () => {
     const node = new Solo({ voters: 5 });
     node.campaign();
     node.receive(1, voteReply(1, false, 5_000));

@@ -1,19 +1,19 @@
-/** What the core does for named locks: entries that become tokens, and what its leadership rests on. */
+/** The core's support for named locks: token reservation and the leadership view. */
 import { describe, expect, it } from "vitest";
 import { hardStateOf, logOf, noop } from "../../support/entries.ts";
 import { appendRequest, voteRequest } from "../../support/messages.ts";
 import { sent, Solo } from "../../support/solo.ts";
 import { D, U } from "../../support/timing.ts";
 
-describe("entries for tokens", () => {
-  it("are appended by a leader, and sent at once", () => {
+describe("reserved entries", () => {
+  it("are appended by the leader and sent immediately", () => {
     const node = new Solo().hold();
     const effects = node.step({ kind: "reserve", entries: 3 });
     expect(effects.persist?.entries).toEqual([noop(3, 1), noop(4, 1), noop(5, 1)]);
     expect(sent(effects, "appendRequest").map(({ entries }) => entries.at(-1)?.index)).toEqual([5, 5]);
   });
 
-  it("are not appended by others, nor while a handover waits for the log", () => {
+  it("are not appended by a follower or during a pending handover", () => {
     expect(new Solo().step({ kind: "reserve", entries: 3 }).persist).toBeNull();
     const node = new Solo().hold();
     node.step({ kind: "resign", to: null, stopped: false });
@@ -22,20 +22,20 @@ describe("entries for tokens", () => {
   });
 });
 
-describe("a leadership", () => {
-  it("is told from others by its first round, and counts from the newest round that a majority has accepted", () => {
+describe("the leadership view", () => {
+  it("has the first round, and the send time of the newest round that a majority acknowledged", () => {
     const node = new Solo().hold();
-    const notedAt = node.after(50).nowMs;
+    const sentAt = node.after(50).nowMs;
     node.wake();
     node.after(30);
     node.ackAll();
     const { leads } = node.core.leadershipView();
     expect(leads).toMatchObject({ firstRound: 1, firstIndex: 1, commitIndex: 2, tookOver: false });
-    expect(leads?.acceptedAt).toBeGreaterThanOrEqual(notedAt);
+    expect(leads?.acceptedAt).toBeGreaterThanOrEqual(sentAt);
     expect(leads?.leaseEnd).toBe((leads?.acceptedAt ?? 0) + U);
   });
 
-  it("knows when the promises to earlier ones end, and those of its own term do not count", () => {
+  it("has the expiry of promises to previous leaders, excluding those of the current term", () => {
     const node = new Solo({ self: 1 });
     node.at(1_000).receive(0, appendRequest(1));
     node.at(1_300).receive(0, appendRequest(1, { round: 2 }));
@@ -46,7 +46,7 @@ describe("a leadership", () => {
     expect(node.core.leadershipView().earlierPromiseEnd).toBe(1_300 + D);
   });
 
-  it("counts what a process had promised before it started as promised just then", () => {
+  it("treats a promise from before a restart as made at startup", () => {
     const node = new Solo({ hardState: hardStateOf(1, null, D), entries: logOf(1), bootedAtMs: 500 });
     expect(node.core.leadershipView().earlierPromiseEnd).toBe(500 + D);
   });

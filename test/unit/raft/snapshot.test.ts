@@ -1,4 +1,4 @@
-/** Snapshots: when one is taken, who is sent one, and what it may replace (Raft paper, 7 and figure 13). */
+/** When a snapshot is taken, which members receive one, and what it replaces (Raft paper, 7 and figure 13). */
 import { describe, expect, it } from "vitest";
 import { COMPACT_AFTER_ENTRIES } from "../../../src/base/limits.ts";
 import { fencingToken, logIndex, term } from "../../../src/base/types.ts";
@@ -15,8 +15,8 @@ function tenureOf(position: number, index: number): LockState[number] {
   return { claim: logIndex(index), term: term(1), holder: memberAt(position), token, released: false };
 }
 
-describe("a log is compacted", () => {
-  it("once COMPACT_AFTER_ENTRIES are committed, and not one earlier", () => {
+describe("log compaction", () => {
+  it("happens exactly when COMPACT_AFTER_ENTRIES entries are committed", () => {
     const entries = noops(COMPACT_AFTER_ENTRIES);
     const early = follower(entries, COMPACT_AFTER_ENTRIES - 1);
     expect(early.snapshot).toBeNull();
@@ -33,14 +33,14 @@ describe("a log is compacted", () => {
     expect(early.view).toMatchObject({ commitIndex: COMPACT_AFTER_ENTRIES, lastIndex: COMPACT_AFTER_ENTRIES });
   });
 
-  it("at the commit index: what is behind it stays", () => {
+  it("keeps the entries after the commit index", () => {
     const node = follower(noops(COMPACT_AFTER_ENTRIES + 3), COMPACT_AFTER_ENTRIES + 1);
     expect(node.snapshot?.index).toBe(COMPACT_AFTER_ENTRIES + 1);
     expect(node.entries.map(({ index }) => index)).toEqual([COMPACT_AFTER_ENTRIES + 2, COMPACT_AFTER_ENTRIES + 3]);
     expect(node.view.lastIndex).toBe(COMPACT_AFTER_ENTRIES + 3);
   });
 
-  it("with tenures and removed ids, and without a configuration that could be lost (canonical/raft#250)", () => {
+  it("includes tenures and removed IDs, but no uncommitted configuration (canonical/raft#250)", () => {
     const count = COMPACT_AFTER_ENTRIES;
     const entries = [
       config(1, 1, configurationOf([0, 1])),
@@ -56,7 +56,7 @@ describe("a log is compacted", () => {
     expect(node.view.configuration).toEqual(configurationOf([0, 1, 4]));
   });
 
-  it("and a start from it knows the same: tenures, removed ids, both configurations, log and commit index", () => {
+  it("preserves tenures, removed IDs, both configurations, the log and the commit index across a restart", () => {
     const count = COMPACT_AFTER_ENTRIES;
     const entries = [config(1, 1, configurationOf([0, 1])), claim(2, 1, 0), ...noops(count, 3), noop(count + 3, 1)];
     const before = follower(entries, count + 1);
@@ -68,7 +68,7 @@ describe("a log is compacted", () => {
     expect(after.core.snapshot()).toEqual(before.core.snapshot());
   });
 
-  it("and an append that overlaps what it stands for is taken up behind it", () => {
+  it("still allows an append that overlaps the snapshot", () => {
     const node = follower(noops(COMPACT_AFTER_ENTRIES), COMPACT_AFTER_ENTRIES);
     const late = noops(6, COMPACT_AFTER_ENTRIES - 3);
     const prevIndex = COMPACT_AFTER_ENTRIES - 4;
@@ -77,36 +77,36 @@ describe("a log is compacted", () => {
     expect(node.entries.map(({ index }) => index)).toEqual([COMPACT_AFTER_ENTRIES + 1, COMPACT_AFTER_ENTRIES + 2]);
   });
 
-  it("and an old append that ends before it says what is known to match, no less", () => {
+  it("makes an append that ends before the snapshot report the snapshot's index as its match", () => {
     const node = follower(noops(COMPACT_AFTER_ENTRIES), COMPACT_AFTER_ENTRIES);
     const reply = only(node.receive(0, appendRequest(1, { entries: noops(2) })), "appendReply");
     expect(reply).toMatchObject({ accepted: true, matchIndex: COMPACT_AFTER_ENTRIES });
   });
 });
 
-describe("a follower far behind", () => {
+describe("a lagging follower", () => {
   const count = COMPACT_AFTER_ENTRIES + 10;
 
-  it("is sent a snapshot where its next entry was compacted, once for each refusal and round", () => {
+  it("is sent a snapshot if its next entry was compacted, at most once per rejection and round", () => {
     const leader = leaderWith(count);
     expect(leader.snapshot?.index).toBe(count);
-    const refusal = appendReply(leader.view.term, { accepted: false, matchIndex: 3 });
-    const [message, ...more] = sentTo(leader.receive(2, refusal), 2);
+    const rejection = appendReply(leader.view.term, { accepted: false, matchIndex: 3 });
+    const [message, ...more] = sentTo(leader.receive(2, rejection), 2);
     expect(more).toEqual([]);
     expect(message).toMatchObject({ kind: "installSnapshot", snapshot: leader.snapshot, leaseDurationMs: D });
-    expect(leader.receive(2, refusal).send).toEqual([]);
+    expect(leader.receive(2, rejection).send).toEqual([]);
     const [again] = sentTo(leader.after(100).tick(), 2);
     expect(again?.kind).toBe("installSnapshot");
   });
 
-  it("gets entries again as soon as it has acknowledged it", () => {
+  it("receives entries again as soon as it has acknowledged the snapshot", () => {
     const leader = leaderWith(count);
     leader.receive(2, appendReply(leader.view.term, { accepted: false, matchIndex: 3 }));
     const [message] = sentTo(leader.receive(2, appendReply(leader.view.term, { matchIndex: count })), 2);
     expect(message).toMatchObject({ kind: "appendRequest", prevIndex: count, entries: [{ kind: "claim" }] });
   });
 
-  it("is sent one that renews the lease like any append: it echoes the round, and promises", () => {
+  it("echoes the round and makes a promise for a snapshot, as for an append", () => {
     const node = new Solo({ self: 2, hardState: hardStateOf(1) });
     const effects = node.receive(0, installSnapshot(3, snapshotAt(9, 2), 7));
     expect(only(effects, "appendReply")).toMatchObject({ term: 3, round: 7, accepted: true, matchIndex: 9 });
@@ -114,7 +114,7 @@ describe("a follower far behind", () => {
     expect(node.promisedMs).toBe(D);
   });
 
-  it("is a candidate's follower from then on, and not before: an old leader's snapshot changes nothing", () => {
+  it("rejects a snapshot from a stale leader", () => {
     const node = new Solo({ self: 2, hardState: hardStateOf(4) });
     const effects = node.receive(0, installSnapshot(3, snapshotAt(9, 2)));
     expect(only(effects, "appendReply")).toMatchObject({ term: 4, accepted: false });
@@ -127,7 +127,7 @@ describe("a follower far behind", () => {
 describe("an installed snapshot", () => {
   const tenures = [tenureOf(0, 2)];
 
-  it("takes the place of a log that is shorter", () => {
+  it("replaces a shorter log and its configuration", () => {
     const node = follower(logOf(1, 1), 1);
     const four = configurationOf([0, 1, 2, 4]);
     const snapshot = snapshotAt(9, 1, { configuration: four, removed: [memberAt(3).id], lock: tenures });
@@ -144,7 +144,7 @@ describe("an installed snapshot", () => {
     expect(only(node.receive(0, next), "appendReply")).toMatchObject({ accepted: true, matchIndex: 10 });
   });
 
-  it("takes the place of a conflicting log as a whole, also where that is longer", () => {
+  it("replaces a conflicting log entirely, even a longer one", () => {
     const node = follower(logOf(1, 1, 1, 1, 1), 1);
     node.receive(2, installSnapshot(3, snapshotAt(3, 2)));
     expect(node.view).toMatchObject({ commitIndex: 3, lastIndex: 3 });
@@ -152,7 +152,7 @@ describe("an installed snapshot", () => {
     expect(node.restarted().view).toMatchObject({ commitIndex: 3, lastIndex: 3 });
   });
 
-  it("leaves the entries behind it where the log has its own last one (figure 13, step 6)", () => {
+  it("keeps the following entries if the log contains its last entry (figure 13, step 6)", () => {
     const node = follower(logOf(1, 1, 1, 1, 1), 1);
     node.receive(0, installSnapshot(1, snapshotAt(3, 1)));
     expect(node.view).toMatchObject({ commitIndex: 3, lastIndex: 5 });
@@ -160,7 +160,7 @@ describe("an installed snapshot", () => {
     expect(node.restarted().view).toMatchObject({ commitIndex: 3, lastIndex: 5 });
   });
 
-  it("undoes an uncommitted configuration that is not part of it, and keeps one that lies behind it", () => {
+  it("rolls back a conflicting uncommitted configuration, and keeps one that follows the snapshot", () => {
     const four = configurationOf([0, 1, 2, 4]);
     const lost = follower([noop(1, 1), config(2, 1, four)], 1);
     lost.receive(2, installSnapshot(3, snapshotAt(2, 2)));
@@ -172,7 +172,7 @@ describe("an installed snapshot", () => {
     expect(eventsOf(effects, "configurationChanged")).toEqual([]);
   });
 
-  it("that is stale or a duplicate changes nothing, and is acknowledged", () => {
+  it("is acknowledged without any change if it is stale or a duplicate", () => {
     const node = follower(logOf(1, 1), 1);
     const snapshot = snapshotAt(9, 1, { lock: tenures });
     node.receive(0, installSnapshot(1, snapshot));
@@ -187,17 +187,20 @@ describe("an installed snapshot", () => {
     }
   });
 
-  it("tells a member that it leaves out that it was removed", () => {
+  it("reports the removal of a member that it no longer includes", () => {
     const node = follower(logOf(1, 1), 1);
     const without = snapshotAt(9, 1, { configuration: configurationOf([0, 2]), removed: [memberAt(1).id] });
     expect(eventsOf(node.receive(0, installSnapshot(1, without)), "removed")).toHaveLength(1);
     expect(node.core.isMember).toBe(false);
-    const stranger = new Solo({ self: 5, hardState: hardStateOf(1) });
-    expect(eventsOf(stranger.receive(0, installSnapshot(1, without)), "removed"), "it was never in").toEqual([]);
+    const nonMember = new Solo({ self: 5, hardState: hardStateOf(1) });
+    expect(
+      eventsOf(nonMember.receive(0, installSnapshot(1, without)), "removed"),
+      "the node was never a member",
+    ).toEqual([]);
     expect(eventsOf(follower([], 0).receive(0, installSnapshot(1, snapshotAt(9, 1))), "removed")).toEqual([]);
   });
 
-  it("is what a member starts from that has never voted: it takes the snapshot's term, and its vote is free", () => {
+  it("gives a new member its term and leaves the vote available", () => {
     const base = baseOf(configurationOf([0, 2], [1]), 9, 4);
     const joiner = new Solo({ self: 1, base, lock: tenures });
     expect(joiner.view).toMatchObject({ term: 4, commitIndex: 9, lastIndex: 9 });
@@ -206,8 +209,8 @@ describe("an installed snapshot", () => {
   });
 });
 
-describe("a member whose snapshot is of a later term than its disk knows", () => {
-  it("has not voted in that term: the vote of an earlier one is over", () => {
+describe("a member whose snapshot has a later term than its hard state", () => {
+  it("can vote in that term, because its stored vote belongs to an earlier one", () => {
     const node = new Solo({ self: 1, base: baseOf(votersOf(3), 5, 3), hardState: hardStateOf(1, 2) });
     const effects = node.receive(0, voteRequest(3, 5, 3));
     expect(only(effects, "voteReply").granted).toBe(true);

@@ -1,4 +1,4 @@
-/** A leader that gives up the lock while only learners could take over: one of them becomes a voter first (ADR 8). */
+/** A leader that resigns while only learners could take over waits for one of them to be promoted (ADR 8). */
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, configurationOf, hardStateOf, nowOf, promote } from "../../support/entries.ts";
@@ -6,7 +6,7 @@ import { appendReply, appendRequest } from "../../support/messages.ts";
 import { eventsOf, only, sent, Solo } from "../../support/solo.ts";
 import { D, U } from "../../support/timing.ts";
 
-/** m0, holder and only voter, and the learner m1, which has everything. */
+/** Returns m0 as the holder and sole voter, with an up-to-date learner m1. */
 function holder(): Solo {
   const node = new Solo({ base: baseOf(configurationOf([0], [1])) }).hold();
   node.after(100).tick();
@@ -14,8 +14,8 @@ function holder(): Solo {
   return node;
 }
 
-describe("a leader that resigns, and whose only successor is a learner", () => {
-  it("does not hold any more, leads on, and hands over once it is a voter by commitment", () => {
+describe("a resigning leader whose only successor is a learner", () => {
+  it("releases the lock, remains the leader, and hands over once the promotion is committed", () => {
     const node = holder();
     const resigned = node.resign();
     expect(eventsOf(resigned, "released")).toHaveLength(1);
@@ -24,10 +24,10 @@ describe("a leader that resigns, and whose only successor is a learner", () => {
     expect(sent(node.change(promote(1)), "handover")).toEqual([]);
     node.persisted();
     expect(only(node.ack(1), "handover").lastIndex).toBe(3);
-    expect(node.core.mayChange(nowOf(node.nowMs)), "it does not lead any more").toBe(false);
+    expect(node.core.mayChange(nowOf(node.nowMs)), "the node is no longer the leader").toBe(false);
   });
 
-  it("never holds again, however long that takes", () => {
+  it("does not hold the lock again while it waits", () => {
     const node = holder();
     node.resign();
     for (let ms = 0; ms < D - 100; ms += 50) {
@@ -37,7 +37,7 @@ describe("a leader that resigns, and whose only successor is a learner", () => {
     }
   });
 
-  it("gives up after D, or as soon as the learner has gone: then a new term decides", () => {
+  it("steps down after D, or as soon as the learner becomes unresponsive", () => {
     const waited = holder();
     waited.resign();
     const until = waited.nowMs + D;
@@ -63,7 +63,7 @@ describe("a leader that resigns, and whose only successor is a learner", () => {
     expect(node.entries.at(-1)).toMatchObject({ kind: "release" });
   });
 
-  it("can be asked to hand over to it by name, unless a voter is there", () => {
+  it("accepts the learner as a named target, unless a voter is available", () => {
     const node = holder();
     const now = nowOf(node.nowMs);
     expect([node.core.transferTarget("m1", now), node.core.transferTarget("m2", now)]).toEqual([memberAt(1), null]);
@@ -73,11 +73,11 @@ describe("a leader that resigns, and whose only successor is a learner", () => {
   });
 });
 
-describe("a member that may not hold any more", () => {
-  it("tells its leader at once, and acknowledges nothing by it", () => {
+describe("a member that becomes ineligible", () => {
+  it("notifies its leader immediately, without acknowledging a round", () => {
     const node = new Solo({ self: 1, hardState: hardStateOf(1) });
     node.receive(0, appendRequest(1));
-    const told = only(node.step({ kind: "setEligible", eligible: false }), "appendReply");
-    expect(told).toMatchObject({ eligible: false, round: 0, matchIndex: 0 });
+    const notice = only(node.step({ kind: "setEligible", eligible: false }), "appendReply");
+    expect(notice).toMatchObject({ eligible: false, round: 0, matchIndex: 0 });
   });
 });

@@ -1,4 +1,4 @@
-/** Handing over, rule by rule (L7), on one core. */
+/** Handovers (L7), tested on a single core. */
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/base/types.ts";
 import type { Handover } from "../../../src/raft/message.ts";
@@ -8,8 +8,8 @@ import { appendReply, appendRequest, handover, preVoteRequest, voteRequest, word
 import { eventsOf, only, sent, Solo, type SoloOptions } from "../../support/solo.ts";
 import { D, H, U } from "../../support/timing.ts";
 
-describe("L7 the leader that hands over", () => {
-  it("revokes, sends the word, and follows, in one step that waits for no disk", () => {
+describe("a leader that hands over (L7)", () => {
+  it("revokes its claim, sends the handover and steps down in one step, without a disk write", () => {
     const node = new Solo().hold();
     node.after(10).ack(1, { word: wordAt(77, 3) });
     const effects = node.after(20).resign(1);
@@ -23,7 +23,7 @@ describe("L7 the leader that hands over", () => {
     expect(node.resign(2)).toMatchObject({ persist: null, send: [], events: [] });
   });
 
-  it("waits until its own wait is over", () => {
+  it("waits until previous leases have expired", () => {
     const node = new Solo();
     node.elect(300);
     node.persisted();
@@ -33,7 +33,7 @@ describe("L7 the leader that hands over", () => {
     expect(sent(node.after(1).tick(), "handover")).toHaveLength(1);
   });
 
-  it("waits until the application's last deadline has passed, unless that has stopped", () => {
+  it("waits for the last issued deadline, unless the application has stopped", () => {
     const node = new Solo().hold();
     const end = node.view.held?.end ?? 0;
     expect(sent(node.step({ kind: "resign", to: null, stopped: false }), "handover")).toEqual([]);
@@ -45,7 +45,7 @@ describe("L7 the leader that hands over", () => {
     expect(sent(node.at(end).tick(), "handover")).toHaveLength(1);
   });
 
-  it("waits for a deadline on CLOCK_MONOTONIC, as the application does: a machine may have slept", () => {
+  it("measures that deadline on CLOCK_MONOTONIC like the application, even after a suspend", () => {
     const node = new Solo().hold();
     const end = node.view.held?.end ?? 0;
     node.suspendedMs = 100;
@@ -54,7 +54,7 @@ describe("L7 the leader that hands over", () => {
     expect(sent(node.at(end).tick(), "handover")).toHaveLength(1);
   });
 
-  it("waits until everything is committed, and on the disk of the next leader", () => {
+  it("waits until the whole log is committed and stored by the successor", () => {
     const node = new Solo();
     node.elect();
     node.ack(2, { matchIndex: 0 });
@@ -64,7 +64,7 @@ describe("L7 the leader that hands over", () => {
     expect(sent(node.ack(2), "handover")).toHaveLength(1);
   });
 
-  it("changes no members while a voter can take over, which would put that off", () => {
+  it("makes no membership change while a voter can take over, since that would delay the handover", () => {
     const node = new Solo();
     node.elect();
     node.persisted();
@@ -75,7 +75,7 @@ describe("L7 the leader that hands over", () => {
     expect([node.view.role, node.core.mayChange(nowOf(node.nowMs))]).toEqual(["leader", false]);
   });
 
-  it("without anybody to hand over to: the release is written, and a new term decides", () => {
+  it("appends a release and steps down if there is no successor", () => {
     const node = new Solo().hold();
     node.ack(1, { eligible: false });
     node.ack(2, { eligible: false });
@@ -86,18 +86,18 @@ describe("L7 the leader that hands over", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("that has just taken over waits for the first answers of the others", () => {
+  it("waits for the first replies if it has only just taken over itself", () => {
     const node = new Solo().hold();
     node.resign(1);
     node.receive(1, appendRequest(1, { round: 9, prevIndex: 2, prevTerm: 1, commitIndex: 2 }));
-    node.receive(1, wordFor(node, { round: 9 }));
+    node.receive(1, handoverFor(node, { round: 9 }));
     expect(node.view.held).not.toBeNull();
     expect(node.resign()).toMatchObject({ send: [], persist: null });
     node.persisted();
     expect(sent(node.ack(2), "handover")).toHaveLength(1);
   });
 
-  it("reports a failure where it has to ask for votes, and none where it hears a leader", () => {
+  it("reports a failed transfer if it starts an election, but not if it receives an append", () => {
     const node = new Solo().hold();
     node.resign(1);
     expect(node.core.wakeAt(nowOf(node.nowMs)), "the next leader has its time").toBeGreaterThanOrEqual(node.nowMs + U);
@@ -108,34 +108,36 @@ describe("L7 the leader that hands over", () => {
     expect(eventsOf(other.wake(), "transferFailed")).toEqual([]);
   });
 
-  it("that has revoked and still leads grants PreVotes although its lease runs", () => {
+  it("grants PreVotes after revoking its claim, even though its lease is valid", () => {
     const node = new Solo();
     node.elect(300);
     node.persisted();
     node.ack(1);
-    const ask = () => only(node.receive(2, preVoteRequest(2, 9, 1)), "preVoteReply").granted;
-    expect(ask()).toBe(false);
+    const requestPreVote = () => only(node.receive(2, preVoteRequest(2, 9, 1)), "preVoteReply").granted;
+    expect(requestPreVote()).toBe(false);
     node.resign(1);
     expect(node.view).toMatchObject({ role: "leader", leaseRuns: true });
-    expect(ask()).toBe(true);
+    expect(requestPreVote()).toBe(true);
   });
 });
 
-/** Whom a leader would choose. */
-describe("the next leader", () => {
+describe("the chosen successor", () => {
   it.each([
     ["a short", 300, U - 1, true],
     ["a long", 60_000, U + 1, false],
-  ])("was heard within U of this leader, who followed one with %s D before", (_, before, agoMs, able) => {
-    const node = new Solo();
-    node.receive(1, appendRequest(1, { leaseDurationMs: before }));
-    node.elect();
-    node.ack(1);
-    node.after(agoMs);
-    expect(node.core.transferTarget("m1", nowOf(node.nowMs)) !== null).toBe(able);
-  });
+  ])(
+    "has replied within this leader's U, even if the previous leader had %s lease",
+    (_, before, agoMs, isCandidate) => {
+      const node = new Solo();
+      node.receive(1, appendRequest(1, { leaseDurationMs: before }));
+      node.elect();
+      node.ack(1);
+      node.after(agoMs);
+      expect(node.core.transferTarget("m1", nowOf(node.nowMs)) !== null).toBe(isCandidate);
+    },
+  );
 
-  it("is one whose application asks, whatever its priority and its log", () => {
+  it("has a polling application, regardless of its priority and log", () => {
     const node = new Solo().hold();
     node.ack(1, { priority: 9 });
     node.ack(2, { matchIndex: 0 });
@@ -143,31 +145,34 @@ describe("the next leader", () => {
     node.ack(2, { matchIndex: 0, asking: true });
     expect(node.core.transferTarget(null, nowOf(node.nowMs))?.name).toBe("m2");
     node.ack(1, { asking: true, named: true });
-    expect(node.core.transferTarget(null, nowOf(node.nowMs))?.name, "a health check may ask, too").toBe("m1");
+    expect(
+      node.core.transferTarget(null, nowOf(node.nowMs))?.name,
+      "an anonymous poller may be only a health check",
+    ).toBe("m1");
   });
 });
 
-/** m0 follows m1, which holds by the claim at 2. */
+/** Returns m0 as a follower of m1, which holds the lock under the claim at index 2. */
 function follower(options: SoloOptions = {}): Solo {
   const node = new Solo({ hardState: hardStateOf(1, 1, D), entries: [noop(1, 1), claim(2, 1, 1)], ...options });
   node.after(100).receive(1, appendRequest(1, { round: 5, prevIndex: 2, prevTerm: 1, commitIndex: 1, holding: 2 }));
   return node;
 }
 
-function wordFor(node: Solo, fields: Parameters<typeof handover>[1] = {}): Handover {
+function handoverFor(node: Solo, fields: Parameters<typeof handover>[1] = {}): Handover {
   const lastIndex = logIndex(node.entries.length);
   return handover(node.view.term, { round: 5, lastIndex, leaseLeftMs: 700, word: wordAt(node.nowMs), ...fields });
 }
 
-describe("L7 the successor", () => {
-  it("holds in the step in which it hears the word, by the first entry of its own", () => {
+describe("the successor (L7)", () => {
+  it("holds the lock in the step that receives the handover, under its first entry", () => {
     const node = follower();
-    const word = wordFor(node);
-    const effects = node.after(20).receive(1, word);
+    const message = handoverFor(node);
+    const effects = node.after(20).receive(1, message);
     expect(effects.persist).toEqual({ entries: [claim(3, 1, 0), release(4, 1, 2)] });
     expect(node.view).toMatchObject({ role: "leader", term: 1, commitIndex: 2 });
     expect(node.view.held?.tenure).toMatchObject({ claim: 3, holder: memberAt(0) });
-    expect(node.view.held?.end, "what was left, from its own word on").toBe(100 + 700);
+    expect(node.view.held?.end, "the remainder is measured from the origin timestamp").toBe(100 + 700);
     const appends = sent(effects, "appendRequest");
     expect(appends.map(({ round, holding, entries }) => [round, holding, entries.length])).toEqual([
       [6, 3, 2],
@@ -180,72 +185,72 @@ describe("L7 the successor", () => {
   });
 
   it.each<[string, Partial<Omit<Handover, "kind">>]>([
-    ["of another life", { word: wordAt(100, 2) }],
-    ["of an older round", { round: 4 }],
+    ["with another boot ID", { word: wordAt(100, 2) }],
+    ["with an older round", { round: 4 }],
     ["for a shorter log", { lastIndex: logIndex(1) }],
     ["for a longer log", { lastIndex: logIndex(3) }],
-  ])("does not obey a word %s", (_, fields) => {
+  ])("ignores a handover %s", (_, fields) => {
     const node = follower();
-    expect(node.receive(1, wordFor(node, fields))).toMatchObject({ persist: null, send: [], events: [] });
+    expect(node.receive(1, handoverFor(node, fields))).toMatchObject({ persist: null, send: [], events: [] });
     expect(node.view.role).toBe("follower");
   });
 
-  it("obeys its leader alone, in its own term", () => {
+  it("accepts a handover only from its leader and in its current term", () => {
     const node = follower();
-    node.receive(2, wordFor(node));
-    node.receive(1, { ...wordFor(node), term: hardStateOf(2).term });
+    node.receive(2, handoverFor(node));
+    node.receive(1, { ...handoverFor(node), term: hardStateOf(2).term });
     expect(node.view).toMatchObject({ role: "follower", term: 1 });
   });
 
-  it("does not hold by a lease that has run out, and then not before its claim is committed", () => {
+  it("does not hold the lock on an expired transferred lease until a majority has acknowledged it", () => {
     const node = follower();
-    const word = wordFor(node, { leaseLeftMs: 0 });
-    node.receive(1, word);
+    const message = handoverFor(node, { leaseLeftMs: 0 });
+    node.receive(1, message);
     expect(node.view).toMatchObject({ role: "leader", held: null });
     node.ack(2);
-    expect(node.view.held?.tenure.claim, "a majority stands by it").toBe(3);
+    expect(node.view.held?.tenure.claim, "a majority has acknowledged the round").toBe(3);
   });
 
-  it("uses no more of a longer lease than of its own", () => {
+  it("caps a longer transferred lease at its own usable lease", () => {
     const node = follower();
-    node.receive(1, wordFor(node, { leaseLeftMs: 60_000 }));
+    node.receive(1, handoverFor(node, { leaseLeftMs: 60_000 }));
     expect(node.view.held?.end).toBeCloseTo(100 + U, 6);
   });
 
-  it("holds by a later claim only once that is committed", () => {
+  it("holds a later claim only once it is committed", () => {
     const node = follower();
-    node.receive(1, wordFor(node, { leaseLeftMs: 50 }));
+    node.receive(1, handoverFor(node, { leaseLeftMs: 50 }));
     node.after(50).tick();
     expect(node.view.held).toBeNull();
     node.ack(2, { matchIndex: 2 });
-    expect(node.view, "the second claim is on nobody's disk").toMatchObject({ leaseRuns: true, held: null });
+    expect(node.view, "the second claim is not durable anywhere").toMatchObject({ leaseRuns: true, held: null });
     node.persisted();
     node.ack(2);
     expect(node.view.held?.tenure.claim).toBe(5);
   });
 
-  it("changes members only once a majority has answered it", () => {
+  it("changes the membership only after a majority has acknowledged one of its rounds", () => {
     const node = follower();
-    node.receive(1, wordFor(node));
+    node.receive(1, handoverFor(node));
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(false);
     node.ack(2, { matchIndex: 2 });
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(true);
   });
 
-  it("votes for nobody in the term that it leads, and does not hear who led it before", () => {
+  it("grants no vote in the term that it leads, and ignores appends from the previous leader", () => {
     const node = follower({ hardState: hardStateOf(1, null, D) });
-    node.receive(1, wordFor(node));
+    node.receive(1, handoverFor(node));
     expect(only(node.receive(2, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
     expect(node.receive(1, appendRequest(1, { round: 5, prevIndex: 2, prevTerm: 1 })).send).toEqual([]);
     expect(node.view.role).toBe("leader");
   });
 
-  it("counts no reply to a round that an earlier leadership of its own has opened", () => {
+  it("ignores replies to rounds of its own previous leadership", () => {
     const node = new Solo().hold();
     const old = appendReply(1, { round: node.asked(2).round, matchIndex: 2 });
     node.resign(1);
     node.receive(1, appendRequest(1, { round: 9, prevIndex: 2, prevTerm: 1, commitIndex: 2 }));
-    node.receive(1, wordFor(node, { round: 9 }));
+    node.receive(1, handoverFor(node, { round: 9 }));
     const end = node.view.held?.end;
     node.receive(2, old);
     expect(node.view.held?.end).toBe(end);

@@ -1,4 +1,7 @@
-/** Two voters that do without each other by the group's object (docs/internals/group-lease.md#two-voters). */
+/**
+ * The core's part of the two-voter rules, which use the Lease as a tiebreaker
+ * (docs/internals/group-lease.md#two-voters).
+ */
 import { describe, expect, it } from "vitest";
 import { logIndex, type Member, term } from "../../../src/base/types.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -14,30 +17,30 @@ const DEMOTE = { kind: "change", change: { kind: "demote", id: OTHER.id } } as c
 
 const votersOf = ({ core }: Solo): readonly Member[] => core.configuration.voters;
 
-/** A message of an earlier release. */
-function hear(node: Solo, message: Message): void {
+/** Delivers a message from a version that predates the two-voter rules. */
+function receiveLegacy(node: Solo, message: Message): void {
   node.step({ kind: "message", from: OTHER, message, isEarlier: true });
 }
 
-describe("P3: a leader of two voters", () => {
-  it("changes them only once the object names it alone, by a write of this leadership", () => {
+describe("a leader of two voters (two-voter rule P3)", () => {
+  it("changes the voters only while it holds the tiebreaker from a write of this leadership", () => {
     const node = new Solo(PAIR).hold();
     node.step(DEMOTE);
     expect(votersOf(node)).toHaveLength(2);
     const { leadership } = node.core.pair ?? {};
     node.step({ kind: "namedAlone", leadership: (leadership ?? 0) - 1 });
     node.step(DEMOTE);
-    expect(votersOf(node), "by an earlier leadership").toHaveLength(2);
+    expect(votersOf(node), "the write was from a previous leadership").toHaveLength(2);
     node.step({ kind: "namedAlone", leadership: leadership ?? null });
     node.step({ kind: "namedAlone", leadership: null });
     node.step(DEMOTE);
-    expect(votersOf(node), "it has given that up").toHaveLength(2);
+    expect(votersOf(node), "the tiebreaker was given up").toHaveLength(2);
     node.step({ kind: "namedAlone", leadership: leadership ?? null });
     node.step(DEMOTE);
     expect(votersOf(node)).toHaveLength(1);
   });
 
-  it("is named alone again after each election", () => {
+  it("must acquire the tiebreaker again after each election", () => {
     const node = new Solo(PAIR).hold();
     node.step({ kind: "namedAlone", leadership: node.core.pair?.leadership ?? null });
     expect(node.core.pair).toMatchObject({ isNamedAlone: true });
@@ -47,15 +50,15 @@ describe("P3: a leader of two voters", () => {
     expect(node.core.pair).toMatchObject({ isNamedAlone: false });
   });
 
-  it("adds a learner without it", () => {
+  it("adds a learner without the tiebreaker", () => {
     const node = new Solo(PAIR).hold();
     node.step({ kind: "change", change: { kind: "addLearner", member: memberAt(2) } });
     expect(node.core.configuration.learners).toHaveLength(1);
   });
 });
 
-describe("P5: the other one", () => {
-  it("knows the rules, by its replies, or as a leader whose term is in the log", () => {
+describe("the other voter (two-voter rule P5)", () => {
+  it("is known to follow the rules from its replies, or as a leader whose term is in the log", () => {
     const leader = new Solo(PAIR).hold();
     expect(leader.core.pair).toMatchObject({ isMutual: true, isCommitted: true });
     const follower = new Solo({ ...PAIR, self: 1 });
@@ -65,21 +68,21 @@ describe("P5: the other one", () => {
     expect(follower.core.pair).toMatchObject({ isMutual: true });
   });
 
-  it("is forgotten as soon as an earlier release leads, and after a reply of one nothing is known", () => {
+  it("is no longer the partner once it leads with a legacy version, and is marked by a legacy reply", () => {
     const node = new Solo(PAIR).hold();
-    hear(node, appendRequest(9));
+    receiveLegacy(node, appendRequest(9));
     expect(node.core.pair).toMatchObject({ isMutual: false });
     const other = new Solo(PAIR);
-    hear(other.hold(), appendReply(1, { round: 0 }));
+    receiveLegacy(other.hold(), appendReply(1, { round: 0 }));
     expect(other.view.peers).toMatchObject([{ isEarlier: true }]);
   });
 
-  it("gets no vote once an earlier release was set back into its pod, unless it always was one", () => {
+  it("gets no vote after an in-place rollback to a legacy version, unless it was never the partner", () => {
     const node = new Solo(PAIR).hold();
     const sent = node.step({ kind: "message", from: OTHER, message: voteRequest(9, 99, 8), isEarlier: true }).send;
     expect(sent.filter(({ message }) => message.kind === "voteReply")).toEqual([]);
-    const stranger = new Solo(PAIR);
-    const { send } = stranger.step({ kind: "message", from: OTHER, message: voteRequest(9, 99, 8), isEarlier: true });
+    const unpaired = new Solo(PAIR);
+    const { send } = unpaired.step({ kind: "message", from: OTHER, message: voteRequest(9, 99, 8), isEarlier: true });
     expect(send).toMatchObject([{ message: { kind: "voteReply", granted: true } }]);
   });
 });

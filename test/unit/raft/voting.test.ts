@@ -1,4 +1,4 @@
-/** Which candidate wins: priorities and ids among those that could win alike. Safety is tested in test/paper. */
+/** How priorities and IDs order otherwise equal candidates. Election safety is tested in test/paper. */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../../support/cluster.ts";
 import { hardStateOf, logOf } from "../../support/entries.ts";
@@ -6,7 +6,7 @@ import { appendRequest, preVoteRequest, voteRequest } from "../../support/messag
 import { only, sent, Solo, type SoloOptions } from "../../support/solo.ts";
 import { H } from "../../support/timing.ts";
 
-/** m1 of three with a log of terms 1 1, that has heard no leader yet. */
+/** Returns m1 of three voters, with two entries of term 1 and no contact with a leader yet. */
 function voter(options: SoloOptions = {}): Solo {
   return new Solo({ self: 1, hardState: hardStateOf(1), entries: logOf(1, 1), ...options });
 }
@@ -15,8 +15,8 @@ function grants(node: Solo, from: number, lastIndex: number, priority: number): 
   return only(node.receive(from, preVoteRequest(2, lastIndex, 1, priority)), "preVoteReply").granted;
 }
 
-describe("a PreVote request of a lower priority", () => {
-  it("makes a node that could win as well go first, at once", () => {
+describe("a PreVote request with a lower priority", () => {
+  it("makes a node with an equal log campaign immediately instead", () => {
     const node = voter({ priority: 5 });
     const effects = node.receive(0, preVoteRequest(2, 2, 1, 4));
     expect(only(effects, "preVoteReply").granted).toBe(false);
@@ -24,16 +24,16 @@ describe("a PreVote request of a lower priority", () => {
     expect(node.view).toMatchObject({ role: "preCandidate", term: 1 });
   });
 
-  it("is granted by one that could not win as well: a shorter log", () => {
+  it("is granted by a node with a shorter log", () => {
     expect(grants(voter({ priority: 5 }), 0, 3, 4)).toBe(true);
   });
 
-  it("is granted by one of the same or a lower priority", () => {
+  it("is granted by a node whose priority is not higher", () => {
     expect(grants(voter({ priority: 4 }), 0, 2, 4)).toBe(true);
     expect(grants(voter({ priority: 3 }), 0, 2, 4)).toBe(true);
   });
 
-  it("is granted by an ineligible node, and by one that does not vote for itself: a learner", () => {
+  it("is granted by an ineligible node and by a non-voter", () => {
     const ineligible = voter({ priority: 5 });
     ineligible.step({ kind: "setEligible", eligible: false });
     expect(grants(ineligible, 0, 2, 4)).toBe(true);
@@ -41,7 +41,7 @@ describe("a PreVote request of a lower priority", () => {
     expect(grants(learner, 0, 2, 4)).toBe(true);
   });
 
-  it("is refused while the own first try is under way, which does not begin again with each request", () => {
+  it("is rejected during the node's first attempt, without restarting that attempt", () => {
     const node = voter({ priority: 5 });
     node.wake();
     for (const from of [0, 2, 0]) {
@@ -51,7 +51,7 @@ describe("a PreVote request of a lower priority", () => {
     }
   });
 
-  it("is granted from the second try on: nobody blocks the group", () => {
+  it("is granted from the second attempt on, so that no node can block an election", () => {
     const node = voter({ priority: 5 });
     node.wake();
     expect(grants(node, 0, 2, 4)).toBe(false);
@@ -60,7 +60,7 @@ describe("a PreVote request of a lower priority", () => {
     expect(node.view.role).toBe("follower");
   });
 
-  it("is not asked to wait again once a leader was heard: each lost leader starts a new count", () => {
+  it("is rejected again after the next loss of a leader, which resets the attempt count", () => {
     const node = voter({ priority: 5 });
     node.wake();
     node.wake();
@@ -71,15 +71,15 @@ describe("a PreVote request of a lower priority", () => {
 });
 
 describe("an ineligible node", () => {
-  it("leaves its first five tries to the others, then asks: it may be the only one with all committed entries", () => {
+  it("skips five attempts and then campaigns, because it may be the only node with all committed entries", () => {
     const node = voter();
     node.step({ kind: "setEligible", eligible: false });
-    for (let tries = 0; tries < 5; tries += 1) expect(node.wake().send).toEqual([]);
+    for (let attempt = 0; attempt < 5; attempt += 1) expect(node.wake().send).toEqual([]);
     expect(node.view.role).toBe("follower");
     expect(sent(node.wake(), "preVoteRequest")).toHaveLength(2);
   });
 
-  it("votes for others as ever", () => {
+  it("still votes for other nodes", () => {
     const node = voter();
     node.step({ kind: "setEligible", eligible: false });
     expect(grants(node, 0, 2, 0)).toBe(true);
@@ -87,28 +87,28 @@ describe("an ineligible node", () => {
   });
 });
 
-describe("two PreVotes at the same instant", () => {
+describe("two simultaneous PreVotes", () => {
   it.each([
     [0, true],
     [2, false],
-  ])("asked by m%d, m1 that has just begun grants: %s", (from, refused) => {
+  ])("m1 rejects m%d during its own first attempt: %s", (from, isRejected) => {
     const node = voter();
     node.wake();
-    expect(grants(node, from, 2, 0)).toBe(!refused);
-    expect(node.view.role).toBe(refused ? "preCandidate" : "follower");
+    expect(grants(node, from, 2, 0)).toBe(!isRejected);
+    expect(node.view.role).toBe(isRejected ? "preCandidate" : "follower");
   });
 
-  it("a voter that grants waits for one try", () => {
+  it("a voter that grants the PreVote skips one attempt", () => {
     const node = voter();
     node.wake();
-    const asked = node.nowMs;
+    const requestedAt = node.nowMs;
     grants(node, 2, 2, 0);
     node.wake();
-    expect(node.nowMs - asked).toBeGreaterThanOrEqual(H);
+    expect(node.nowMs - requestedAt).toBeGreaterThanOrEqual(H);
     expect(node.view.role).toBe("preCandidate");
   });
 
-  it("a granted vote gives the winner time: the voter's own timer starts again", () => {
+  it("granting a vote resets the election timer", () => {
     const node = voter();
     node.wake();
     const before = node.nowMs;
@@ -118,8 +118,8 @@ describe("two PreVotes at the same instant", () => {
   });
 });
 
-describe("groups", () => {
-  it("elect in one term, whatever the priorities, also when every timer runs out at once", () => {
+describe("a group", () => {
+  it("elects a leader in one term for any priorities, even if all timers expire together", () => {
     const priorities = [
       [0, 0, 0],
       [9, 0, 0],
@@ -143,7 +143,7 @@ describe("groups", () => {
     }
   });
 
-  it("of members that are all ineligible have a leader, and no holder until one is eligible again", () => {
+  it("of ineligible members has a leader, but no holder until a member becomes eligible", () => {
     const cluster = new Cluster({ size: 3 });
     for (const position of cluster.members.keys()) cluster.step(position, { kind: "setEligible", eligible: false });
     cluster.run(6_000);
