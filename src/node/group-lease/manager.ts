@@ -9,6 +9,7 @@ import { type ErrorCode, TenureError } from "../../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../ports/group-lease.ts";
+import { Debouncer, Sleeper } from "../timers.ts";
 import {
   decide,
   type Decision,
@@ -104,6 +105,8 @@ export class GroupLeaseManager {
   readonly #options: GroupLeaseManagerOptions;
   readonly #lease: GroupLeaseTracker;
   readonly #patience: RequestCanceller;
+  readonly #sleeper: Sleeper;
+  readonly #debouncer: Debouncer;
   #attempt: Attempt | null = null;
   /** The last failure of each kind, until a request of that kind succeeds. */
   readonly #failures: { read: TenureError | null; write: TenureError | null } = { read: null, write: null };
@@ -114,14 +117,14 @@ export class GroupLeaseManager {
   /** Changes with each answer. */
   #random: number;
   #isStopped = false;
-  #wake: (() => void) | null = null;
-  #willHurry = false;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: GroupLeaseManagerOptions) {
     this.#options = options;
     this.#lease = new GroupLeaseTracker(options.clockDrift);
     this.#patience = new RequestCanceller(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
+    this.#debouncer = new Debouncer(options.clock, TAKEOVER_MS, () => this.wake());
     this.#random = options.random();
   }
 
@@ -152,18 +155,12 @@ export class GroupLeaseManager {
 
   /** Something has changed that the next step may depend on. */
   wake(): void {
-    this.#wake?.();
+    this.#sleeper.wake();
   }
 
   /** Once a takeover that has just begun is over: somebody waits for that. */
   wakeDebounced(): void {
-    if (this.#willHurry) return;
-    this.#willHurry = true;
-    const { clock } = this.#options;
-    clock.wakeAt(monotonicMs(clock.monotonic() + TAKEOVER_MS), () => {
-      this.#willHurry = false;
-      this.wake();
-    });
+    this.#debouncer.trigger();
   }
 
   /** The process is about to end. */
@@ -202,7 +199,7 @@ export class GroupLeaseManager {
       if (isToBeReleased)
         await this.#write({ ...record, isReleased: true, longestLeaseMs, leader: null, holder: null });
       else if (isSeenNow) return;
-      if (this.trouble !== null) await this.#sleep(this.#retryMs);
+      if (this.trouble !== null) await this.#sleeper.sleep(this.#retryMs);
       await this.#read();
       isSeenNow = this.#failures.read === null;
     }
@@ -211,7 +208,7 @@ export class GroupLeaseManager {
   async #run(): Promise<void> {
     while (!this.#isStopped) {
       const { step, againAt } = this.#decide();
-      if (step.kind === "nothing") await this.#sleep(againAt - this.#options.clock.monotonic());
+      if (step.kind === "nothing") await this.#sleeper.sleep(Math.max(0, againAt - this.#options.clock.monotonic()));
       else await this.#carryOut(step);
     }
   }
@@ -335,16 +332,5 @@ export class GroupLeaseManager {
     // The lock may wait for the first request that succeeds after an outage.
     const mostMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
     this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, mostMs);
-  }
-
-  #sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const { clock } = this.#options;
-      const cancel = clock.wakeAt(monotonicMs(clock.monotonic() + Math.max(0, durationMs)), resolve);
-      this.#wake = () => {
-        cancel();
-        resolve();
-      };
-    });
   }
 }

@@ -9,6 +9,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
 import type { ProbeResult, Transport, TransportHandlers } from "../../ports/transport.ts";
 import type { LocalState } from "../group-lease/policy.ts";
+import { Sleeper } from "../timers.ts";
 import { IncompatiblePeers } from "./incompatible-peers.ts";
 
 /** Between two rounds: a newcomer is to be a member within a second, and one that finds nobody should be no burden. */
@@ -87,12 +88,13 @@ export class PeerSearch {
     this.otherProtocol.begin(clock.monotonic());
     this.#isNobodyElse = false;
     this.#askedAllAt = clock.monotonic();
+    const sleeper = new Sleeper(clock);
     let pauseMs = FIRST_PAUSE_MS;
     while (!this.#isStopped && isNeeded()) {
       const leader = await this.#askLeader();
       if (!this.#heard([leader])) await this.#askAll(leader?.kind === "unclear");
       if (this.#isNobodyElse) foundNobody();
-      await new Promise<void>((resolve) => void clock.wakeAt(monotonicMs(clock.monotonic() + pauseMs), resolve));
+      await sleeper.sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
     }
     this.#isRunning = false;

@@ -5,10 +5,11 @@
  * row differ in anything but the time that is left. It begins with the milliseconds since 2025-01-01, so that an index
  * of an earlier life of this process is below all of this one, unless the wall clock was set back.
  */
-import { type FencingToken, monotonicMs, type Now, term } from "../../base/types.ts";
+import { type FencingToken, type Now, term } from "../../base/types.ts";
 import type { Application, LeaderResponse } from "../../ports/application.ts";
 import { notHolder, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
+import { Debouncer } from "../timers.ts";
 
 const MS_PER_SECOND = 1_000;
 
@@ -21,15 +22,17 @@ const STUCK_SYNC_MS = 30_000;
 export class NodeApplication implements Application {
   readonly #node: TenureNode;
   readonly #listeners = new Set<() => void>();
+  /** While no holder is known, an election may be running. Its intermediate states cause a single notification. */
+  readonly #debouncer: Debouncer;
   #last: LeaderStatus | null = null;
   #index: number;
   #isTelling = false;
-  #willTell = false;
   #ready = false;
 
   constructor(node: TenureNode) {
     this.#node = node;
     this.#index = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
+    this.#debouncer = new Debouncer(node.options.clock, ELECTION_MS, () => this.#notify());
     node.onChange((now) => void this.#standing(now));
   }
 
@@ -147,7 +150,7 @@ export class NodeApplication implements Application {
     this.#last = standing;
     if (!same) this.#index += 1;
     if (same || last === null) return standing;
-    if (standing.name === null && !last.isLeader) this.#notifyDebounced();
+    if (standing.name === null && !last.isLeader) this.#debouncer.trigger();
     else this.#notify();
     return standing;
   }
@@ -162,17 +165,6 @@ export class NodeApplication implements Application {
     queueMicrotask(() => {
       this.#isTelling = false;
       for (const listener of this.#listeners) listener();
-    });
-  }
-
-  /** While nobody is known to hold, an election may be on. What it changes on the way is told when it is over. */
-  #notifyDebounced(): void {
-    if (this.#willTell) return;
-    this.#willTell = true;
-    const { clock } = this.#node.options;
-    clock.wakeAt(monotonicMs(clock.monotonic() + ELECTION_MS), () => {
-      this.#willTell = false;
-      this.#notify();
     });
   }
 }
