@@ -1,178 +1,207 @@
 /**
- * The processes of this pod that name themselves when they ask (docs/guides/multi-process.md). Only one of them may
- * have the lock, so the others must learn when that one is gone: a killed process closes its connections at once, one
- * that hangs does not.
+ * Liveness of the application in this pod, inferred from its requests (docs/guides/multi-process.md).
  *
- * Whether the application of this pod asks for the lock: a poll, a long poll that waits, an open watch. One that
- * crashes or hangs asks nothing, while its sidecar could renew the lease for ever.
+ * A sidecar could renew the lease forever for an application that has crashed or hangs, so it tracks requests: polls,
+ * pending long polls and open watches. `ClientSessions` does so for each process that sends a client ID. Only one
+ * process may hold a lock, and the next can take over only once that session has expired. A killed process closes its
+ * connections immediately, whereas a hung process is detected by a timeout. `ApplicationActivity` covers the whole pod.
  *
- * Once a process has named itself, only those that do count: a health check that asks must not keep the lock.
+ * Invariant: once any process has sent a client ID, anonymous requests no longer count as demand for the lock, so that
+ * a health check cannot keep the lock in this pod.
  */
 import { type MonotonicMs, monotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 
-export class ApplicationActivity {
-  readonly processes: ClientSessions;
+/** The time of a caller's last request and the number of its pending requests. Creation counts as a request. */
+class RequestTracker {
   readonly #clock: Pick<Clock, "monotonic">;
-  readonly #timeoutMs: number;
-  /** The start counts as a question: the application comes up after its sidecar. */
-  #askedAt: MonotonicMs;
-  /** Since when no pause between two questions was as long as the timeout; null: never asked. */
-  #activeSince: MonotonicMs | null = null;
-  #waiting = 0;
+  #lastRequestAt: MonotonicMs;
+  #pending = 0;
 
-  /** @param timeoutMs without a question for so long it is silent; 0: it never is */
-  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
-    this.processes = new ClientSessions(clock, timeoutMs, leaseDurationMs);
+  constructor(clock: Pick<Clock, "monotonic">, now: MonotonicMs) {
     this.#clock = clock;
-    this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
-    this.#askedAt = clock.monotonic();
+    this.#lastRequestAt = now;
   }
 
-  asked(): void {
-    const now = this.#clock.monotonic();
-    if (this.#activeSince === null || this.isSilent(now)) this.#activeSince = now;
-    this.#askedAt = now;
+  /** When the caller last sent a request or finished waiting for one. Null while a request is pending. */
+  get idleSince(): MonotonicMs | null {
+    return this.#pending > 0 ? null : this.#lastRequestAt;
   }
 
-  /** It waits for an answer until the returned function is called, once. */
-  waits(): () => void {
-    this.asked();
-    this.#waiting += 1;
+  idleMs(now: MonotonicMs): number {
+    return now - (this.idleSince ?? now);
+  }
+
+  touch(now: MonotonicMs): void {
+    this.#lastRequestAt = now;
+  }
+
+  /** Counts a request as pending until the returned function is called, which must happen exactly once. */
+  trackWait(): () => void {
+    this.#pending += 1;
     return () => {
-      this.#askedAt = this.#clock.monotonic();
-      this.#waiting -= 1;
+      this.touch(this.#clock.monotonic());
+      this.#pending -= 1;
     };
   }
-
-  /** How long ago it asked; 0 while it waits. */
-  silentMs(now: MonotonicMs): number {
-    return this.#waiting > 0 ? 0 : now - this.#askedAt;
-  }
-
-  isSilent(now: MonotonicMs): boolean {
-    return this.silentMs(now) >= this.#timeoutMs;
-  }
-
-  /** Nobody in this pod needs the lock. */
-  isIdle(now: MonotonicMs): boolean {
-    return this.processes.hasSeenClient ? !this.processes.hasActiveClient(now) : this.isSilent(now);
-  }
-
-  /** Only some who give no name ask. They may be a health check, which does nothing with the lock. */
-  isUncertain(now: MonotonicMs): boolean {
-    return !this.processes.hasSeenClient && !this.isSilent(now);
-  }
-
-  /** Somebody in this pod wants the lock, and can be relied on to use it. */
-  wants(now: MonotonicMs): boolean {
-    return this.processes.hasSeenClient ? this.processes.hasActiveClient(now) : this.isActive(now);
-  }
-
-  /**
-   * It has asked for as long as the timeout, without a pause of that length. So the lock never moves to a pod that asks
-   * only now and then: applications that all do would find it elsewhere each time.
-   */
-  isActive(now: MonotonicMs): boolean {
-    return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.isSilent(now);
-  }
 }
 
-interface Process {
+interface Session {
   connections: number;
-  /** Questions that wait for their answer. */
-  waiting: number;
-  askedAt: MonotonicMs;
+  readonly requests: RequestTracker;
 }
 
+/** One session for each client ID. */
 export class ClientSessions {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #timeoutMs: number;
   readonly #leaseDurationMs: number;
-  readonly #known = new Map<string, Process>();
-  #wereHere = false;
-  /** Departed processes are swept when the map has doubled, so that a new name costs constant amortized time. */
+  readonly #sessions = new Map<string, Session>();
+  #hasSeenClient = false;
+  /** Expired sessions are swept when the map has doubled, so that a new client ID costs constant amortized time. */
   #sweepAtSize = 0;
 
-  /** @param timeoutMs one that is connected and has not asked for so long hangs; 0: it never does */
+  /** @param timeoutMs A connected client that sends no request for this long counts as hung. 0 disables the timeout. */
   constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#leaseDurationMs = leaseDurationMs;
   }
 
-  /** Whether any process has named itself since the start. Then questions without a name say nothing about the pod. */
+  /** Whether any process has sent a client ID since the sidecar started. */
   get hasSeenClient(): boolean {
-    return this.#wereHere;
+    return this.#hasSeenClient;
   }
 
-  /** A connection on which it asks is open until the returned function is called, once. */
-  trackConnection(name: string): () => void {
-    const process = this.#find(name);
-    process.connections += 1;
+  /** Counts a connection as open until the returned function is called, which must happen exactly once. */
+  trackConnection(client: string): () => void {
+    const session = this.#getOrCreate(client);
+    session.connections += 1;
     return () => {
-      process.connections -= 1;
+      session.connections -= 1;
     };
   }
 
-  touch(name: string): void {
-    this.#find(name).askedAt = this.#clock.monotonic();
+  /** Records a request. */
+  touch(client: string): void {
+    this.#getOrCreate(client).requests.touch(this.#clock.monotonic());
   }
 
-  /** A question waits for its answer until the returned function is called, once. */
-  trackWait(name: string): () => void {
-    const process = this.#find(name);
-    process.waiting += 1;
-    return () => {
-      process.askedAt = this.#clock.monotonic();
-      process.waiting -= 1;
-    };
+  /** Counts a request as pending until the returned function is called, which must happen exactly once. */
+  trackWait(client: string): () => void {
+    return this.#getOrCreate(client).requests.trackWait();
   }
 
-  isConnected(name: string): boolean {
-    return (this.#known.get(name)?.connections ?? 0) > 0;
+  isConnected(client: string): boolean {
+    return (this.#sessions.get(client)?.connections ?? 0) > 0;
   }
 
-  /** Whether it is connected, and does not hang. */
-  isAlive(name: string): boolean {
-    const process = this.#known.get(name);
-    return process !== undefined && process.connections > 0 && this.#asks(process, this.#clock.monotonic());
+  /** Whether the client is connected and has not timed out. */
+  isAlive(client: string): boolean {
+    const session = this.#sessions.get(client);
+    return session !== undefined && session.connections > 0 && this.#isActive(session, this.#clock.monotonic());
   }
 
   /**
-   * When it is gone, if nothing is heard of it until then; null: not by time alone.
+   * When the session expires unless the client sends another request, or null if it cannot time out.
    *
-   * @param toldUntil the last deadline that this pod's application was told
+   * @param issuedDeadline The last deadline issued to the application. A session never expires before it.
    */
-  expiresAt(name: string, toldUntil: MonotonicMs): MonotonicMs | null {
-    const process = this.#known.get(name);
-    if (process === undefined || process.connections === 0) return toldUntil;
-    if (process.waiting > 0 || this.#timeoutMs === Infinity) return null;
-    return monotonicMs(Math.max(toldUntil, process.askedAt + this.#timeoutMs));
+  expiresAt(client: string, issuedDeadline: MonotonicMs): MonotonicMs | null {
+    const session = this.#sessions.get(client);
+    if (session === undefined || session.connections === 0) return issuedDeadline;
+    const { idleSince } = session.requests;
+    if (idleSince === null || this.#timeoutMs === Infinity) return null;
+    return monotonicMs(Math.max(issuedDeadline, idleSince + this.#timeoutMs));
   }
 
-  /** Whether any of them wants the lock. One without a connection may ask again within a lease. */
+  /** Whether any client wants the lock. A disconnected client counts for one lease duration, since it may reconnect. */
   hasActiveClient(now: MonotonicMs): boolean {
-    return [...this.#known.values()].some((process) => this.#asks(process, now));
+    return [...this.#sessions.values()].some((session) => this.#isActive(session, now));
   }
 
-  #asks({ connections, waiting, askedAt }: Process, now: MonotonicMs): boolean {
-    return waiting > 0 || now - askedAt < (connections > 0 ? this.#timeoutMs : this.#leaseDurationMs);
+  #isActive({ connections, requests }: Session, now: MonotonicMs): boolean {
+    return requests.idleMs(now) < (connections > 0 ? this.#timeoutMs : this.#leaseDurationMs);
   }
 
-  #find(name: string): Process {
-    const known = this.#known.get(name);
-    if (known !== undefined) return known;
+  #getOrCreate(client: string): Session {
+    const existing = this.#sessions.get(client);
+    if (existing !== undefined) return existing;
     const now = this.#clock.monotonic();
-    if (this.#known.size >= this.#sweepAtSize) {
-      for (const [other, process] of this.#known) {
-        if (process.connections === 0 && !this.#asks(process, now)) this.#known.delete(other);
+    if (this.#sessions.size >= this.#sweepAtSize) {
+      for (const [id, session] of this.#sessions) {
+        if (session.connections === 0 && !this.#isActive(session, now)) this.#sessions.delete(id);
       }
-      this.#sweepAtSize = 2 * this.#known.size;
+      this.#sweepAtSize = 2 * this.#sessions.size;
     }
-    const process: Process = { connections: 0, waiting: 0, askedAt: now };
-    this.#known.set(name, process);
-    this.#wereHere = true;
-    return process;
+    const session: Session = { connections: 0, requests: new RequestTracker(this.#clock, now) };
+    this.#sessions.set(client, session);
+    this.#hasSeenClient = true;
+    return session;
+  }
+}
+
+/** The demand for the default lock in this pod, from requests with and without a client ID. */
+export class ApplicationActivity {
+  readonly processes: ClientSessions;
+  readonly #clock: Pick<Clock, "monotonic">;
+  readonly #timeoutMs: number;
+  /** The timeout first runs from the start of the sidecar, because the application starts later. */
+  readonly #requests: RequestTracker;
+  /** The start of the current run of requests without a timeout in between. Null before the first request. */
+  #activeSince: MonotonicMs | null = null;
+
+  /** @param timeoutMs The application times out after this long without a request. 0 disables the timeout. */
+  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
+    this.processes = new ClientSessions(clock, timeoutMs, leaseDurationMs);
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
+    this.#requests = new RequestTracker(clock, clock.monotonic());
+  }
+
+  /** Records a request. */
+  asked(): void {
+    const now = this.#clock.monotonic();
+    if (this.#activeSince === null || this.isSilent(now)) this.#activeSince = now;
+    this.#requests.touch(now);
+  }
+
+  /** Counts a request as pending until the returned function is called, which must happen exactly once. */
+  waits(): () => void {
+    this.asked();
+    return this.#requests.trackWait();
+  }
+
+  /** The time since the last request, or 0 while a request is pending. */
+  silentMs(now: MonotonicMs): number {
+    return this.#requests.idleMs(now);
+  }
+
+  /** Whether no request of any kind has arrived within the timeout. */
+  isSilent(now: MonotonicMs): boolean {
+    return this.silentMs(now) >= this.#timeoutMs;
+  }
+
+  /** Whether no process in this pod needs the lock. */
+  isIdle(now: MonotonicMs): boolean {
+    return this.processes.hasSeenClient ? !this.processes.hasActiveClient(now) : this.isSilent(now);
+  }
+
+  /** Whether requests arrive, but none has ever had a client ID. They may all come from a health check. */
+  isUncertain(now: MonotonicMs): boolean {
+    return !this.processes.hasSeenClient && !this.isSilent(now);
+  }
+
+  /** Whether a process in this pod wants the lock and can be expected to use it. */
+  wants(now: MonotonicMs): boolean {
+    return this.processes.hasSeenClient ? this.processes.hasActiveClient(now) : this.isActive(now);
+  }
+
+  /**
+   * Whether the application has been sending requests for a full timeout period without timing out. This keeps the lock
+   * from moving to a pod that polls only occasionally. If all pods did, each would always find the lock elsewhere.
+   */
+  isActive(now: MonotonicMs): boolean {
+    return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.isSilent(now);
   }
 }
