@@ -1,7 +1,7 @@
 /**
- * `/cluster` and `/history`: the group as people look at it.
+ * Builds the member list and the diagnostic messages of `/cluster`, and the list of tenures of `/history`.
  *
- * Made from one view at one instant; says "unknown" where this node cannot know.
+ * Each result derives from a single view of the core. Values that this node cannot know are null or "unknown".
  */
 import type { LogIndex, Member, MonotonicMs, Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
@@ -41,16 +41,16 @@ export function membersOf(
       voter,
       self: isSelf,
       connected: isSelf || sources.peers.isConnected(member),
-      lastContactMs: isSelf ? 0 : since(sources.peers.heardAt(member), now),
-      version: isSelf ? sources.version : sources.peers.version(member),
+      lastContactMs: isSelf ? 0 : elapsedMs(sources.peers.lastContactOf(member), now),
+      version: isSelf ? sources.version : sources.peers.versionOf(member),
       matchIndex: isSelf ? view.lastIndex : (peer?.matchIndex ?? null),
-      eligible: isSelf ? eligible : (peer?.eligible ?? saidEligible(view, member)),
+      eligible: isSelf ? eligible : (peer?.eligible ?? reportedEligibility(view, member)),
     };
   });
 }
 
-/** By the leader's word. */
-function saidEligible({ ineligible }: CoreView, { id }: Member): boolean | null {
+/** The member's eligibility according to the Raft leader, or null if the leader does not report it. */
+function reportedEligibility({ ineligible }: CoreView, { id }: Member): boolean | null {
   return ineligible === null ? null : !ineligible.includes(id);
 }
 
@@ -61,58 +61,64 @@ function roleOf(view: CoreView, member: Member, voter: boolean, isSelf: boolean)
   return view.leader === null ? "unknown" : "follower";
 }
 
-function since(at: MonotonicMs | null, now: Now): number | null {
+function elapsedMs(at: MonotonicMs | null, now: Now): number | null {
   return at === null ? null : Math.round(now.monotonicMs - at);
 }
 
-/** What stands in the way of a holder, in plain words; null when nothing does. */
-export function troubleOf(members: readonly ClusterMember[], hasLeader: boolean): string | null {
+/** Describes disconnected voters or a missing Raft leader. Returns null if there is no such problem. */
+export function describeQuorumProblem(members: readonly ClusterMember[], hasLeader: boolean): string | null {
   const voters = members.filter((member) => member.voter);
-  const silent = voters.filter((member) => !member.connected).map((member) => member.name);
-  if (hasLeader) return silent.length === 0 ? null : `not connected from here: ${silent.join(", ")}`;
+  const disconnected = voters.filter((member) => !member.connected).map((member) => member.name);
+  if (hasLeader) return disconnected.length === 0 ? null : `not connected to this pod: ${disconnected.join(", ")}`;
   const needed = majoritySize(voters.length);
-  const reachable = voters.length - silent.length;
-  const connected = `${reachable} of ${voters.length} voters are connected from here`;
-  if (reachable >= needed) return `no leader yet; ${connected}`;
+  const reachable = voters.length - disconnected.length;
+  const connected = `${reachable} of ${voters.length} voters are reachable from this pod`;
+  if (reachable >= needed) return `no Raft leader has been elected yet; ${connected}`;
   return (
-    `no majority: ${connected}, ${needed} are needed; missing: ${silent.join(", ")}. ` +
-    "If they do not come back, the other pods form a new group by themselves, once the group lease has ended."
+    `no quorum: ${connected}, but ${needed} are required; missing: ${disconnected.join(", ")}. ` +
+    "If they do not return, the remaining pods bootstrap a new group once the group lease has expired."
   );
 }
 
 /**
- * What keeps a pod from being in a group.
+ * Explains why this pod is not in a group yet.
  *
- * @param others pods of another protocol, for which it waits; none: all have ended a moment ago; null: it does not wait
+ * @param incompatible The pods with an incompatible peer protocol that block a bootstrap. The list is empty if all of
+ *   them have just stopped, and null if this pod is not waiting for any.
  */
-export function waitsFor(
+export function describeJoinWait(
   record: GroupRecord | null,
-  troubles: readonly string[],
-  others: readonly string[] | null,
+  errors: readonly string[],
+  incompatible: readonly string[] | null,
 ): string {
-  if (others?.length === 0) {
-    return "not in a group yet: pods of another version of tenure have just ended. A new group follows in seconds";
+  if (incompatible?.length === 0) {
+    return "not in a group yet: pods with another version of tenure have just stopped; a new group will form shortly";
   }
-  if (others !== null) {
-    const why = "it waits until pods are replaced that run another version of tenure, which it cannot talk to";
-    return `not in a group yet: ${why}: ${others.join(", ")}`;
+  if (incompatible !== null) {
+    const reason =
+      "waiting for the replacement of pods that run another version of tenure with an incompatible protocol";
+    return `not in a group yet: ${reason}: ${incompatible.join(", ")}`;
   }
-  const [first] = troubles;
+  const [first] = errors;
   if (first !== undefined) return `not in a group yet: ${first}`;
-  if (record === null || record.isReleased) return "not in a group yet: this pod looks for one, or forms one";
+  if (record === null || record.isReleased) return "not in a group yet: searching for one or bootstrapping one";
   const seconds = record.durationMs / MS_PER_SECOND;
   return (
-    "not in a group yet: it asks to be taken in. If no member answers, a new group follows when the group lease has " +
+    "not in a group yet: trying to join. If no member responds, a new group forms once the group lease has " +
     `not been renewed for ${seconds} s`
   );
 }
 
-/** An application that does not ask; null when it does. */
-export function silence(activity: ApplicationActivity, holds: boolean, { monotonicMs }: Now): string | null {
+/** Describes an application that has stopped sending requests. Returns null if it has not. */
+export function describeIdleApplication(
+  activity: ApplicationActivity,
+  isHolder: boolean,
+  { monotonicMs }: Now,
+): string | null {
   if (!activity.isSilent(monotonicMs)) return null;
   const seconds = Math.round(activity.silentMs(monotonicMs) / MS_PER_SECOND);
-  const what = `this pod's application has not asked for the lock for ${seconds} s. Does it run?`;
-  return holds ? `${what} This pod holds the lock, and no other pod has an application that could take over.` : what;
+  const message = `this pod's application has not requested the lock for ${seconds} s. Is it running?`;
+  return isHolder ? `${message} This pod keeps the lock because no other pod has an active application.` : message;
 }
 
 export function historyOf({ history }: CoreView, seenAgo: (claim: LogIndex) => SeenAgo): readonly PastTenure[] {

@@ -1,7 +1,7 @@
 /**
- * The core's events as people know them: names for ids, tokens for claims.
+ * Translates events of the Raft core for logs and metrics: member IDs become pod names, and claims become tokens.
  *
- * Every event of the core is listed, so that a new one cannot be forgotten.
+ * The switch is exhaustive, so the compiler rejects a new core event that is not handled here.
  */
 import { unreachable } from "../base/assert.ts";
 import type { MemberId } from "../base/types.ts";
@@ -9,8 +9,8 @@ import type { NodeEvent } from "../ports/observer.ts";
 import type { Core } from "../raft/core.ts";
 import type { CoreEvent } from "../raft/effect.ts";
 
-/** Null for what others report better. */
-export function eventOf(event: CoreEvent, core: Core): NodeEvent | null {
+/** Returns null for events that are reported elsewhere. */
+export function toNodeEvent(event: CoreEvent, core: Core): NodeEvent | null {
   switch (event.kind) {
     case "roleChanged":
     case "electionEnded":
@@ -26,7 +26,7 @@ export function eventOf(event: CoreEvent, core: Core): NodeEvent | null {
     case "released":
       return { kind: event.kind, term: event.term, token: core.tokenOf(event.claim) };
     case "tenureCommitted":
-      // HolderWatch tells of a tenure when its holder is known to hold, not when an old log is applied again.
+      // HolderWatch reports a tenure once it is known to be current. This event also fires when an old log is replayed.
       return null;
     case "transferStarted":
       return { kind: "transferStarted", target: event.target.name, term: event.term };
@@ -38,7 +38,7 @@ export function eventOf(event: CoreEvent, core: Core): NodeEvent | null {
       return { kind: "snapshotTaken", index: event.index, from: event.from };
     case "configurationCommitted":
     case "removed":
-      // Told when it was appended, and by the node when it acts on it.
+      // A configuration is reported when it is appended, and a removal when the node acts on it.
       return null;
     default:
       return unreachable(event);

@@ -1,7 +1,7 @@
 /**
- * Watches who holds the lock, as this node can tell: how long nobody did, and each new tenure.
+ * Tracks the holder of the default lock as observed by this node, for log events, metrics and `/history`.
  *
- * The time without a holder only grows; a tenure is reported once.
+ * Invariants: each tenure is reported once, and the total time without a holder never decreases.
  */
 import { MAX_HISTORY } from "../base/limits.ts";
 import type { FencingToken, LogIndex, MonotonicMs } from "../base/types.ts";
@@ -10,12 +10,12 @@ import type { Tenure } from "../lease/register.ts";
 export interface TenureSeen {
   readonly holder: string;
   readonly token: FencingToken;
-  /** How long this node had known no holder; null for the first since its start. */
+  /** How long this node knew of no holder before this tenure. Null for the first tenure since the node started. */
   readonly leaderlessMs: number | null;
   readonly handover: boolean;
 }
 
-/** How long ago this node first and last knew that a tenure was current, in ms; null: never. */
+/** How long ago this node first and last observed a tenure as current. Both are null if it never did. */
 export interface SeenAgo {
   readonly firstSeenMs: number | null;
   readonly lastSeenMs: number | null;
@@ -25,7 +25,7 @@ export class HolderWatch {
   #current: Tenure | null = null;
   #last: Tenure | null = null;
   #vacantSince: MonotonicMs;
-  /** By claim, oldest first. */
+  /** Keyed by the log index of the claim, oldest first. */
   readonly #seen = new Map<LogIndex, { readonly first: MonotonicMs; last: MonotonicMs }>();
   #leaderlessMs = 0;
 
@@ -33,14 +33,18 @@ export class HolderWatch {
     this.#vacantSince = startedAt;
   }
 
-  /** @param released whether the newest tenure of the log, if it is the last one seen here, was released */
+  /**
+   * Returns the current tenure the first time that it is observed, and otherwise null.
+   *
+   * @param released Whether the previously observed tenure ended with a release, which makes this change a handover.
+   */
   update(current: Tenure | null, released: boolean, now: MonotonicMs): TenureSeen | null {
-    const before = this.#current;
+    const previous = this.#current;
     this.#current = current;
-    if (before !== null && current === null) this.#vacantSince = now;
+    if (previous !== null && current === null) this.#vacantSince = now;
     if (current === null) return null;
-    const gapMs = before === null ? now - this.#vacantSince : 0;
-    if (before === null) {
+    const gapMs = previous === null ? now - this.#vacantSince : 0;
+    if (previous === null) {
       this.#leaderlessMs += gapMs;
       this.#vacantSince = now;
     }
@@ -57,7 +61,7 @@ export class HolderWatch {
     return { holder: current.holder.name, token: current.token, leaderlessMs, handover: released };
   }
 
-  /** The last tenure that was seen, over or not. */
+  /** The most recently observed tenure, which may have ended. */
   get last(): Tenure | null {
     return this.#last;
   }
@@ -68,12 +72,12 @@ export class HolderWatch {
     return { firstSeenMs: Math.round(now - seen.first), lastSeenMs: Math.round(now - seen.last) };
   }
 
-  /** For how long nobody has held, in ms; 0 while somebody does. */
+  /** How long the lock has been without a known holder, or 0 while there is one. */
   vacantMs(now: MonotonicMs): number {
     return this.#current === null ? now - this.#vacantSince : 0;
   }
 
-  /** Of all times without a holder, in ms, up to `now`. */
+  /** The total time without a known holder up to `now`. */
   leaderlessMs(now: MonotonicMs): number {
     return this.#leaderlessMs + this.vacantMs(now);
   }

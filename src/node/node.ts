@@ -1,6 +1,11 @@
 /**
- * The running node: it joins a group or founds one, is a member of it, and begins again as somebody new when that is
- * over (docs/internals/group-lease.md). What fails for good is reported once, and ends every answer but "no".
+ * The top-level object of a sidecar. It connects the replica manager, the group-lease manager and the peer search, and
+ * dispatches peer messages.
+ *
+ * A node joins a group or bootstraps one. When that group ends or removes it, the node starts again under a new
+ * incarnation (docs/internals/group-lease.md).
+ *
+ * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
 import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -10,8 +15,8 @@ import { MIN_REVISION_TWO_VOTERS, type PeerMessage, type TransportHandlers } fro
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
 import { PodState } from "./pod-state.ts";
-import { waitsFor } from "./cluster-view.ts";
-import { GroupLeaseManager, type Outcome } from "./group-lease/manager.ts";
+import { describeJoinWait } from "./cluster-view.ts";
+import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import type { LocalState } from "./group-lease/policy.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
@@ -19,13 +24,13 @@ import { ReplicaManager } from "./replica-manager.ts";
 import type { NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 
-const SEEDS = 2 ** 32;
+const SEED_RANGE = 2 ** 32;
 
 export class TenureNode {
   readonly options: NodeOptions;
   readonly peers: Peers;
   readonly pod: PodState;
-  readonly #keeper: GroupLeaseManager;
+  readonly #leaseManager: GroupLeaseManager;
   readonly #search: PeerSearch;
   readonly replicas: ReplicaManager;
   readonly #listeners = new Set<(now?: Now) => void>();
@@ -41,11 +46,11 @@ export class TenureNode {
       node: options,
       pod: this.pod,
       observe: (event) => this.observe(event),
-      after: (life, batch, now) => this.#afterBatch(life, batch, now),
-      changed: (now) => this.changed(now),
-      moved: () => {
-        this.peers.keep();
-        this.#keeper.wake();
+      afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
+      changed: (now) => this.notifyChange(now),
+      onGroupChanged: () => {
+        this.peers.syncConnections();
+        this.#leaseManager.wake();
       },
       fail: (error) => this.fail(error),
     });
@@ -53,24 +58,25 @@ export class TenureNode {
       clock,
       transport,
       addresses,
-      leader: () => this.#keeper.observed?.object?.record?.leader ?? null,
+      leaderAddress: () => this.#leaseManager.observed?.object?.record?.leader ?? null,
       isNeeded: () => this.#hasNoLeader(),
-      hasTime: () => this.outsider && this.#keeper.isFresh,
-      met: (members) => this.#onMembersFound(members),
+      canDeferFullProbe: () => this.isOutsideGroup && this.#leaseManager.isBootstrapFarOff,
+      onMembersFound: (members) => this.#onMembersFound(members),
       leaseDurationMs: timing.leaseDurationMs,
-      foundNobody: () => {
-        this.#keeper.wake();
-        // Else it founds a group right now.
-        if (this.outsider || this.isBesideOthers) this.observe({ kind: "waitingForGroup", why: this.waitsFor });
+      onNoGroupFound: () => {
+        this.#leaseManager.wake();
+        // In all other cases the pod is about to bootstrap a group, so there is no wait to report.
+        if (this.isOutsideGroup || this.awaitsIncompatiblePeers)
+          this.observe({ kind: "waitingForGroup", why: this.joinWaitReason });
       },
     });
-    this.#keeper = new GroupLeaseManager({
+    this.#leaseManager = new GroupLeaseManager({
       store: groupLease,
       clock,
       clockDrift: timing.clockDrift,
-      random: () => entropy.seed() / SEEDS,
-      situation: (now) => this.#situation(now),
-      newGroup: (after) => this.replicas.newGroup(after),
+      random: () => entropy.seed() / SEED_RANGE,
+      localState: (now) => this.#localState(now),
+      newGroup: (predecessor) => this.replicas.newGroup(predecessor),
       onOutcome: (outcome) => this.#onGroupLeaseOutcome(outcome),
       fail: (error) => this.fail(error),
     });
@@ -80,7 +86,7 @@ export class TenureNode {
     return this.replicas.self;
   }
 
-  /** Null in no group, and after a failure. */
+  /** Null while this pod is not in a group, and after a fatal error. */
   get replica(): Replica | null {
     return this.#failed ? null : this.replicas.current;
   }
@@ -93,26 +99,26 @@ export class TenureNode {
     return this.replicas.current?.tokenBase ?? null;
   }
 
-  /** What is known of it, and why it cannot be read or written. */
-  get groupLease(): Pick<GroupLeaseManager, "observed" | "trouble"> {
-    return this.#keeper;
+  /** The Lease as last observed, and the last error in accessing it. */
+  get groupLease(): Pick<GroupLeaseManager, "observed" | "lastError"> {
+    return this.#leaseManager;
   }
 
-  /** The group lease names a group, and this pod is not part of it. */
-  get outsider(): boolean {
-    const record = this.#keeper.observed?.object?.record ?? null;
+  /** Whether the Lease names an unreleased group while this pod is not in any. */
+  get isOutsideGroup(): boolean {
+    const record = this.#leaseManager.observed?.object?.record ?? null;
     return this.replicas.current === null && record !== null && !record.isReleased;
   }
 
-  /** It founds no group yet, because pods of another protocol run, or did a moment ago. */
-  get isBesideOthers(): boolean {
-    return this.replicas.current === null && this.#search.otherProtocol.isNear(this.options.clock.monotonic());
+  /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
+  get awaitsIncompatiblePeers(): boolean {
+    return this.replicas.current === null && this.#search.incompatiblePeers.isAnyKnown(this.options.clock.monotonic());
   }
 
-  get waitsFor(): string {
-    const others = this.isBesideOthers ? this.#search.otherProtocol.pods : null;
-    const troubles = [this.#keeper.trouble, this.#search.trouble].filter((trouble) => trouble !== null);
-    return waitsFor(this.#keeper.observed?.object?.record ?? null, troubles, others);
+  get joinWaitReason(): string {
+    const incompatible = this.awaitsIncompatiblePeers ? this.#search.incompatiblePeers.pods : null;
+    const errors = [this.#leaseManager.lastError, this.#search.lastError].filter((error) => error !== null);
+    return describeJoinWait(this.#leaseManager.observed?.object?.record ?? null, errors, incompatible);
   }
 
   onChange(listener: (now?: Now) => void): () => void {
@@ -120,39 +126,42 @@ export class TenureNode {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Reads the disk, listens, and joins in. Throws `storage_*`, or what the peer port says. */
+  /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
   async start(): Promise<void> {
     await this.replicas.resume();
-    this.#search.otherProtocol.ranHere(this.replicas.earlier?.promiseMs ?? 0, this.options.clock.monotonic());
-    this.peers.keep();
-    await this.options.transport.start(this.replicas.local(), this.#handlers());
+    this.#search.incompatiblePeers.recordLocalPredecessor(
+      this.replicas.legacyGroup?.promiseMs ?? 0,
+      this.options.clock.monotonic(),
+    );
+    this.peers.syncConnections();
+    await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
     this.replicas.current?.start();
-    this.#keeper.start();
-    this.changed();
+    this.#leaseManager.start();
+    this.notifyChange();
   }
 
   /**
-   * SIGTERM; see shutdown.ts. Then this member is removed, so that those who stay need not count it; the last one
-   * releases the group.
+   * Shuts down gracefully; see shutdown.ts. This member is removed so that it no longer counts toward the quorum. The
+   * last member releases the group instead (G7).
    */
   async leave(drainTimeoutMs: number): Promise<void> {
     this.#leaving = true;
     this.#search.stop();
-    // A group that is about to be founded or entered is entered, and then left.
-    if (this.replicas.current === null) await this.#keeper.stop();
+    // Complete a bootstrap or join that is in progress, and then leave that group.
+    if (this.replicas.current === null) await this.#leaseManager.stop();
     if (this.replicas.isChanging) await this.replicas.settled();
-    const life = this.replicas.current;
-    if (life === null) return;
-    const isLast = await life.leave(drainTimeoutMs);
+    const replica = this.replicas.current;
+    if (replica === null) return;
+    const isLast = await replica.leave(drainTimeoutMs);
     if (!isLast) return;
-    // Nobody may come in any more, nor hear from this member that the group lease goes on, also not after a restart.
-    await this.replicas.finish();
-    await this.#keeper.release(life.groupId, Math.ceil(life.core.promise.largestMs));
+    // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
+    await this.replicas.retire();
+    await this.#leaseManager.release(replica.groupId, Math.ceil(replica.core.promise.largestMs));
   }
 
   async close(): Promise<void> {
     this.#search.stop();
-    await this.#keeper.close();
+    await this.#leaseManager.close();
     if (this.replicas.isChanging) await this.replicas.settled();
     await this.replicas.current?.stop();
     await this.options.transport.close();
@@ -167,18 +176,18 @@ export class TenureNode {
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
-    this.changed();
-    // The process may take a moment to end, and what this node knows may not be on its disk.
+    this.notifyChange();
+    // Stop sending now. The process may take a moment to exit, and its state in memory may be ahead of the disk.
     void this.options.transport.close().catch(() => {});
     this.options.fatal(error);
   }
 
-  changed(now?: Now): void {
+  notifyChange(now?: Now): void {
     for (const listener of this.#listeners) listener(now);
-    if (this.#hasNoLeader(now)) this.#search.begin();
+    if (this.#hasNoLeader(now)) this.#search.start();
   }
 
-  /** In no group, nor about to enter one. */
+  /** Whether this pod is running without a group and is not about to enter one. */
   get #needsGroup(): boolean {
     return this.replicas.current === null && !this.replicas.isChanging && !this.#leaving && !this.#failed;
   }
@@ -191,11 +200,11 @@ export class TenureNode {
     return core.lockView(at).role !== "leader" && lock.isLeaderless(at);
   }
 
-  /** Members of a group that this pod may join. They are asked once there is a connection, and again in each round. */
+  /** Sends join requests to members that a probe found. They are repeated on connection and in each search round. */
   #onMembersFound(members: readonly Member[]): void {
     const { clock, transport } = this.options;
     for (const member of members) {
-      this.peers.welcome(member, clock.monotonic());
+      this.peers.addTransient(member, clock.monotonic());
       if (this.#needsGroup) transport.sendTo(member.name, { kind: "joinRequest" });
     }
   }
@@ -203,101 +212,110 @@ export class TenureNode {
   #handlers(): TransportHandlers {
     const { transport } = this.options;
     return {
-      message: (...args) => this.#received(...args),
+      message: (...args) => this.#onMessage(...args),
       connected: (peer, _groupId, version, revision) => {
         this.peers.connected(peer, { version, revision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
         if (this.#needsGroup) transport.sendTo(peer.name, { kind: "joinRequest" });
-        // What it said first came before there was a connection to answer on, and its next word may be far off.
+        // The peer's first message arrived before there was a connection to reply on, and the next may take a long
+        // time.
         if (this.replicas.current?.core.isRemoved(peer.id) === true)
           this.replicas.current.joinRequests.rejectRemoved(peer);
       },
       disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
       fault: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
       roundTrip: (peer, durationMs) => {
-        this.peers.answered(peer, this.options.clock.monotonic());
+        this.peers.recordPong(peer, this.options.clock.monotonic());
         this.observe({ kind: "peerRoundTrip", peer, durationMs });
       },
       ...this.#search.handlers,
     };
   }
 
-  #received(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
+  #onMessage(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
     const { clock } = this.options;
-    const life = this.replicas.current;
-    this.peers.heard(from, clock.monotonic());
+    const replica = this.replicas.current;
+    this.peers.recordMessage(from, clock.monotonic());
     switch (message.kind) {
       case "joinRequest":
-        this.peers.welcome(from, clock.monotonic());
-        life?.joinRequests.asked(from, clock.now());
-        return life?.reconcileMembership(clock.now()) === true ? this.#keeper.wake() : undefined;
+        this.peers.addTransient(from, clock.monotonic());
+        replica?.joinRequests.onRequest(from, clock.now());
+        return replica?.reconcileMembership(clock.now()) === true ? this.#leaseManager.wake() : undefined;
       case "joinElsewhere":
-        return this.peers.leadsOn(from, message.leader) ? this.#onMembersFound([message.leader]) : undefined;
+        return this.peers.shouldFollowRedirect(from, message.leader)
+          ? this.#onMembersFound([message.leader])
+          : undefined;
       case "joinAccepted":
-        return this.#joined(message.snapshot);
+        return this.#onJoinAccepted(message.snapshot);
       case "removed":
-        if (message.member === this.self?.id && (life === null || life.groupId === message.groupId)) this.#removed();
+        if (message.member === this.self?.id && (replica === null || replica.groupId === message.groupId))
+          this.#onRemoved();
         return;
       default:
-        if (life === null || groupId !== life.groupId) return;
-        // Also one that is in no configuration of this node: those may be old, and the answers say newer ones.
-        this.peers.welcome(from, clock.monotonic());
-        if (life.core.isRemoved(from.id)) return life.joinRequests.rejectRemoved(from);
-        if (isLockMessage(message)) return life.namedLocks.step({ kind: "message", from, message });
-        if (life.offer({ kind: "message", from, message, isEarlier: revision < MIN_REVISION_TWO_VOTERS })) return;
+        if (replica === null || groupId !== replica.groupId) return;
+        // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
+        // brings newer ones.
+        this.peers.addTransient(from, clock.monotonic());
+        if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+        if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
+        if (replica.offer({ kind: "message", from, message, isEarlier: revision < MIN_REVISION_TWO_VOTERS })) return;
         this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
     }
   }
 
-  /** A leader says that a committed configuration names this incarnation. It has never voted or promised anything. */
-  #joined(snapshot: Snapshot): void {
+  /**
+   * A Raft leader reports that a committed configuration includes this incarnation, which has never voted or promised.
+   */
+  #onJoinAccepted(snapshot: Snapshot): void {
     const { configuration, groupId, tokenBase } = snapshot;
-    const newest = this.#keeper.observed?.object?.record?.tokenBase ?? 0;
-    // G5: the group may be over.
-    if (!isMemberOf(configuration, this.replicas.me().id) || !this.#needsGroup || tokenBase < newest) return;
-    void this.replicas.join(snapshot, this.#keeper.validityOf(groupId));
+    const newestTokenBase = this.#leaseManager.observed?.object?.record?.tokenBase ?? 0;
+    // A higher token base in the Lease means that the sender's group has ended (G5).
+    if (!isMemberOf(configuration, this.replicas.requireSelf().id) || !this.#needsGroup || tokenBase < newestTokenBase)
+      return;
+    void this.replicas.join(snapshot, this.#leaseManager.validityOf(groupId));
   }
 
-  #removed(): void {
+  #onRemoved(): void {
     if (this.replicas.isChanging || this.#leaving) return;
     this.observe({ kind: "removed" });
-    void this.replicas.end();
+    void this.replicas.reset();
   }
 
-  #onGroupLeaseOutcome(outcome: Outcome): Promise<void> | void {
+  #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {
     switch (outcome.kind) {
-      case "founded":
+      case "bootstrapped":
         return this.replicas.bootstrap(outcome.record, outcome.predecessor, outcome.validity);
-      case "over":
+      case "groupEnded":
         this.observe({ kind: "groupOver", groupId: outcome.groupId });
-        return this.replicas.end();
-      case "namedAlone":
-        return this.replicas.current?.perform(outcome);
-      case "prolonged": {
+        return this.replicas.reset();
+      case "tiebreakerChanged":
+        return this.replicas.current?.perform({ kind: "namedAlone", leadership: outcome.leadership });
+      case "extended": {
         if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isChanging) return;
         this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
         const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
         return this.observe({ kind: "groupLeaseRenewed", leftMs });
       }
-      case "troubled":
+      case "requestFailed":
         return this.observe({ ...outcome, kind: "fault", where: "the group lease" });
     }
   }
 
-  #situation(now: Now): LocalState {
-    const own = this.replicas.current?.ownGroup(now) ?? null;
+  #localState(now: Now): LocalState {
+    const group = this.replicas.current?.localGroup(now) ?? null;
     const [durationMs, isBusy] = [this.replicas.groupLeaseDurationMs(now), this.replicas.isChanging || this.#failed];
-    return { own, durationMs, isLeaving: this.#leaving, isBusy, ...this.#search.situation(now) };
+    return { group, durationMs, isLeaving: this.#leaving, isBusy, ...this.#search.findings(now) };
   }
 
-  #afterBatch(life: Replica, batch: readonly Effects[], now: Now): void {
-    const kinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
-    if (kinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted")) this.peers.keep();
-    this.peers.forget(now.monotonicMs);
-    if (kinds.includes("removed")) return this.#removed();
-    if (!this.#leaving && life.mayBeOut(now)) life.askToJoin();
-    if (life.reconcileMembership(now)) this.#keeper.wake();
-    life.checkApplicationActivity(now);
-    if (life.mayWriteGroupLease(kinds, now)) this.#keeper.wakeDebounced();
+  #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {
+    const eventKinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
+    if (eventKinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted"))
+      this.peers.syncConnections();
+    this.peers.expireTransient(now.monotonicMs);
+    if (eventKinds.includes("removed")) return this.#onRemoved();
+    if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin();
+    if (replica.reconcileMembership(now)) this.#leaseManager.wake();
+    replica.checkApplicationActivity(now);
+    if (replica.mayNeedGroupLeaseWrite(eventKinds, now)) this.#leaseManager.wakeDebounced();
   }
 }

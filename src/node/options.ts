@@ -1,4 +1,4 @@
-/** What a node is made of: its ports, which main.ts brings, and the settings that it needs. */
+/** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
 import { MAX_LOCKS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
@@ -9,7 +9,7 @@ import type { Observer } from "../ports/observer.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 
-/** Chance, from outside. */
+/** The source of randomness. It is injected so that simulations are deterministic. */
 export interface Entropy {
   /** 32 random hexadecimal digits. */
   readonly id: () => MemberId;
@@ -39,11 +39,11 @@ export interface NodeOptions {
   /** Null outside of Kubernetes. */
   readonly podUid: string | null;
   readonly timing: LeaseTiming;
-  /** Null: it follows the number of voters. */
+  /** Null selects a duration by the size of the group; see group-lease/duration.ts. */
   readonly groupLeaseDurationMs: number | null;
   readonly priority: number;
   readonly drainTimeoutMs: number;
-  /** A holder whose application has not asked for so long makes room for one whose application asks; 0: never. */
+  /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;
   readonly limits?: Partial<CapacityLimits>;
   readonly version: string;
@@ -51,10 +51,13 @@ export interface NodeOptions {
   readonly storage: Storage;
   readonly transport: Transport;
   readonly groupLease: GroupLeaseStore;
-  /** What the headless service lists. */
+  /** Resolves the addresses that the headless Service lists. */
   readonly addresses: () => Promise<readonly PeerAddress[]>;
   readonly entropy: Entropy;
   readonly observer: Observer;
-  /** Storage, clock or protocol failed: the process must end at once; the lease lapses by itself. */
+  /**
+   * Called when storage, the clock or the protocol has failed. The process must exit immediately; its lease then
+   * expires.
+   */
   readonly fatal: (error: unknown) => void;
 }

@@ -1,41 +1,44 @@
 /**
- * The other pods as this node sees them: whom it keeps a connection to, when it heard each, and which version each
- * runs. What is remembered is bounded by whom it keeps a connection to, and decides nothing.
+ * Determines which peers the transport stays connected to, and records the last contact and the version of each.
+ *
+ * Connections are kept to the members of the group and, for a limited time, to at most MAX_MEMBERS transient peers,
+ * such as pods that are joining. Contact records exist only for those peers, which bounds memory. No safety rule
+ * depends on this module.
  */
 import { MAX_MEMBERS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
 import type { Transport } from "../ports/transport.ts";
 import type { Configuration } from "../raft/entry.ts";
 
-/** Longer than it takes to answer somebody, to take it in, or to tell it that it is out. */
-const GUEST_MS = 10_000;
+/** How long a transient connection is kept: long enough to respond to a peer, admit it or notify it of its removal. */
+const TRANSIENT_TTL_MS = 10_000;
 
 export interface Membership {
   readonly self: Member;
-  /** The newest one of the log, and the newest that cannot be lost. */
+  /** The latest configuration in the log, which may be uncommitted. */
   readonly configuration: Configuration;
   readonly committedConfiguration: Configuration;
 }
 
 interface Contact {
   readonly id: MemberId;
-  readonly heardAt: MonotonicMs | null;
+  readonly lastContactAt: MonotonicMs | null;
   readonly version: string | null;
-  /** What its release knows; null: it has not said. */
+  /** The revision of the peer protocol that the peer implements, or null before its handshake. */
   readonly revision: number | null;
 }
 
 export class Peers {
   readonly #self: string;
   readonly #transport: Pick<Transport, "setPeers" | "connectedId">;
-  /** What this node is a member by; null while it has no group. */
+  /** Returns null while this node is not in a group. */
   readonly #membership: () => Membership | null;
-  /** Neither members nor strangers: they asked something, or were asked. */
-  readonly #guests = new Map<string, { readonly member: Member; readonly at: MonotonicMs }>();
+  /** Peers with which this node has recently exchanged messages, whether or not they are members. */
+  readonly #transient = new Map<string, { readonly member: Member; readonly at: MonotonicMs }>();
   readonly #contacts = new Map<string, Contact>();
-  #names: ReadonlySet<string> = new Set();
-  /** Who has named the member that a pod without a group asked last. */
-  #sentOnBy: string | null = null;
+  #peerNames: ReadonlySet<string> = new Set();
+  /** The name of the member that sent the last redirect that this pod followed. */
+  #lastRedirectFrom: string | null = null;
 
   constructor(
     self: string,
@@ -47,55 +50,54 @@ export class Peers {
     this.#membership = membership;
   }
 
-  /** Tells the transport whom to keep connections to; to be called when members have changed. */
-  keep(): void {
-    const guests = [...this.#guests.values()].map(({ member }) => member);
-    const members = [...this.#members(), ...guests].filter(({ name }) => name !== this.#self);
-    this.#names = new Set(members.map(({ name }) => name));
-    for (const name of this.#contacts.keys()) if (!this.#names.has(name)) this.#contacts.delete(name);
+  /** Updates the transport's set of peers. Call this after the configuration has changed. */
+  syncConnections(): void {
+    const transient = [...this.#transient.values()].map(({ member }) => member);
+    const members = [...this.#members(), ...transient].filter(({ name }) => name !== this.#self);
+    this.#peerNames = new Set(members.map(({ name }) => name));
+    for (const name of this.#contacts.keys()) if (!this.#peerNames.has(name)) this.#contacts.delete(name);
     this.#transport.setPeers(members);
   }
 
-  /** Keeps a connection for a while, so that there can be talk. */
-  welcome(member: Member, now: MonotonicMs): void {
-    const isNew = !this.#names.has(member.name);
-    if (isNew && this.#guests.size >= MAX_MEMBERS) return;
-    this.#guests.set(member.name, { member, at: now });
-    if (isNew) this.keep();
+  /** Keeps a connection to the peer for the next TRANSIENT_TTL_MS, so that messages can be exchanged. */
+  addTransient(member: Member, now: MonotonicMs): void {
+    const isNew = !this.#peerNames.has(member.name);
+    if (isNew && this.#transient.size >= MAX_MEMBERS) return;
+    this.#transient.set(member.name, { member, at: now });
+    if (isNew) this.syncConnections();
   }
 
-  /** Ends connections that were kept for a while only. */
-  forget(now: MonotonicMs): void {
-    const before = this.#guests.size;
-    for (const [name, { at }] of this.#guests) if (now - at > GUEST_MS) this.#guests.delete(name);
-    if (this.#guests.size < before) this.keep();
+  expireTransient(now: MonotonicMs): void {
+    const before = this.#transient.size;
+    for (const [name, { at }] of this.#transient) if (now - at > TRANSIENT_TTL_MS) this.#transient.delete(name);
+    if (this.#transient.size < before) this.syncConnections();
   }
 
-  heard({ name, id }: Member, at: MonotonicMs): void {
-    if (!this.#names.has(name)) return;
+  recordMessage({ name, id }: Member, at: MonotonicMs): void {
+    if (!this.#peerNames.has(name)) return;
     const known = this.#contact({ name, id }) ?? { id, version: null, revision: null };
-    this.#contacts.set(name, { ...known, heardAt: at });
+    this.#contacts.set(name, { ...known, lastContactAt: at });
   }
 
-  connected({ name, id }: Member, program: Pick<Contact, "version" | "revision">, at: MonotonicMs): void {
-    this.#contacts.set(name, { id, heardAt: at, ...program });
+  connected({ name, id }: Member, build: Pick<Contact, "version" | "revision">, at: MonotonicMs): void {
+    this.#contacts.set(name, { id, lastContactAt: at, ...build });
   }
 
-  /** It has answered a ping. Members that only follow say nothing else to each other. */
-  answered(name: string, at: MonotonicMs): void {
+  /** Records the response to a ping, which is the only traffic between two followers. */
+  recordPong(name: string, at: MonotonicMs): void {
     const contact = this.#contacts.get(name);
-    if (contact !== undefined) this.#contacts.set(name, { ...contact, heardAt: at });
+    if (contact !== undefined) this.#contacts.set(name, { ...contact, lastContactAt: at });
   }
 
-  heardAt(member: Member): MonotonicMs | null {
-    return this.#contact(member)?.heardAt ?? null;
+  lastContactOf(member: Member): MonotonicMs | null {
+    return this.#contact(member)?.lastContactAt ?? null;
   }
 
-  version(member: Member): string | null {
+  versionOf(member: Member): string | null {
     return this.#contact(member)?.version ?? null;
   }
 
-  /** False only where it is known to run an earlier version than that. */
+  /** Whether the member implements the protocol revision. A member whose revision is unknown is assumed to. */
   knows(revision: number, member: Member): boolean {
     return (this.#contact(member)?.revision ?? revision) >= revision;
   }
@@ -104,18 +106,18 @@ export class Peers {
     return this.#transport.connectedId(name) === id;
   }
 
-  /** False where two members each take the other for the leader: who follows them goes round and round. */
-  leadsOn(from: Member, leader: Member): boolean {
-    const isCircle = leader.name === this.#sentOnBy;
-    this.#sentOnBy = isCircle ? null : from.name;
-    return !isCircle;
+  /** Detects a redirect loop, in which two members each name the other as the Raft leader. */
+  shouldFollowRedirect(from: Member, leader: Member): boolean {
+    const isLoop = leader.name === this.#lastRedirectFrom;
+    this.#lastRedirectFrom = isLoop ? null : from.name;
+    return !isLoop;
   }
 
-  /** Voters talk to everyone; learners talk to voters only, so that a large group has no full mesh. */
+  /** Voters connect to all members. Learners connect only to voters, which avoids a full mesh in a large group. */
   #members(): readonly Member[] {
-    const of = this.#membership();
-    if (of === null) return [];
-    const { self, configuration, committedConfiguration } = of;
+    const membership = this.#membership();
+    if (membership === null) return [];
+    const { self, configuration, committedConfiguration } = membership;
     const voters = [...configuration.voters, ...committedConfiguration.voters];
     if (voters.every(({ id }) => id !== self.id)) return voters;
     return [...voters, ...configuration.learners, ...committedConfiguration.learners];

@@ -1,8 +1,8 @@
 /**
- * What this pod is to every lock and in every group: whether it may hold any, and whether its application asks.
+ * The state of this pod that applies to all locks and outlives group membership: eligibility, shutdown and client
+ * activity.
  *
- * This is the only owner of eligibility and shutdown. It outlives group membership, and named locks drain exactly while
- * `mayHold` is false.
+ * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
 import type { Clock } from "../ports/clock.ts";
 import { PendingRequests } from "./named-locks/pending-requests.ts";
@@ -10,15 +10,15 @@ import { ApplicationActivity, ClientSessions } from "./client-sessions.ts";
 
 export class PodState {
   readonly activity: ApplicationActivity;
-  /** Of named locks. Their processes do not ask for the group's lock by it. */
+  /** Requests for named locks. They have their own client sessions, and do not count as demand for the default lock. */
   readonly lockRequests: PendingRequests;
   #eligible = true;
   #stopping = false;
 
   constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number) {
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
-    const processes = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
-    this.lockRequests = new PendingRequests(clock, processes, applicationTimeoutMs);
+    const sessions = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
+    this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs);
   }
 
   /** Whether the application or an operator allows this pod to hold locks. */

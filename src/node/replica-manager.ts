@@ -1,6 +1,8 @@
 /**
- * Who this pod is, and which group it is in: one life after the other. The last write of one is done before the first
- * of the next, and an incarnation that is over never acts again.
+ * Manages the identity of this pod and the lifecycle of its replica: resume from disk, join, bootstrap and reset.
+ *
+ * Invariants: there is at most one replica at a time; the last write of a replica completes before the first write of
+ * the next; and an incarnation that has ended never acts again.
  */
 import { present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
@@ -20,37 +22,37 @@ import type { Membership } from "./peers.ts";
 
 type LogState = Pick<StoredState, "hardState" | "entries">;
 
-const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
-const NO_LOG: LogState = { hardState: NO_STATE, entries: [] };
+const INITIAL_HARD_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
+const EMPTY_LOG: LogState = { hardState: INITIAL_HARD_STATE, entries: [] };
 
 export interface ReplicaManagerOptions {
   readonly node: NodeOptions;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
-  /** After each batch of the core of this life. */
-  readonly after: (life: Replica, batch: readonly Effects[], now: Now) => void;
-  /** Something that answers depend on may have changed. */
+  /** Called after each batch of the replica's Raft core. */
+  readonly afterBatch: (replica: Replica, batch: readonly Effects[], now: Now) => void;
+  /** Called when the lock status may have changed. */
   readonly changed: (now?: Now) => void;
-  /** This pod is in another group than before, or in none. */
-  readonly moved: () => void;
+  /** Called when this pod has entered or left a group. */
+  readonly onGroupChanged: () => void;
   readonly fail: (error: unknown) => void;
 }
 
 export class ReplicaManager {
   readonly #options: ReplicaManagerOptions;
-  #earlier: LegacyGroup | null = null;
-  #self: Identity | null = null;
+  #legacyGroup: LegacyGroup | null = null;
+  #identity: Identity | null = null;
   #replica: Replica | null = null;
-  #isChanging = false;
-  #change: Promise<void> = Promise.resolve();
+  #isInTransition = false;
+  #lastTransition: Promise<void> = Promise.resolve();
 
   constructor(options: ReplicaManagerOptions) {
     this.#options = options;
   }
 
-  /** The group of an earlier version that this pod's directory was in. */
-  get earlier(): LegacyGroup | null {
-    return this.#earlier;
+  /** The group that a version with an incompatible peer protocol left in the data directory, if any. */
+  get legacyGroup(): LegacyGroup | null {
+    return this.#legacyGroup;
   }
 
   get current(): Replica | null {
@@ -58,52 +60,52 @@ export class ReplicaManager {
   }
 
   get self(): Member | null {
-    return this.#self === null ? null : this.me();
+    return this.#identity === null ? null : this.requireSelf();
   }
 
-  /** One life is over and the next has not begun. */
+  /** Whether a join, bootstrap or reset is in progress. */
   get isChanging(): boolean {
-    return this.#isChanging;
+    return this.#isInTransition;
   }
 
-  me(): Member {
-    const { id, name } = present(this.#self, "the identity comes first");
+  requireSelf(): Member {
+    const { id, name } = present(this.#identity, "the identity is loaded before it is used");
     return { id, name };
   }
 
-  local(): LocalPeer {
+  localPeer(): LocalPeer {
     const { group, version } = this.#options.node;
-    return { group, groupId: this.#replica?.groupId ?? null, self: this.me(), version };
+    return { group, groupId: this.#replica?.groupId ?? null, self: this.requireSelf(), version };
   }
 
   membership(): Membership | null {
     const core = this.#replica?.core;
     if (core === undefined) return null;
     const { configuration, committedConfiguration } = core;
-    return { self: this.me(), configuration, committedConfiguration };
+    return { self: this.requireSelf(), configuration, committedConfiguration };
   }
 
-  /** T, as this pod would set it, in ms. */
+  /** The duration that this pod would write into the Lease. */
   groupLeaseDurationMs(now: Now): number {
     return this.#replica?.groupLeaseDurationMs(now) ?? this.#options.node.groupLeaseDurationMs ?? UNKNOWN_GROUP_MS;
   }
 
   async settled(): Promise<void> {
-    while (this.#isChanging) await this.#change;
+    while (this.#isInTransition) await this.#lastTransition;
   }
 
-  /** Reads the disk: the life that the process was in, if it was this pod's. Throws `storage_*`. */
+  /** Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. */
   async resume(): Promise<void> {
     const { storage, podUid } = this.#options.node;
     let stored: StoredState = await storage.load();
-    this.#earlier = stored.earlier ?? null;
-    const isCutShort = stored.snapshot === null && stored.hardState.largestPromiseMs > 0;
-    if (stored.identity !== null && (stored.identity.podUid !== podUid || isCutShort)) {
-      // Another pod's directory, or a founding that was not finished: that incarnation must never act again.
+    this.#legacyGroup = stored.earlier ?? null;
+    const isInterrupted = stored.snapshot === null && stored.hardState.largestPromiseMs > 0;
+    if (stored.identity !== null && (stored.identity.podUid !== podUid || isInterrupted)) {
+      // The directory belongs to another pod or holds an interrupted bootstrap. That incarnation must never act again.
       await storage.wipe();
-      stored = { identity: null, snapshot: null, ...NO_LOG };
+      stored = { identity: null, snapshot: null, ...EMPTY_LOG };
     }
-    await this.#identify(stored.identity);
+    await this.#adoptIdentity(stored.identity);
     const { snapshot } = stored;
     if (snapshot === null) return;
     this.#createReplica(snapshot, stored, null, null);
@@ -111,22 +113,22 @@ export class ReplicaManager {
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
   }
 
-  /** A leader has taken this incarnation in. */
+  /** Enters the group whose Raft leader has admitted this incarnation. */
   join(snapshot: Snapshot, validity: Validity | null): Promise<void> {
     return this.#transition(async () => {
       const { groupId, term: atTerm, index } = snapshot;
       await this.#options.node.storage.saveSnapshot(snapshot);
-      this.#enter(snapshot, validity);
+      this.#enterGroup(snapshot, validity);
       this.#options.observe({ kind: "joined", groupId, term: atTerm, index });
     });
   }
 
-  /** The record of a group that this pod may found. */
-  newGroup(before: GroupRecord | null): GroupRecord {
+  /** The Lease record for a group that this pod would bootstrap. Its tokens exceed those of all known groups (G8). */
+  newGroup(predecessor: GroupRecord | null): GroupRecord {
     const { clock, entropy, transport, groupLeaseDurationMs } = this.#options.node;
-    const life = this.#replica;
-    const own = life && { tokenBase: life.tokenBase, tokenCeiling: life.wantedTokenCeiling };
-    const predecessors = [before, own, this.#earlier].filter((range) => range !== null);
+    const replica = this.#replica;
+    const current = replica && { tokenBase: replica.tokenBase, tokenCeiling: replica.wantedTokenCeiling };
+    const predecessors = [predecessor, current, this.#legacyGroup].filter((range) => range !== null);
     const tokenBase = tokenBaseAfter(predecessors, clock.wallSeconds());
     return {
       groupId: entropy.id(),
@@ -139,49 +141,56 @@ export class ReplicaManager {
     };
   }
 
-  /** G6: a group of one, as a new incarnation, on the disk before anything is claimed in it. */
+  /**
+   * Enters a new group as its only member and under a new incarnation, after the bootstrap write has succeeded (G6).
+   * The group is persisted before any lock is claimed in it.
+   */
   async bootstrap(record: GroupRecord, predecessor: GroupRecord | null, validity: Validity | null): Promise<void> {
     const { groupId, tokenBase } = record;
     await this.settled();
-    const before = this.#replica?.core ?? null;
+    const previousCore = this.#replica?.core ?? null;
     await this.#transition(async () => {
       const { clock, storage, transport } = this.#options.node;
-      if (before !== null) await this.#resetIdentity();
-      // The other one of two voters may hold until this promise is over, and it made the last one until just now.
-      const promise = before?.promise ?? null;
+      if (previousCore !== null) await this.#resetIdentity();
+      // The other of two voters may hold the lock until this promise expires. Read the promise only now that the old
+      // replica has stopped and can no longer extend it (P2).
+      const promise = previousCore?.promise ?? null;
       // N10: named locks of the previous group may outlive it, and may have been granted under a longer lease.
       const largestPromiseMs = Math.max(promise?.largestMs ?? 0, predecessor?.longestLeaseMs ?? 0);
-      const hardState = { ...NO_STATE, largestPromiseMs };
+      const hardState = { ...INITIAL_HARD_STATE, largestPromiseMs };
       if (largestPromiseMs > 0) await storage.append({ hardState, entries: [] });
-      const configuration = { voters: [{ ...this.me(), address: transport.address }], learners: [] };
+      const configuration = { voters: [{ ...this.requireSelf(), address: transport.address }], learners: [] };
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration };
       await storage.saveSnapshot(snapshot);
-      this.#enter(snapshot, validity, { hardState, entries: [] }, promise?.until ?? clock.monotonic());
+      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, promise?.until ?? clock.monotonic());
       this.#options.observe({ kind: "founded", groupId, tokenBase });
     });
   }
 
-  /** Its group is over, or goes on without it. */
-  end(): Promise<void> {
+  /** Leaves a group that has ended or has removed this member, and starts a new incarnation. */
+  reset(): Promise<void> {
     return this.#transition(() => this.#resetIdentity());
   }
 
-  /** For good: who starts on this disk is somebody else. Peers stay connected: the last word may be on its way. */
-  async finish(): Promise<void> {
+  /**
+   * Ends this incarnation without starting another, and wipes the disk. The transport stays open, because final
+   * messages may still be in flight.
+   */
+  async retire(): Promise<void> {
     await this.#replica?.stop();
     this.#replica = null;
     await this.#options.node.storage.wipe();
   }
 
   #transition(change: () => Promise<void>): Promise<void> {
-    this.#isChanging = true;
-    this.#change = this.#runTransition(change);
-    return this.#change;
+    this.#isInTransition = true;
+    this.#lastTransition = this.#runTransition(change);
+    return this.#lastTransition;
   }
 
   async #runTransition(change: () => Promise<void>): Promise<void> {
-    const { changed, moved, fail } = this.#options;
+    const { changed, onGroupChanged, fail } = this.#options;
     try {
       await this.#replica?.stop();
       this.#replica = null;
@@ -190,62 +199,67 @@ export class ReplicaManager {
     } catch (error) {
       fail(error);
     } finally {
-      this.#isChanging = false;
-      moved();
+      this.#isInTransition = false;
+      onGroupChanged();
       changed();
     }
   }
 
-  /** What this incarnation knows is worth nothing, and who it is must never act again. */
+  /** Discards all state and takes a new member ID, so that the old incarnation can never act again. */
   async #resetIdentity(): Promise<void> {
     const { storage, transport } = this.#options.node;
     await storage.wipe();
-    await this.#identify(null);
-    transport.setLocal(this.local());
+    await this.#adoptIdentity(null);
+    transport.setLocal(this.localPeer());
   }
 
-  /** The identity on the disk, or a new one. */
-  async #identify(stored: Identity | null): Promise<void> {
+  /** Adopts the stored identity, or creates and persists a new one. */
+  async #adoptIdentity(stored: Identity | null): Promise<void> {
     const { name, podUid, storage, entropy, version } = this.#options.node;
     if (stored !== null && stored.name !== name) {
-      const owner = `the data directory belongs to "${stored.name}", this pod is "${name}"`;
-      throw new TenureError("storage_in_use", `${owner}: give each pod a directory of its own`);
+      const conflict = `the data directory belongs to "${stored.name}", but this pod is "${name}"`;
+      throw new TenureError("storage_in_use", `${conflict}; give each pod its own directory`);
     }
     const identity = stored ?? { id: entropy.id(), name, podUid };
     if (stored === null) await storage.saveIdentity(identity);
-    this.#self = identity;
+    this.#identity = identity;
     this.#options.observe({ kind: "started", member: name, incarnation: identity.id, version });
   }
 
-  #enter(snapshot: Snapshot, validity: Validity | null, state = NO_LOG, until: MonotonicMs | null = null): void {
-    const life = this.#createReplica(snapshot, state, validity, until);
-    this.#options.moved();
-    this.#options.node.transport.setLocal(this.local());
-    life.start();
+  #enterGroup(
+    snapshot: Snapshot,
+    validity: Validity | null,
+    state = EMPTY_LOG,
+    until: MonotonicMs | null = null,
+  ): void {
+    const replica = this.#createReplica(snapshot, state, validity, until);
+    this.#options.onGroupChanged();
+    this.#options.node.transport.setLocal(this.localPeer());
+    replica.start();
     this.#options.changed();
   }
 
-  /** @param promisedUntil in the life before; null: by the disk */
+  /** @param promisedUntil The expiry of the previous replica's promise, or null to derive it from the disk. */
   #createReplica(
     snapshot: Snapshot,
     { hardState, entries }: LogState,
     validity: Validity | null,
     promisedUntil: MonotonicMs | null,
   ): Replica {
-    const { after, moved: _, ...options } = this.#options;
-    const life = new Replica({
+    const { afterBatch, onGroupChanged: _, ...options } = this.#options;
+    const replica = new Replica({
       ...options,
-      self: this.me(),
+      self: this.requireSelf(),
       snapshot,
       state: { hardState, entries },
       groupLeaseEnd: validity?.end ?? null,
       tokenCeiling: validity?.tokenCeiling,
       promisedUntil,
-      after: (batch, now) => after(life, batch, now),
+      after: (batch, now) => afterBatch(replica, batch, now),
     });
-    this.#replica = life;
-    // The application said so before there was this group.
-    if (!this.#options.pod.eligible) life.offer({ kind: "setEligible", eligible: false });
-    return life;
+    this.#replica = replica;
+    // Eligibility outlives group membership.
+    if (!this.#options.pod.eligible) replica.offer({ kind: "setEligible", eligible: false });
+    return replica;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * One life: this incarnation as a member of one group, from its first state to its end. It joins the core with its
- * runner, the application's lock, and those who want to join. Group id and token base never change in a life.
+ * This pod as a member of one group, under one incarnation. A replica wires the Raft core and its runner to the default
+ * lock, the named locks and the handling of join requests.
  *
- * What the group lease needs to know of the group that this pod is in.
+ * Invariant: the member ID, group ID and token base of a replica never change. ReplicaManager creates a new replica
+ * when the pod moves to another group.
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
-import type { LeaseTiming } from "../lease/timing.ts";
 import type { PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -16,10 +16,9 @@ import type { Effects, Input } from "../raft/effect.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { IdleHandover } from "./default-lock/idle-handover.ts";
-import { eventOf } from "./event.ts";
+import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
-import type { OwnGroup } from "./group-lease/policy.ts";
-import { ownPairOf } from "./group-lease/policy.ts";
+import { type LocalGroup, localPairOf } from "./group-lease/policy.ts";
 import { HolderWatch } from "./holder-watch.ts";
 import { JoinRequests } from "./membership/join-requests.ts";
 import { NamedLockDriver } from "./named-locks/driver.ts";
@@ -29,44 +28,7 @@ import { CoreRunner } from "./runner.ts";
 import { GracefulShutdown } from "./shutdown.ts";
 import { DeadlineTimer } from "./timers.ts";
 
-interface Membership {
-  readonly groupId: string;
-  readonly tokenBase: number;
-  readonly wantedTokenCeiling: number;
-  readonly isShortOfTokens: boolean;
-  readonly core: Core;
-  readonly lock: DefaultLock;
-  readonly joinRequests: JoinRequests;
-}
-
-interface Around {
-  readonly self: Member;
-  readonly node: { readonly timing: LeaseTiming; readonly transport: Pick<Transport, "address"> };
-  /** For how long nobody has held. */
-  readonly vacantMs: number;
-}
-
-export function ownGroupOf(life: Membership, { self, node, vacantMs }: Around, now: Now): OwnGroup {
-  const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, joinRequests } = life;
-  const { timing, transport } = node;
-  const { role, leader, leaseRuns, groupLeaseEnd, current } = core.lockView(now);
-  const leads = role === "leader" && leaseRuns;
-  const follows = role !== "leader" && leader !== null && !lock.isLeaderless(now);
-  const known = core.members.find(({ id }) => id === leader);
-  return {
-    groupId,
-    tokenBase,
-    wantedTokenCeiling,
-    isShortOfTokens,
-    standing: leads ? "leads" : follows ? "follows" : "alone",
-    end: groupLeaseEnd,
-    leader: leads ? transport.address : (known?.address ?? null),
-    holder: current === null ? null : { name: current.holder.name, token: current.token },
-    pair: ownPairOf(core, self, joinRequests.wantsTiebreaker, timing.clockDrift, now),
-    isVacant: vacantMs > 2 * timing.leaseDurationMs,
-  };
-}
-
+/** Core events after which the Lease may need to be written. */
 const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
   "roleChanged",
   "leaderChanged",
@@ -74,7 +36,7 @@ const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
   "configurationCommitted",
 ]);
 
-/** What a life needs of the node's ports and settings. */
+/** The subset of the node's ports and settings that a replica uses. */
 export type ReplicaDependencies = Omit<NodeDependencies, "storage" | "transport"> & {
   readonly storage: Pick<Storage, "append" | "saveSnapshot">;
   readonly transport: Pick<Transport, "address" | "send" | "sendTo">;
@@ -97,18 +59,20 @@ export interface ReplicaOptions {
   readonly node: ReplicaDependencies;
   readonly pod: PodState;
   readonly self: Member;
-  /** What the log starts from. */
+  /** The snapshot that precedes the log in `state`. */
   readonly snapshot: Snapshot;
   readonly state: Pick<StoredState, "hardState" | "entries">;
   readonly groupLeaseEnd: HolderMs | null;
   /** The token ceiling that the Lease showed together with `groupLeaseEnd`. */
   readonly tokenCeiling?: number | undefined;
-  /** Until when this process has promised in the group before; null: by the disk. */
+  /**
+   * The expiry of the promise that this process made in its previous group. If null, it is derived from the disk (L4).
+   */
   readonly promisedUntil: MonotonicMs | null;
   readonly observe: (event: NodeEvent) => void;
-  /** After each batch, with everything durable, sent and observed. */
+  /** Called after each batch, once its writes are durable, its messages sent and its events observed. */
   readonly after: (batch: readonly Effects[], now: Now) => void;
-  /** Something that answers depend on may have changed. `now`: a reading of this moment, if there is one. */
+  /** Called when the lock status may have changed, with the current time if the caller has already read the clocks. */
   readonly changed: (now?: Now) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -123,12 +87,12 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #clock: Clock;
   readonly #transport: ReplicaDependencies["transport"];
-  readonly #duration: GroupLeaseDuration;
+  readonly #groupLeaseDuration: GroupLeaseDuration;
   readonly #runner: CoreRunner;
-  readonly #watch: HolderWatch;
+  readonly #holderWatch: HolderWatch;
   readonly #statusTimer: DeadlineTimer;
-  readonly #givingWay: IdleHandover;
-  readonly #leaving: GracefulShutdown;
+  readonly #idleHandover: IdleHandover;
+  readonly #shutdown: GracefulShutdown;
 
   constructor(options: ReplicaOptions) {
     const { node, pod, self, snapshot, state, groupLeaseEnd, promisedUntil, observe, changed, fail } = options;
@@ -139,7 +103,7 @@ export class Replica {
     this.#options = options;
     this.#clock = clock;
     this.#transport = transport;
-    this.#duration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
+    this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
     const base = { index, term, configuration };
     const [bootedAt, seed] = [clock.now(), entropy.seed()];
     const start = { ...state, base, tokenBase, lock, removed, bootedAt, groupLeaseEnd, promisedUntil };
@@ -150,12 +114,12 @@ export class Replica {
       self,
       timing,
       groupId,
-      welcome: (committed) => ({ kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
+      acceptanceOf: (committed) => ({ kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
       sendTo: (name, message) => {
         transport.sendTo(name, message);
       },
     });
-    this.#watch = new HolderWatch(clock.monotonic());
+    this.#holderWatch = new HolderWatch(clock.monotonic());
     this.#runner = new CoreRunner({
       core,
       clock,
@@ -164,8 +128,8 @@ export class Replica {
       send: (to, message) => {
         transport.send(to, message);
       },
-      holds: changed,
-      done: (batch, now) => this.#afterBatch(batch, now),
+      onAcquired: changed,
+      afterBatch: (batch, now) => this.#afterBatch(batch, now),
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
@@ -184,8 +148,8 @@ export class Replica {
       changed: (names) => pod.lockRequests.notify(names, "change"),
       answered: (names) => pod.lockRequests.notify(names, "answer"),
     });
-    this.#givingWay = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
-    this.#leaving = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
+    this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
+    this.#shutdown = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
     this.#statusTimer = new DeadlineTimer(
       clock,
       (now) => this.lock.nextChangeAt(now),
@@ -203,8 +167,7 @@ export class Replica {
     this.#statusTimer.rearm(this.#clock.now());
   }
 
-  /** One of this pod's processes has closed a connection. */
-  processEnded(): void {
+  onClientDisconnected(): void {
     const now = this.#clock.now();
     this.lock.releaseIfOwnerGone(now);
     this.#statusTimer.rearm(now);
@@ -214,29 +177,29 @@ export class Replica {
     return this.#runner.offer(input);
   }
 
-  /** Resolves once the core has it. */
+  /** Submits an input to the core. Resolves once its effects have been executed. */
   perform(input: Input): Promise<void> {
     return this.#runner.perform(input);
   }
 
-  /** For how long this node has known of the tenure that is current, in ms; null when there is none. */
+  /** How long this node has known of the current tenure, or null if there is none. */
   holderForMs(now: Now): number | null {
     const { current } = this.core.lockView(now);
-    return current === null ? null : (this.#watch.seenAgo(current.claim, now.monotonicMs).firstSeenMs ?? 0);
+    return current === null ? null : (this.#holderWatch.seenAgo(current.claim, now.monotonicMs).firstSeenMs ?? 0);
   }
 
   history(now: Now): readonly PastTenure[] {
-    return historyOf(this.core.view(now), (claim) => this.#watch.seenAgo(claim, now.monotonicMs));
+    return historyOf(this.core.view(now), (claim) => this.#holderWatch.seenAgo(claim, now.monotonicMs));
   }
 
-  /** For how long this pod may still rely on its group; null: it has no group lease yet. */
+  /** The time until this pod's group lease expires, or null if it has none yet. */
   groupLeaseLeftMs(now: Now): number | null {
     const { groupLeaseEnd } = this.core.lockView(now);
     return groupLeaseEnd === null ? null : Math.max(0, Math.round(groupLeaseEnd - now.holderMs));
   }
 
   leaderlessMs(now: Now): number {
-    return this.#watch.leaderlessMs(now.monotonicMs);
+    return this.#holderWatch.leaderlessMs(now.monotonicMs);
   }
 
   syncingMs(now: Now): number {
@@ -244,20 +207,23 @@ export class Replica {
   }
 
   /**
-   * Proposes the next change of members, if this node leads and there is one. True: the group's object is to be written
-   * for it first, or need not name this leader alone any more.
+   * Proposes the next membership change, if this node is the Raft leader and one is due. Returns true if the leader now
+   * wants the tiebreaker or no longer wants it, in which case the group-lease manager must be woken (P3).
    */
   reconcileMembership(now: Now): boolean {
-    const { wantsTiebreaker: wantsToBeAlone } = this.joinRequests;
-    const change = this.joinRequests.next(now);
+    const wantedTiebreaker = this.joinRequests.wantsTiebreaker;
+    const change = this.joinRequests.reconcile(now);
     if (change !== null) this.offer({ kind: "change", change });
-    return this.joinRequests.wantsTiebreaker !== wantsToBeAlone;
+    return this.joinRequests.wantsTiebreaker !== wantedTiebreaker;
   }
 
-  /** After these events the group lease may have to be written soon: also where nothing has said its end yet (G3). */
-  mayWriteGroupLease(kinds: readonly string[], now: Now): boolean {
-    const lacksEnd = kinds.includes("renewed") && this.core.lockView(now).groupLeaseEnd === null;
-    return lacksEnd || this.isShortOfTokens || kinds.some((kind) => GROUP_LEASE_TRIGGERS.has(kind));
+  /**
+   * Whether a batch with these events may have made a write of the Lease due. That includes a renewal of the leader
+   * lease while this pod has no group lease (G3).
+   */
+  mayNeedGroupLeaseWrite(eventKinds: readonly string[], now: Now): boolean {
+    const lacksGroupLease = eventKinds.includes("renewed") && this.core.lockView(now).groupLeaseEnd === null;
+    return lacksGroupLease || this.isShortOfTokens || eventKinds.some((kind) => GROUP_LEASE_TRIGGERS.has(kind));
   }
 
   /** The token ceiling that this pod would write into the Lease now (G8). */
@@ -272,53 +238,70 @@ export class Replica {
     return ceiling - used < this.#tokenHeadroom / 2;
   }
 
-  /** What the group lease needs to know of this group. */
-  ownGroup(now: Now): OwnGroup {
-    return ownGroupOf(this, { ...this.#options, vacantMs: this.#watch.vacantMs(now.monotonicMs) }, now);
+  /** The state of this group, as input to the group-lease policy. */
+  localGroup(now: Now): LocalGroup {
+    const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, joinRequests } = this;
+    const { self, node } = this.#options;
+    const { role, leader, leaseRuns, groupLeaseEnd, current } = core.lockView(now);
+    const isLeader = role === "leader" && leaseRuns;
+    const isFollower = role !== "leader" && leader !== null && !lock.isLeaderless(now);
+    const leaderMember = core.members.find(({ id }) => id === leader);
+    return {
+      groupId,
+      tokenBase,
+      wantedTokenCeiling,
+      isShortOfTokens,
+      role: isLeader ? "leader" : isFollower ? "follower" : "leaderless",
+      expiresAt: groupLeaseEnd,
+      leader: isLeader ? this.#transport.address : (leaderMember?.address ?? null),
+      holder: current === null ? null : { name: current.holder.name, token: current.token },
+      pair: localPairOf(core, self, joinRequests.wantsTiebreaker, node.timing.clockDrift, now),
+      isVacant: this.#holderWatch.vacantMs(now.monotonicMs) > 2 * node.timing.leaseDurationMs,
+    };
   }
 
-  /** T, as this group's size asks for it, in ms. */
+  /** The group-lease duration that is configured, or else the one that suits the size of this group. */
   groupLeaseDurationMs({ monotonicMs }: Now): number {
-    return this.#duration.of(this.core.configuration, monotonicMs);
+    return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs);
   }
 
-  /** Tells the peers whether the application of this pod asks, and gives the lock to one that does. */
+  /** Advertises whether the application is active, and hands the lock over if it is idle. */
   checkApplicationActivity(now: Now): void {
-    this.#givingWay.tick(now);
+    this.#idleHandover.tick(now);
   }
 
   /**
-   * Its log says that it is out, but not yet for certain; or it is a learner to whom no leader speaks, and a learner
-   * may be removed for silence without a word that reaches it.
+   * Whether this member may have been removed without being notified. Either an uncommitted configuration omits it, or
+   * it is a learner without a Raft leader, and may have been evicted while it was unreachable.
    */
-  mayBeOut(now: Now): boolean {
+  mayBeRemoved(now: Now): boolean {
     const { core } = this;
     const { self } = this.#options;
     if (!core.isMember) return true;
     return core.configuration.learners.some(({ id }) => id === self.id) && core.lockView(now).leader === null;
   }
 
-  /** The leader takes it in again; a member that knows that it was removed tells it so. */
-  askToJoin(): void {
+  /** The Raft leader responds by admitting this member again. A voter that knows of its removal responds with that. */
+  requestToJoin(): void {
     for (const { name } of this.core.configuration.voters) {
       this.#transport.sendTo(name, { kind: "joinRequest" });
     }
   }
 
-  /** SIGTERM; see shutdown.ts. */
+  /** Shuts down gracefully; see shutdown.ts. Resolves to true if this was the last member. */
   leave(drainTimeoutMs: number): Promise<boolean> {
     const { pod, changed } = this.#options;
     pod.stop(drainTimeoutMs);
     changed();
-    return this.#leaving.leave(drainTimeoutMs);
+    return this.#shutdown.leave(drainTimeoutMs);
   }
 
   stop(): Promise<void> {
-    const { lockRequests: asks } = this.#options.pod;
+    const { lockRequests } = this.#options.pod;
     this.lock.stop();
     this.#statusTimer.stop();
     this.namedLocks.stop();
-    if (asks.driver === this.namedLocks) asks.attach(null);
+    if (lockRequests.driver === this.namedLocks) lockRequests.attach(null);
     return this.#runner.stop();
   }
 
@@ -330,14 +313,14 @@ export class Replica {
     const { observe, changed, after } = this.#options;
     for (const { events } of batch) {
       for (const event of events) {
-        if (event.kind === "removed") this.#leaving.removed();
-        const translated = eventOf(event, this.core);
+        if (event.kind === "removed") this.#shutdown.onRemoved();
+        const translated = toNodeEvent(event, this.core);
         if (translated !== null) observe(translated);
       }
     }
     this.#watchHolder(now);
-    this.#leaving.wake();
-    // Its table leaves right behind a handover.
+    this.#shutdown.wake();
+    // After a handover, this sends the lock table directly behind the handover message.
     this.namedLocks.step({ kind: "look" });
     after(batch, now);
     this.#statusTimer.rearm(now);
@@ -346,9 +329,9 @@ export class Replica {
 
   #watchHolder(now: Now): void {
     const { current } = this.core.lockView(now);
-    const { last } = this.#watch;
+    const { last } = this.#holderWatch;
     const released = last !== null && this.core.wasReleased(last.claim);
-    const seen = this.#watch.update(current, released, now.monotonicMs);
+    const seen = this.#holderWatch.update(current, released, now.monotonicMs);
     if (seen !== null) this.#options.observe({ kind: "tenureSeen", ...seen });
   }
 }

@@ -1,11 +1,12 @@
 /**
- * Drives the core: inputs in one at a time, effects out in order.
+ * The event loop of the Raft core. It feeds inputs to the core one at a time and executes the effects in order:
+ * persist, send, notify. Inputs that arrive during a disk sync form the next batch and share one sync (group commit).
  *
- * Nothing is sent or told before everything that the same and earlier steps persist is durable. There are two
- * exceptions. The application hears at once that it holds. And a leader sends its first entries to the others while it
- * writes them itself (dissertation, 10.2.1). Terms, votes, promises and changes of members never leave early.
- *
- * Inputs that wait while the disk syncs are stepped together afterwards and share one sync.
+ * Invariant: no message or notification leaves before the writes of its own step and all earlier steps are durable.
+ * There are two exceptions:
+ * - The application is notified immediately when the lock is acquired.
+ * - A Raft leader replicates entries in parallel with its own write (Ongaro's dissertation, section 10.2.1). This never
+ *   applies to a batch that persists a term, a vote, a promise or a membership change.
  */
 import { MAX_INPUT_QUEUE, MAX_SLEEP_MS } from "../base/limits.ts";
 import { logIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
@@ -22,26 +23,26 @@ export interface RunnerOptions {
   readonly storage: Pick<Storage, "append">;
   readonly saveSnapshot: (snapshot: CoreSnapshot) => Promise<void>;
   readonly send: (to: Member, message: Message) => void;
-  /** The lock is held from now on. Told before anything else is done, because somebody waits for it. */
-  readonly holds: () => void;
-  /** After each batch, with everything durable and sent. */
-  readonly done: (batch: readonly Effects[], now: Now) => void;
-  /** The disk or the protocol failed: the process must end. */
+  /** The default lock has been acquired. Called before all other effects, because a long poll may be waiting. */
+  readonly onAcquired: () => void;
+  /** Called after each batch, once its writes are durable and its messages have been sent. */
+  readonly afterBatch: (batch: readonly Effects[], now: Now) => void;
+  /** Called when storage or the protocol has failed. The process must exit. */
   readonly fail: (error: unknown) => void;
 }
 
-interface Waiting {
+interface QueuedInput {
   readonly input: Input;
   readonly done?: () => void;
 }
 
 export class CoreRunner {
   readonly #options: RunnerOptions;
-  #queue: Waiting[] = [];
+  #queue: QueuedInput[] = [];
   #busy = false;
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
-  #wake: { readonly at: MonotonicMs; readonly isAwaited: boolean; readonly cancel: () => void } | null = null;
+  #timer: { readonly at: MonotonicMs; readonly isAwaited: boolean; readonly cancel: () => void } | null = null;
   #syncingSince: MonotonicMs | null = null;
 
   constructor(options: RunnerOptions) {
@@ -52,36 +53,37 @@ export class CoreRunner {
     this.#arm(this.#options.clock.now());
   }
 
-  /** False when the queue is full; only messages of peers may be dropped so. */
+  /** Enqueues an input, or returns false if the queue is full. Only peer messages may be dropped like this. */
   offer(input: Input): boolean {
     if (this.#queue.length >= MAX_INPUT_QUEUE) return false;
-    this.#push({ input });
+    this.#enqueue({ input });
     return true;
   }
 
-  /** Resolves once the effects of this input have been carried out. */
+  /** Enqueues an input regardless of the queue limit. Resolves once its effects have been executed. */
   perform(input: Input): Promise<void> {
-    return new Promise((resolve) => this.#push({ input, done: resolve }));
+    return new Promise((resolve) => this.#enqueue({ input, done: resolve }));
   }
 
-  /** How long the disk has been busy with the present sync, in ms. */
+  /** How long the current disk sync has been running, or 0 if there is none. */
   syncingMs(now: MonotonicMs): number {
     return this.#syncingSince === null ? 0 : now - this.#syncingSince;
   }
 
-  /** Waits for the step under way; what is still queued is dropped, and its waits end. */
+  /** Waits for the current batch. Inputs that are still queued are dropped, and their promises resolve. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#wake?.cancel();
-    this.#wake = null;
+    this.#timer?.cancel();
+    this.#timer = null;
     await this.#running;
-    for (const waiting of this.#queue.splice(0)) waiting.done?.();
+    for (const queued of this.#queue.splice(0)) queued.done?.();
   }
 
-  #push(waiting: Waiting): void {
-    if (this.#stopped) return waiting.done?.();
-    this.#queue.push(waiting);
-    // Not by `#running`, which is not set yet while the first batch calls back from within.
+  #enqueue(queued: QueuedInput): void {
+    if (this.#stopped) return queued.done?.();
+    this.#queue.push(queued);
+    // `#running` cannot serve as the guard: it is not yet assigned when a callback of the first batch enqueues an
+    // input.
     if (!this.#busy) this.#running = this.#run();
   }
 
@@ -89,7 +91,7 @@ export class CoreRunner {
     this.#busy = true;
     try {
       let now: Now;
-      do now = await this.#batch();
+      do now = await this.#runBatch();
       while (this.#queue.length > 0 && !this.#stopped);
       this.#arm(now);
     } catch (error) {
@@ -104,24 +106,25 @@ export class CoreRunner {
     this.#options.fail(error);
   }
 
-  async #batch(): Promise<Now> {
-    const { core, clock, storage, saveSnapshot, send, holds, done } = this.#options;
+  async #runBatch(): Promise<Now> {
+    const { core, clock, storage, saveSnapshot, send, onAcquired, afterBatch } = this.#options;
     const batch = this.#queue;
     this.#queue = [];
-    // All of them have arrived by now, as L2 and L5 ask for.
-    const arrived = clock.now();
-    const results = batch.map(({ input }) => core.step(input, arrived));
-    // What is held rests on nothing that this batch has yet to write (L6, L7).
+    // Promises are measured from the receipt of a message, so this time must not precede any arrival (L2, L5).
+    const steppedAt = clock.now();
+    const results = batch.map(({ input }) => core.step(input, steppedAt));
+    // Holding the lock never depends on a write of this batch (L6, L7).
     if (results.some(({ events }) => events.some(({ kind }) => kind === "holding"))) {
-      holds();
-      // Those who wait are told by a microtask.
+      onAcquired();
+      // Yield, because listeners are notified in a microtask.
       await Promise.resolve();
     }
     const messages = results.flatMap((result) => result.send);
     const writes = writesOf(results);
-    // Of two voters, one alone could be left with an entry that the other has lost, and be on its way out.
-    const mayBeLost = writes.length > 0 && core.configuration.voters.length > 2 && writes.every(mayLeaveEarly);
-    const isEarly = ({ message }: Outgoing): boolean => message.kind === "appendRequest" && mayBeLost;
+    // Two voters never send early. Otherwise an entry that the leader loses in a crash could survive only on the other
+    // voter, which may be leaving the group.
+    const maySendEarly = writes.length > 0 && core.configuration.voters.length > 2 && writes.every(allowsEarlySend);
+    const isEarly = ({ message }: Outgoing): boolean => message.kind === "appendRequest" && maySendEarly;
     for (const { to, message } of messages.filter(isEarly)) send(to, message);
     for (const write of writes) {
       this.#syncingSince = clock.monotonic();
@@ -131,17 +134,18 @@ export class CoreRunner {
     }
     const last = results.flatMap(({ persist }) => persist?.entries ?? []).at(-1);
     if (last !== undefined) this.#queue.unshift({ input: { kind: "persisted", index: last.index, term: last.term } });
-    const now = writes.length > 0 ? clock.now() : arrived;
-    const rest = messages.filter((outgoing) => !isEarly(outgoing));
-    for (const { to, message } of rest) send(to, asItLeaves(message, arrived, now));
-    done(results, now);
-    for (const waiting of batch) waiting.done?.();
+    const now = writes.length > 0 ? clock.now() : steppedAt;
+    const remaining = messages.filter((outgoing) => !isEarly(outgoing));
+    for (const { to, message } of remaining) send(to, refreshTimestamps(message, steppedAt, now));
+    afterBatch(results, now);
+    for (const queued of batch) queued.done?.();
     return now;
   }
 
   /**
-   * One timer, for the next instant at which time alone changes something. Each heartbeat puts a follower's off: then
-   * the timer stays, and looks again when it fires. It does so every MAX_SLEEP_MS, without a step of the core.
+   * Arms a single timer for the core's next deadline. When a heartbeat postpones that deadline, the timer is left in
+   * place and the deadline is recomputed when it fires. The timer also fires every MAX_SLEEP_MS, without stepping the
+   * core, so that a stalled process can be detected.
    */
   #arm(now: Now): void {
     if (this.#stopped) return;
@@ -149,17 +153,17 @@ export class CoreRunner {
     const due = core.wakeAt(now);
     const isAwaited = due === core.holdsAt;
     const at = isAwaited ? due : monotonicMs(Math.min(due, now.monotonicMs + MAX_SLEEP_MS));
-    if (this.#wake !== null && this.#wake.at <= at && (this.#wake.isAwaited || !isAwaited)) return;
-    this.#wake?.cancel();
-    const wake = (): void => {
-      this.#wake = null;
-      if (at < due) this.#sleepOn();
+    if (this.#timer !== null && this.#timer.at <= at && (this.#timer.isAwaited || !isAwaited)) return;
+    this.#timer?.cancel();
+    const onTimer = (): void => {
+      this.#timer = null;
+      if (at < due) this.#rearm();
       else this.offer({ kind: "tick" });
     };
-    this.#wake = { at, isAwaited, cancel: clock.wakeAt(at, wake, isAwaited) };
+    this.#timer = { at, isAwaited, cancel: clock.wakeAt(at, onTimer, isAwaited) };
   }
 
-  #sleepOn(): void {
+  #rearm(): void {
     try {
       this.#arm(this.#options.clock.now());
     } catch (error) {
@@ -172,57 +176,64 @@ type Write =
   { readonly kind: "append"; readonly append: Append } | { readonly kind: "snapshot"; readonly snapshot: CoreSnapshot };
 
 /**
- * After the disk, which may be slow. A vote tells what is left of the promise now: its candidate waits less. A word is
- * said now: more is left of a lease that is handed over (L7).
+ * Accounts for the time that a reply has waited for the disk. A vote reports the promise that remains at send time, so
+ * the candidate waits less (L5). An append reply gets a fresh origin timestamp, so more of the lease remains after a
+ * handover (L7).
  */
-function asItLeaves(message: Message, stepped: Now, now: Now): Message {
-  if (now === stepped) return message;
+function refreshTimestamps(message: Message, steppedAt: Now, now: Now): Message {
+  if (now === steppedAt) return message;
   if (message.kind === "voteReply") {
-    const remainingMs = message.remainingMs - (now.monotonicMs - stepped.monotonicMs);
+    const remainingMs = message.remainingMs - (now.monotonicMs - steppedAt.monotonicMs);
     return { ...message, remainingMs: Math.max(0, remainingMs) };
   }
   return message.kind === "appendReply" ? { ...message, word: { ...message.word, at: now.holderMs } } : message;
 }
 
-/** A voter that has a change of members which its leader has lost may be one no more, and elect nobody. */
-function mayLeaveEarly(write: Write): boolean {
+/**
+ * Whether appends may be sent before this write is durable. A membership change must wait: if the leader lost it, a
+ * voter that has it might no longer count as a voter and could block elections.
+ */
+function allowsEarlySend(write: Write): boolean {
   if (write.kind === "snapshot") return false;
   const { hardState, truncateAfter, entries } = write.append;
   return hardState === undefined && truncateAfter === undefined && entries.every(({ kind }) => kind !== "config");
 }
 
-/** What a batch makes durable, in order: each step's snapshot after its append, everything between them as one. */
+/**
+ * The writes of a batch, in order. A snapshot follows the append of its own step, and appends between snapshots are
+ * merged.
+ */
 function writesOf(results: readonly Effects[]): readonly Write[] {
   const writes: Write[] = [];
-  let since = 0;
+  let start = 0;
   const appendUpTo = (end: number): void => {
-    const append = merge(results.slice(since, end));
+    const append = mergeAppends(results.slice(start, end));
     if (append !== null) writes.push({ kind: "append", append });
-    since = end;
+    start = end;
   };
-  for (const [at, { snapshot }] of results.entries()) {
+  for (const [position, { snapshot }] of results.entries()) {
     if (snapshot === null) continue;
-    appendUpTo(at + 1);
+    appendUpTo(position + 1);
     writes.push({ kind: "snapshot", snapshot });
   }
   appendUpTo(results.length);
   return writes;
 }
 
-/** Several steps' appends as one, as if each had been made durable in turn. */
-export function merge(results: readonly Effects[]): Append | null {
+/** Merges the appends of several steps into one with the same result as persisting each in turn. */
+export function mergeAppends(results: readonly Effects[]): Append | null {
   const appends = results.flatMap(({ persist }) => (persist === null ? [] : [persist]));
   const first = appends[0];
   if (first === undefined || appends.length === 1) return first ?? null;
   let entries: readonly Entry[] = [];
   let truncateAfter = Number.POSITIVE_INFINITY;
   for (const append of appends) {
-    const { truncateAfter: cut } = append;
-    if (cut !== undefined) {
-      // What this batch has added itself is not on the disk yet, so there is nothing to be cut off there.
+    const { truncateAfter: keepUpTo } = append;
+    if (keepUpTo !== undefined) {
+      // Entries that this batch added are not on disk yet, so dropping them needs no truncation there.
       const onDisk = (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1;
-      if (cut < onDisk) truncateAfter = Math.min(truncateAfter, cut);
-      entries = entries.filter((entry) => entry.index <= cut);
+      if (keepUpTo < onDisk) truncateAfter = Math.min(truncateAfter, keepUpTo);
+      entries = entries.filter((entry) => entry.index <= keepUpTo);
     }
     entries = [...entries, ...append.entries];
   }

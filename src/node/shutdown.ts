@@ -1,5 +1,7 @@
 /**
- * SIGTERM: a member drains, hands over, and stays until the others can go on without it.
+ * Graceful shutdown of a member after SIGTERM: drain the locks, hand over, and wait to be removed from the group.
+ *
+ * The member keeps voting until the others no longer need it for a quorum, so that a shutdown does not cause an outage.
  */
 import type { MonotonicMs, Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -9,19 +11,19 @@ import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { NamedLockDriver } from "./named-locks/driver.ts";
 import { Sleeper } from "./timers.ts";
 
-/** A stopping member whom no leader hears goes after this: there is nobody who could take leave of it. */
-const ABANDONED_MS = 10_000;
-/** The leader hears within this that named locks are free; else it gives them on when their time is over. */
-const TELL_MS = 1_000;
-/** How often it looks whether it may go, when nothing happens. */
-const LOOK_MS = 100;
+/** A stopping member gives up after this long without a Raft leader, because only a leader can remove it. */
+const LEADERLESS_TIMEOUT_MS = 10_000;
+/** How long to wait for the Raft leader to acknowledge the release of named locks. Failing that, they expire. */
+const RELEASE_ACK_TIMEOUT_MS = 1_000;
+/** How often the exit conditions are checked in the absence of events. */
+const POLL_INTERVAL_MS = 100;
 
 export interface GracefulShutdownOptions {
   readonly core: Core;
   readonly clock: Clock;
   readonly lock: DefaultLock;
   readonly namedLocks: NamedLockDriver;
-  /** Resolves once the effects of this input have been carried out. */
+  /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
 }
 
@@ -29,28 +31,29 @@ export class GracefulShutdown {
   readonly #options: GracefulShutdownOptions;
   readonly #sleeper: Sleeper;
   #removed = false;
-  /** When the leader was told that the named locks are free. */
-  #toldAt: MonotonicMs | null = null;
+  /** When this member reported the release of its named locks. */
+  #releaseReportedAt: MonotonicMs | null = null;
 
   constructor(options: GracefulShutdownOptions) {
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  /** The others go on without this member. */
-  removed(): void {
+  /** Called when this member learns that it has been removed from the group. */
+  onRemoved(): void {
     this.#removed = true;
   }
 
-  /** Something has happened: it may go now. */
+  /** Re-evaluates the exit conditions. */
   wake(): void {
     this.#sleeper.wake();
   }
 
   /**
-   * Resolves to true where this is the last member, and every lease before its own is over.
+   * Resolves once the process may exit. The result is true if this is the last member and all earlier leases have
+   * expired, in which case the caller releases the group (G7).
    *
-   * @param drainTimeoutMs how long the lease is kept for an application that does not say that it has stopped
+   * @param drainTimeoutMs How long to keep the lease for an application that does not confirm that it has stopped.
    */
   async leave(drainTimeoutMs: number): Promise<boolean> {
     const { core, clock, lock, perform } = this.#options;
@@ -58,44 +61,44 @@ export class GracefulShutdown {
     let isLeaving = false;
     while (!this.#removed) {
       const now = clock.now();
-      // While a process uses a named lock, this pod stays a member. The group's own lock does not wait for that.
-      if (!isLeaving && this.#isDoneWithLocks(now)) {
+      // The pod remains a member while a process uses a named lock. The default lock is handed over regardless.
+      if (!isLeaving && this.#areNamedLocksReleased(now)) {
         isLeaving = true;
         await perform({ kind: "leave" });
       }
       const { role, revoked } = core.lockView(now);
-      const isIdle = lock.isIdle(now);
-      if (isLeaving && role === "leader" && core.members.length === 1 && core.isWaitOver(now) && isIdle) {
+      const hasStopped = lock.haveDeadlinesPassed(now);
+      if (isLeaving && role === "leader" && core.members.length === 1 && core.isWaitOver(now) && hasStopped) {
         await perform({ kind: "resign", to: null, stopped: true });
         return true;
       }
-      // Without a successor it leads on, and takes leave of those who leave as well.
+      // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
-        await perform({ kind: "resign", to: lock.successor, stopped: isIdle });
+        await perform({ kind: "resign", to: lock.successor, stopped: hasStopped });
       }
-      if (role !== "leader" && lock.leaderlessMs(now) > ABANDONED_MS) return false;
-      await this.#sleeper.sleep(LOOK_MS);
+      if (role !== "leader" && lock.leaderlessMs(now) > LEADERLESS_TIMEOUT_MS) return false;
+      await this.#sleeper.sleep(POLL_INTERVAL_MS);
     }
     return false;
   }
 
-  /** Nobody of this pod has a named lock, and the leader knows it, or has had the time to hear it. */
-  #isDoneWithLocks({ monotonicMs }: Now): boolean {
+  /** Whether this pod holds no named lock, and the Raft leader has acknowledged that or the wait has timed out. */
+  #areNamedLocksReleased({ monotonicMs }: Now): boolean {
     const { namedLocks } = this.#options;
     if (namedLocks.isIdle) return true;
     if (namedLocks.holds.length > 0) return false;
-    if (this.#toldAt === null) {
-      this.#toldAt = monotonicMs;
+    if (this.#releaseReportedAt === null) {
+      this.#releaseReportedAt = monotonicMs;
       namedLocks.step({ kind: "stop" });
     }
-    return monotonicMs - this.#toldAt >= TELL_MS;
+    return monotonicMs - this.#releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
   }
 
-  /** Somebody who stays can take over, by its own word to this leader. */
+  /** Whether there is a handover target, and some peer has reported to this leader that it is not leaving. */
   #hasSuccessor(now: Now): boolean {
     const { core } = this.#options;
     const { peers } = core.view(now);
-    const stays = peers.some(({ leaving, heardAt }) => !leaving && heardAt !== null);
-    return stays && core.transferTarget(null, now) !== null;
+    const isAnyStaying = peers.some(({ leaving, heardAt }) => !leaving && heardAt !== null);
+    return isAnyStaying && core.transferTarget(null, now) !== null;
   }
 }

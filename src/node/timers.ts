@@ -1,15 +1,9 @@
-/**
- * One timer for answers that grow old: time alone ends a lease, takes a holder's name away, and the hope for a quorum.
- *
- * It fires at the next such instant or before it, and then looks again; a leader that speaks, or is acknowledged, puts
- * it off without touching the timer.
- *
- * A wait that ends after some time, or as soon as somebody wakes it.
- */
+/** Timers built on the `Clock` port, so that they run in simulated time as well as in real time. */
 import type { MonotonicMs, Now } from "../base/types.ts";
 import { monotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 
+/** A sleep that can be interrupted. It serves one caller at a time. */
 export class Sleeper {
   readonly #clock: Clock;
   #wake: (() => void) | null = null;
@@ -28,6 +22,7 @@ export class Sleeper {
     });
   }
 
+  /** Ends the current sleep early. Has no effect on a later sleep. */
   wake(): void {
     this.#wake?.();
   }
@@ -56,31 +51,37 @@ export class Debouncer {
   }
 }
 
+/**
+ * Fires when state changes without an input, for example when a lease expires or the Raft leader times out.
+ *
+ * The timer is rescheduled lazily. It is always armed for the next deadline or for an earlier time, and recomputes the
+ * deadline when it fires. A heartbeat that postpones the deadline therefore does not touch the underlying timer.
+ */
 export class DeadlineTimer {
   readonly #clock: Clock;
-  readonly #next: (now: Now) => MonotonicMs | null;
+  readonly #nextDeadline: (now: Now) => MonotonicMs | null;
   readonly #onDeadline: () => void;
   #armed: { readonly at: MonotonicMs; readonly cancel: () => void } | null = null;
   #stopped = false;
 
   /**
-   * @param next the next instant from now on at which the answer changes by itself; null: none
-   * @param aged called at each such instant, and now and then without need
+   * @param nextDeadline Returns the first deadline after `now`, or null if there is none.
+   * @param onDeadline Called at each deadline. Spurious calls are possible.
    */
-  constructor(clock: Clock, next: (now: Now) => MonotonicMs | null, aged: () => void) {
+  constructor(clock: Clock, nextDeadline: (now: Now) => MonotonicMs | null, onDeadline: () => void) {
     this.#clock = clock;
-    this.#next = next;
-    this.#onDeadline = aged;
+    this.#nextDeadline = nextDeadline;
+    this.#onDeadline = onDeadline;
   }
 
-  /** After whatever may have moved the instant. */
+  /** Call this after anything that may have moved the next deadline. */
   rearm(now: Now): void {
-    const at = this.#stopped ? null : this.#next(now);
+    const at = this.#stopped ? null : this.#nextDeadline(now);
     if (at === null || (this.#armed !== null && this.#armed.at <= at)) return;
     this.#armed?.cancel();
     const cancel = this.#clock.wakeAt(at, () => {
       this.#armed = null;
-      // First, because a timer may come a moment early: then the instant is still ahead, and no other call is late.
+      // Rearm first. If the timer fired slightly early, the deadline is still ahead and must get a call of its own.
       this.rearm(this.#clock.now());
       this.#onDeadline();
     });

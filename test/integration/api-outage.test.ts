@@ -65,7 +65,7 @@ it("assigns the partitions of a set that was dropped and requested again during 
   expect(share()).toHaveLength(PARTITIONS);
 });
 
-it("does not divide such a set in two ways at once", async () => {
+it("does not partition such a set with two different sizes", async () => {
   const { world, second, share, poll } = await shareAgainDuringOutage(true);
   const otherSize = shareClient(world, second, PARTITIONS / 2);
   await poll(20_000, share, otherSize);

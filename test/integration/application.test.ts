@@ -1,4 +1,4 @@
-/** Whole nodes: an application that waits for a change hears of each one. */
+/** Change notifications for the default lock, and the problems that `/cluster` reports. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
@@ -15,83 +15,83 @@ async function worldOf(size: number): Promise<NodeWorld> {
   return world;
 }
 
-interface Told {
+interface Notification {
   readonly atMs: number;
-  readonly answer: LeaderResponse;
+  readonly response: LeaderResponse;
 }
 
-function listen(world: NodeWorld, application: NodeApplication): readonly Told[] {
-  const told: Told[] = [];
-  application.onChange(() => told.push({ atMs: world.clock.nowMs, answer: application.leader() }));
-  return told;
+function listen(world: NodeWorld, application: NodeApplication): readonly Notification[] {
+  const notifications: Notification[] = [];
+  application.onChange(() => notifications.push({ atMs: world.clock.nowMs, response: application.leader() }));
+  return notifications;
 }
 
-/** A follower that is alone from now on, and when it last heard its leader. */
-async function abandoned(): Promise<{
+/** A follower whose peers have all been killed, and the time of its last contact with the leader. */
+async function isolatedFollower(): Promise<{
   world: NodeWorld;
   application: NodeApplication;
   overview: NodeOverview;
-  heardAt: number;
+  lastContactAt: number;
 }> {
   const world = await worldOf(3);
   const follower = world.follower();
   const application = new NodeApplication(world.node(follower));
   expect(application.leader()).toMatchObject({ reason: "follower", name: expect.any(String) as string });
   for (const other of world.ordinals()) if (other !== follower) await world.kill(other);
-  const core = present(world.core(follower), "it is a member");
+  const core = present(world.core(follower), "the pod is in a group");
   const overview = new NodeOverview(world.node(follower), application);
-  const heardAt = present(core.lockView(world.clock.now()).leaderSeenAt, "it heard a leader");
-  return { world, application, overview, heardAt };
+  const lastContactAt = present(core.lockView(world.clock.now()).leaderSeenAt, "the follower has had a leader");
+  return { world, application, overview, lastContactAt };
 }
 
-describe("an application that waits for a change", () => {
-  it("is told when time alone brings it: the holder's name goes after U, the hope for a quorum after D", async () => {
-    const { world, application, heardAt } = await abandoned();
-    const told = listen(world, application);
+describe("a change listener", () => {
+  it("is notified when the known holder becomes stale, and when the Raft leader times out", async () => {
+    const { world, application, lastContactAt } = await isolatedFollower();
+    const notifications = listen(world, application);
     await world.run(3 * D);
-    const nameless = told.find(({ answer }) => answer.name === null);
-    expect(nameless?.atMs).toBeLessThanOrEqual(heardAt + U + STEP_MS);
-    const hopeless = told.find(({ answer }) => answer.reason === "no-quorum");
-    expect(hopeless?.atMs).toBeLessThanOrEqual(heardAt + D + STEP_MS);
+    const holderUnknown = notifications.find(({ response }) => response.name === null);
+    expect(holderUnknown?.atMs).toBeLessThanOrEqual(lastContactAt + U + STEP_MS);
+    const noQuorum = notifications.find(({ response }) => response.reason === "no-quorum");
+    expect(noQuorum?.atMs).toBeLessThanOrEqual(lastContactAt + D + STEP_MS);
   });
 
-  it("is told by a standby that has come back and finds nobody", async () => {
+  it("is notified when a restarted learner finds no quorum", async () => {
     const world = await NodeWorld.formed(6);
     for (const ordinal of world.ordinals()) await world.kill(ordinal);
     await world.start(5);
     const startedAt = world.clock.nowMs;
     const application = new NodeApplication(world.node(5));
     expect(application.leader().reason).toBe("starting");
-    const told = listen(world, application);
+    const notifications = listen(world, application);
     await world.run(3 * D);
-    expect(told.map(({ answer }) => answer.reason)).toEqual(["no-quorum"]);
-    expect(told[0]?.atMs).toBeLessThanOrEqual(startedAt + D + STEP_MS);
+    expect(notifications.map(({ response }) => response.reason)).toEqual(["no-quorum"]);
+    expect(notifications[0]?.atMs).toBeLessThanOrEqual(startedAt + D + STEP_MS);
   });
 
-  it("is told that the lease is over by a holder whose disk hangs", async () => {
+  it("is notified that the lease has expired, even if the holder's disk hangs", async () => {
     const world = await worldOf(3);
     const holder = world.leader();
     const application = new NodeApplication(world.node(holder));
     expect(application.leader().isLeader).toBe(true);
-    const told = listen(world, application);
+    const notifications = listen(world, application);
     const { storage } = world.node(holder).options;
     let hungAt: number | null = null;
-    const goOn = Promise.withResolvers<void>();
-    onTestFinished(() => goOn.resolve());
+    const resume = Promise.withResolvers<void>();
+    onTestFinished(() => resume.resolve());
     vi.spyOn(storage, "append").mockImplementation(() => {
       hungAt ??= world.clock.nowMs;
-      return goOn.promise;
+      return resume.promise;
     });
-    // A pod that joins makes the leader write.
+    // A joining pod makes the leader write a configuration.
     await world.add(3);
     await world.until("a write hangs", () => hungAt !== null);
-    await world.until("the application is told", () => told.some(({ answer }) => !answer.isLeader));
-    expect(told[0]?.atMs).toBeLessThanOrEqual((hungAt ?? 0) + U + STEP_MS);
+    await world.until("the listener is notified", () => notifications.some(({ response }) => !response.isLeader));
+    expect(notifications[0]?.atMs).toBeLessThanOrEqual((hungAt ?? 0) + U + STEP_MS);
   });
 
-  it("is told although a poll or a scrape saw it first, and with the index that the poll had", async () => {
-    const { world, application, overview } = await abandoned();
-    const told = listen(world, application);
+  it("is notified even if a poll or scrape observed the change first, with the same index", async () => {
+    const { world, application, overview } = await isolatedFollower();
+    const notifications = listen(world, application);
     const polled = new Set([application.leader().index]);
     for (let elapsedMs = 0; elapsedMs < 3 * D; elapsedMs += STEP_MS) {
       await world.run(STEP_MS);
@@ -99,68 +99,70 @@ describe("an application that waits for a change", () => {
       polled.add(application.leader().index);
     }
     expect(polled.size).toBeGreaterThan(2);
-    expect(told.map(({ answer }) => answer.index)).toEqual([...polled].slice(1));
+    expect(notifications.map(({ response }) => response.index)).toEqual([...polled].slice(1));
   });
 
-  it("is told even if the poll came in the very instant of the change, before any timer", async () => {
-    const { world, application, heardAt } = await abandoned();
-    const told = listen(world, application);
-    const [alone = 0] = world.ordinals();
-    await world.run(heardAt + U - STEP_MS - world.clock.nowMs);
-    expect(told).toEqual([]);
-    // Its timers wait, as on a busy machine.
-    world.pause(alone);
+  it("is notified even if a poll observed the change before any timer fired", async () => {
+    const { world, application, lastContactAt } = await isolatedFollower();
+    const notifications = listen(world, application);
+    const [follower = 0] = world.ordinals();
+    await world.run(lastContactAt + U - STEP_MS - world.clock.nowMs);
+    expect(notifications).toEqual([]);
+    // Delay the node's timers, as on a busy machine.
+    world.pause(follower);
     await world.run(STEP_MS);
     expect(application.leader().name).toBeNull();
-    expect(told).toEqual([]);
-    world.resume(alone);
+    expect(notifications).toEqual([]);
+    world.resume(follower);
     await world.run(STEP_MS);
-    expect(told.map(({ answer }) => answer.name)).toEqual([null]);
+    expect(notifications.map(({ response }) => response.name)).toEqual([null]);
   });
 
-  it("is told together with everyone else who waits, and no more after it has left", async () => {
-    const { world, application } = await abandoned();
+  it("is notified like all other listeners, until it unsubscribes", async () => {
+    const { world, application } = await isolatedFollower();
     const [first, second] = [listen(world, application), listen(world, application)];
-    let afterwards = 0;
-    application.onChange(() => (afterwards += 1))();
+    let callsAfterUnsubscribe = 0;
+    application.onChange(() => (callsAfterUnsubscribe += 1))();
     await world.run(3 * D);
     expect(first.length).toBeGreaterThan(1);
     expect(second).toEqual(first);
-    expect(afterwards).toBe(0);
+    expect(callsAfterUnsubscribe).toBe(0);
   });
 
-  it("is told when a pod is back with its state", async () => {
+  it("is notified when a restarted pod has restored its state", async () => {
     const world = await NodeWorld.formed(3);
     const follower = world.follower();
     await world.kill(follower);
     world.cutOff(follower);
-    const told: string[] = [];
+    const notifications: string[] = [];
     await world.start(follower, (node) => {
       const application = new NodeApplication(node);
       expect(application.leader().term).toBe(0);
-      application.onChange(() => told.push(String(application.leader().term)));
+      application.onChange(() => notifications.push(String(application.leader().term)));
     });
     await world.run(STEP_MS);
-    expect(told[0]).toBe(String(world.core(follower)?.lockView(world.clock.now()).term));
+    expect(notifications[0]).toBe(String(world.core(follower)?.lockView(world.clock.now()).term));
   });
 
-  it("is told when a pod without a group hears of one", async () => {
+  it("is notified when a pod joins a group", async () => {
     const world = await worldOf(2);
     world.cut(2, 0);
     world.cut(2, 1);
-    let told: readonly Told[] = [];
+    let notifications: readonly Notification[] = [];
     await world.add(2, {}, (node) => {
       const application = new NodeApplication(node);
       expect(application.leader().reason).toBe("starting");
-      told = listen(world, application);
+      notifications = listen(world, application);
     });
     world.heal();
-    await world.until("it is told", () => told.some(({ answer }) => answer.reason === "follower"));
+    await world.until("the listener is notified", () =>
+      notifications.some(({ response }) => response.reason === "follower"),
+    );
   });
 });
 
-describe("the trouble of a group", () => {
-  it("is what goes wrong beside the lock when all else is well", async () => {
+describe("the trouble field of /cluster", () => {
+  it("reports an external problem if the group itself is healthy", async () => {
     const world = await worldOf(3);
     const trouble = "Service app-leader may not name the holder";
     const node = world.node(world.follower());
@@ -170,8 +172,8 @@ describe("the trouble of a group", () => {
   });
 });
 
-describe("what people are told of a group in which no application wants the lock", () => {
-  it("is the same in each pod", async () => {
+describe("the diagnosis of a group in which all pods are ineligible", () => {
+  it("is the same on every pod", async () => {
     const world = await worldOf(3);
     const overviews = world.ordinals().map((ordinal) => {
       const application = new NodeApplication(world.node(ordinal));
@@ -184,7 +186,7 @@ describe("what people are told of a group in which no application wants the lock
       expect(cluster).toMatchObject({ holder: null, leader: expect.any(String) as string });
       expect(cluster.members.map(({ eligible }) => eligible)).toEqual([false, false, false]);
       const [trouble] = diagnose(cluster);
-      expect(trouble?.text).toBe("nobody holds the lock: no application wants it (app-0, app-1, app-2)");
+      expect(trouble?.text).toBe("no pod holds the lock: all pods are ineligible (app-0, app-1, app-2)");
     }
   });
 });

@@ -1,4 +1,4 @@
-/** Whole nodes: words that come late, or from somebody who counts no more. */
+/** Peer messages that arrive late, or that come from another group or a removed member. */
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../src/base/types.ts";
@@ -6,108 +6,108 @@ import type { PeerMessage, TransportHandlers } from "../../src/ports/transport.t
 import type { Message } from "../../src/raft/message.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
-/** Far ahead of everybody. */
+/** Far higher than the term of any node. */
 const TERM = term(50);
-const ELSEWHERE = "e".repeat(32);
+const OTHER_GROUP_ID = "e".repeat(32);
 
-interface Scene {
+interface Fixture {
   readonly world: NodeWorld;
   readonly follower: number;
-  /** The follower hears this now, on a connection of that group. */
-  readonly hear: (from: Member, message: PeerMessage, groupId?: string | null) => void;
-  /** What it has said since its process began. */
-  readonly said: () => readonly PeerMessage[];
+  /** Delivers a message to the follower, as if on a connection of the given group. */
+  readonly deliver: (from: Member, message: PeerMessage, groupId?: string | null) => void;
+  /** The messages that the follower has sent since it last started. */
+  readonly sent: () => readonly PeerMessage[];
   readonly restart: () => Promise<void>;
 }
 
-async function listening(): Promise<Scene> {
+async function interceptFollower(): Promise<Fixture> {
   const world = await NodeWorld.formed(3);
   const follower = world.follower();
-  let heard: TransportHandlers["message"] | null = null;
-  let said: PeerMessage[] = [];
+  let onMessage: TransportHandlers["message"] | null = null;
+  let sent: PeerMessage[] = [];
   const restart = async (): Promise<void> => {
-    said = [];
+    sent = [];
     await world.kill(follower);
     await world.start(follower, ({ options: { transport } }) => {
       const { start, send } = { start: transport.start.bind(transport), send: transport.send.bind(transport) };
       vi.spyOn(transport, "start").mockImplementation((local, handlers) => {
-        heard = handlers.message;
+        onMessage = handlers.message;
         return start(local, handlers);
       });
       vi.spyOn(transport, "send").mockImplementation((to, message) => {
-        said.push(message);
+        sent.push(message);
         return send(to, message);
       });
     });
   };
   await restart();
-  const hear: Scene["hear"] = (from, message, groupId = world.node(follower).groupId) =>
-    present(heard, "it listens")(from, message, groupId, 0);
-  return { world, follower, hear, said: () => said, restart };
+  const deliver: Fixture["deliver"] = (from, message, groupId = world.node(follower).groupId) =>
+    present(onMessage, "the transport has started")(from, message, groupId, 0);
+  return { world, follower, deliver, sent: () => sent, restart };
 }
 
-const asksForVote = (): Message => ({ kind: "voteRequest", term: TERM, lastIndex: logIndex(10_000), lastTerm: TERM });
+const voteRequest = (): Message => ({ kind: "voteRequest", term: TERM, lastIndex: logIndex(10_000), lastTerm: TERM });
 
-describe("words", () => {
-  it("that this pod is out count for this incarnation in this group, and for no other", async () => {
-    const { world, follower, hear } = await listening();
+describe("a follower", () => {
+  it("accepts a removal notice only for its own incarnation and group", async () => {
+    const { world, follower, deliver } = await interceptFollower();
     const { id } = world.self(follower);
-    const groupId = present(world.node(follower).groupId, "it is a member");
+    const groupId = present(world.node(follower).groupId, "the pod is in a group");
     const leader = world.self(world.leader());
-    hear(leader, { kind: "removed", groupId: ELSEWHERE, member: id }, null);
-    hear(leader, { kind: "removed", groupId, member: memberId("f".repeat(32)) }, null);
+    deliver(leader, { kind: "removed", groupId: OTHER_GROUP_ID, member: id }, null);
+    deliver(leader, { kind: "removed", groupId, member: memberId("f".repeat(32)) }, null);
     await world.run(1_000);
     expect(world.self(follower).id).toBe(id);
-    hear(leader, { kind: "removed", groupId, member: id }, null);
-    await world.until("it starts again", () => world.self(follower).id !== id);
+    deliver(leader, { kind: "removed", groupId, member: id }, null);
+    await world.until("the pod has a new incarnation", () => world.self(follower).id !== id);
   });
 
-  it("that this pod is out make it forget its past life, also on its disk", async () => {
-    const { world, follower, hear, restart } = await listening();
+  it("also erases its old incarnation from disk after a removal notice", async () => {
+    const { world, follower, deliver, restart } = await interceptFollower();
     const { id } = world.self(follower);
-    const groupId = present(world.node(follower).groupId, "it is a member");
+    const groupId = present(world.node(follower).groupId, "the pod is in a group");
     world.cutOff(follower);
-    hear(world.self(world.leader()), { kind: "removed", groupId, member: id }, null);
-    await world.until("it starts again", () => world.self(follower).id !== id);
+    deliver(world.self(world.leader()), { kind: "removed", groupId, member: id }, null);
+    await world.until("the pod has a new incarnation", () => world.self(follower).id !== id);
     const again = world.self(follower).id;
     await restart();
     await world.run(100);
     expect([world.self(follower).id, world.node(follower).groupId]).toEqual([again, null]);
   });
 
-  it("of another group change nothing", async () => {
-    const { world, follower, hear } = await listening();
-    hear(world.self(world.leader()), asksForVote(), ELSEWHERE);
+  it("ignores a message from another group", async () => {
+    const { world, follower, deliver } = await interceptFollower();
+    deliver(world.self(world.leader()), voteRequest(), OTHER_GROUP_ID);
     await world.run(100);
     expect(world.core(follower)?.lockView(world.clock.now()).term).toBeLessThan(TERM);
   });
 
-  it("of a member that was removed change nothing", async () => {
-    const { world, follower, hear } = await listening();
+  it("ignores a message from a removed member", async () => {
+    const { world, follower, deliver } = await interceptFollower();
     const leaver = present(
       world.ordinals().find((at) => at !== follower && at !== world.leader()),
-      "somebody else",
+      "there is a third member",
     );
-    const gone = world.self(leaver);
+    const removed = world.self(leaver);
     await world.stop(leaver);
-    await world.until("it is out", () => world.core(follower)?.isRemoved(gone.id) === true);
-    hear(gone, asksForVote());
+    await world.until("the removal is committed", () => world.core(follower)?.isRemoved(removed.id) === true);
+    deliver(removed, voteRequest());
     await world.run(100);
     expect(world.core(follower)?.lockView(world.clock.now()).term).toBeLessThan(TERM);
   });
 
-  it("that ask for a second vote in a term do so in vain, also after a restart", async () => {
-    const { world, follower, hear, said, restart } = await listening();
+  it("refuses a second vote in the same term, even after a restart", async () => {
+    const { world, follower, deliver, sent, restart } = await interceptFollower();
     const [one, other] = [0, 1, 2].filter((at) => at !== follower).map((at) => world.self(at));
     const votes = (): readonly boolean[] =>
-      said().flatMap((message) => (message.kind === "voteReply" && message.term === TERM ? [message.granted] : []));
+      sent().flatMap((message) => (message.kind === "voteReply" && message.term === TERM ? [message.granted] : []));
     world.cutOff(follower);
-    hear(present(one, "the first"), asksForVote());
-    await world.until("it has voted", () => votes().length === 1);
+    deliver(present(one, "there is a first candidate"), voteRequest());
+    await world.until("the follower has voted", () => votes().length === 1);
     expect(votes()).toEqual([true]);
     await restart();
-    hear(present(other, "the second"), asksForVote());
-    await world.until("it has answered", () => votes().length === 1);
+    deliver(present(other, "there is a second candidate"), voteRequest());
+    await world.until("the follower has replied", () => votes().length === 1);
     expect(votes()).toEqual([false]);
   });
 });

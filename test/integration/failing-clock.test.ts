@@ -1,9 +1,9 @@
-/** A node whose clock is at fault says so, although it cannot read it any more. */
+/** A node must be able to report a clock failure without reading the clock. */
 import { expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
-it("a clock that went backwards is told as the reason of the end", async () => {
+it("reports a clock that went backwards as the fatal error", async () => {
   const world = await NodeWorld.formed(1);
   const node = world.node(0);
   const error = new TenureError("clock_backwards", "by 3 ms");

@@ -1,5 +1,5 @@
 /**
- * Whole nodes: the group lease while the API server is away or slow, the object is deleted, or a pod stops in between.
+ * The group lease when the API server is unavailable or slow, the Lease is deleted, or a pod stops during a request.
  */
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_TIMEOUT_MS } from "../../src/base/limits.ts";
@@ -17,8 +17,8 @@ function reachGroupLease(world: NodeWorld, journey: Journey): void {
   for (const ordinal of world.ordinals()) world.reachGroupLease(ordinal, journey);
 }
 
-describe("a release", () => {
-  it("that lands late finds nobody in the group: its last member took in no one, and passed on no right", async () => {
+describe("the release of a group", () => {
+  it("is safe if it takes effect late, because the last member admits no pod and shares no expiry", async () => {
     const world = await formed(1);
     world.reachGroupLease(0, { thereMs: 12_000, backMs: 0, patienceMs: 3_000 });
     void world.leave(0);
@@ -31,40 +31,43 @@ describe("a release", () => {
     expect(await world.mostHolders(5_000)).toBe(1);
   });
 
-  it.each([0, 200])("waits for deadlines of before a restart, %i ms after it", async (ageMs) => {
-    const world = await formed(1);
-    const killedAt = world.clock.nowMs;
-    const { remainingMs } = world.standing(0);
-    await world.kill(0);
-    await world.start(0);
-    await world.run(ageMs);
-    void world.leave(0);
-    await world.until("it is released", () => world.groupLease.object?.record?.isReleased === true);
-    expect(world.clock.nowMs - killedAt).toBeGreaterThanOrEqual(remainingMs);
-  });
+  it.each([0, 200])(
+    "waits for deadlines issued before a restart, when the pod stops %i ms after restarting",
+    async (ageMs) => {
+      const world = await formed(1);
+      const killedAt = world.clock.nowMs;
+      const { remainingMs } = world.standing(0);
+      await world.kill(0);
+      await world.start(0);
+      await world.run(ageMs);
+      void world.leave(0);
+      await world.until("the group is released", () => world.groupLease.object?.record?.isReleased === true);
+      expect(world.clock.nowMs - killedAt).toBeGreaterThanOrEqual(remainingMs);
+    },
+  );
 
-  it("follows a founding that was under way when the pod was told to stop", async () => {
+  it("follows a bootstrap that was in flight when the pod received SIGTERM", async () => {
     const world = new NodeWorld();
     await world.add(0);
     world.reachGroupLease(0, { thereMs: 50, backMs: 50, patienceMs: 3_000 });
-    await world.until("it is written", () => world.groupLease.object !== null);
+    await world.until("the Lease has been created", () => world.groupLease.object !== null);
     expect(world.node(0).groupId).toBeNull();
     await world.stop(0);
     expect(world.groupLease.object?.record?.isReleased).toBe(true);
   });
 });
 
-describe("the API server", () => {
-  it("is back after an outage longer than T: so is the lock", async () => {
+describe("a group with an unreliable API server", () => {
+  it("regains a holder after an outage that outlasts the group lease", async () => {
     const world = await formed(3);
     reachGroupLease(world, AWAY);
     await world.run(2 * T);
     expect(world.holders()).toEqual([]);
     reachGroupLease(world, PROMPT);
-    await world.until("somebody holds", () => world.holders().length === 1, 3_000);
+    await world.until("a pod holds the lock", () => world.holders().length === 1, 3_000);
   });
 
-  it("is away while all containers restart: nobody knows how long the group may go on", async () => {
+  it("has no holder if all sidecars restart during an outage, until the outage ends", async () => {
     const world = await formed(3);
     reachGroupLease(world, AWAY);
     for (const ordinal of world.ordinals()) {
@@ -74,25 +77,28 @@ describe("the API server", () => {
     await world.run(3_000);
     expect(world.holders()).toEqual([]);
     reachGroupLease(world, PROMPT);
-    await world.until("somebody holds", () => world.holders().length === 1, 3_000);
+    await world.until("a pod holds the lock", () => world.holders().length === 1, 3_000);
   });
 
   it.each([
     [20_000, 6_000, 2_100],
-    // The longest pause between two tries is shorter where T is.
+    // The maximum backoff is shorter with a shorter group lease.
     [4_000, 2_100, 1_130],
-  ])("needs to answer now and then only: T %i ms, away for %i, there for %i", async (durationMs, awayMs, thereMs) => {
-    const world = await formed(3, durationMs);
-    for (let round = 0; round < 10; round += 1) {
-      reachGroupLease(world, AWAY);
-      await world.run(awayMs);
-      reachGroupLease(world, PROMPT);
-      await world.run(thereMs);
-      expect(world.holders()).toHaveLength(1);
-    }
-  });
+  ])(
+    "keeps its holder with a lease of %i ms, outages of %i ms and %i ms between them",
+    async (durationMs, awayMs, thereMs) => {
+      const world = await formed(3, durationMs);
+      for (let round = 0; round < 10; round += 1) {
+        reachGroupLease(world, AWAY);
+        await world.run(awayMs);
+        reachGroupLease(world, PROMPT);
+        await world.run(thereMs);
+        expect(world.holders()).toHaveLength(1);
+      }
+    },
+  );
 
-  it.each([3_500, 12_000])("may take %i ms for each answer: a pod alone keeps the lock", async (ms) => {
+  it.each([3_500, 12_000])("keeps a single pod as the holder when each request takes %i ms", async (ms) => {
     const world = await formed(1);
     reachGroupLease(world, { thereMs: ms / 2, backMs: ms / 2, patienceMs: KUBERNETES_TIMEOUT_MS });
     for (let left = 3 * T; left > 0; left -= 500) {
@@ -101,19 +107,19 @@ describe("the API server", () => {
     }
   });
 
-  it("may be slow while a group heals", async () => {
+  it("recovers from quorum loss despite slow responses", async () => {
     const world = await formed(3, 10_000);
     reachGroupLease(world, { thereMs: 1_000, backMs: 1_000, patienceMs: 3_000 });
     for (const ordinal of world.ordinals().slice(1)) await world.kill(ordinal, "lost");
     await world.run(2_000);
     expect(world.holders()).toEqual([]);
-    await world.until("somebody holds", () => world.holders().length === 1, 25_000);
+    await world.until("a pod holds the lock", () => world.holders().length === 1, 25_000);
     reachGroupLease(world, PROMPT);
     await world.run(3_000);
   });
 });
 
-it("when it was deleted, pods that have seen it wait for its time; later tokens are higher", async () => {
+it("waits for the duration of a deleted Lease that it has seen, and then issues higher tokens", async () => {
   const world = new NodeWorld();
   const tokenBase = 10 ** 12;
   const before = {
@@ -129,30 +135,32 @@ it("when it was deleted, pods that have seen it wait for its time; later tokens 
   await world.run(1_000);
   world.groupLease.delete();
   expect(await world.mostHolders(9_000)).toBe(0);
-  await world.until("it holds", () => world.holders().length === 1, 3_000);
+  await world.until("the pod holds the lock", () => world.holders().length === 1, 3_000);
   expect(world.standing(0).token).toBeGreaterThan(tokenBase);
 });
 
-it("may name a group with lower tokens, after a deletion: the other one gives way once its end is over", async () => {
+it("ends an expired group when a group with lower tokens has recreated the deleted Lease", async () => {
   const world = new NodeWorld();
   const high = { groupId: "a".repeat(32), tokenBase: 10 ** 12, isReleased: true, durationMs: 5_000, leader: null };
   world.groupLease.put({ ...high, holder: null });
   for (const ordinal of [0, 1, 2]) await world.add(ordinal, { groupLeaseDurationMs: 5_000 });
-  await world.until("all are members", () => world.holders().length === 1 && world.members().length === 3);
+  await world.until("all pods are members", () => world.holders().length === 1 && world.members().length === 3);
   await world.run(5_000);
   reachGroupLease(world, AWAY);
   world.groupLease.delete();
   await world.run(8_000);
   world.directory.isEmpty = true;
   await world.add(3, { groupLeaseDurationMs: 5_000 });
-  await world.until("it founds", () => world.holders()[0] === 3);
+  await world.until("the new pod has bootstrapped a group", () => world.holders()[0] === 3);
   world.directory.isEmpty = false;
   reachGroupLease(world, PROMPT);
   const groupId = (): string | undefined => world.groupLease.object?.record?.groupId;
-  await world.until("one group", () => world.ordinals().every((ordinal) => world.node(ordinal).groupId === groupId()));
+  await world.until("all pods are in one group", () =>
+    world.ordinals().every((ordinal) => world.node(ordinal).groupId === groupId()),
+  );
 });
 
-it("leaves DNS alone while there is a leader", async () => {
+it("does not query DNS while there is a Raft leader", async () => {
   const world = await formed(3);
   await world.run(3_000);
   const before = world.directory.questions;
@@ -161,14 +169,14 @@ it("leaves DNS alone while there is a leader", async () => {
 });
 
 it.each([180_000, 300_000])(
-  "of %i ms is followed by one of 10 s: a pod that goes on alone keeps it",
+  "keeps the survivor as the holder when a group lease of %i ms is followed by one of 10 s",
   async (durationMs) => {
     const world = await formed(2, durationMs);
     await world.add(2, { groupLeaseDurationMs: 10_000 });
-    await world.until("all are members", () => world.members().length === 3);
+    await world.until("all pods are members", () => world.members().length === 3);
     await world.run(5_000);
     for (const old of [0, 1]) await world.kill(old, "lost");
-    await world.until("the last pod holds", () => world.holders()[0] === 2, durationMs + 10_000);
+    await world.until("the surviving pod holds the lock", () => world.holders()[0] === 2, durationMs + 10_000);
     for (let left = 30_000; left > 0; left -= 100) {
       await world.run(100);
       expect(world.holders()).toEqual([2]);

@@ -1,56 +1,61 @@
-/** Whole nodes: how a pod gets into a group. */
+/** How a pod joins a group. */
 import { describe, expect, it } from "vitest";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
 
-describe("a pod that asks to be taken in", () => {
-  it("listens first; two of them vote once both have caught up", async () => {
+describe("a joining pod", () => {
+  it("starts as a learner, and is promoted together with a second one once both have caught up", async () => {
     const world = await NodeWorld.formed(3);
     await world.add(3);
     await world.run(1_000);
     expect(world.roles()).toBe("app-0 app-1 app-2 + app-3");
     await world.add(4);
-    await world.until("both vote", () => world.roles() === "app-0 app-1 app-2 app-3 app-4");
+    await world.until("both new pods are voters", () => world.roles() === "app-0 app-1 app-2 app-3 app-4");
     expect(world.core(3)?.view(world.clock.now()).history).toEqual(
       world.core(world.leader())?.view(world.clock.now()).history,
     );
   });
 
-  it("comes with 26 others at once, and the holder keeps the lock", async () => {
+  it("does not disturb the holder when it joins together with 26 others", async () => {
     const world = await NodeWorld.formed(3);
     const before = world.events.length;
     for (let pod = 3; pod < 30; pod += 1) await world.add(pod);
-    await world.until("all are in", () => {
+    await world.until("all pods have joined", () => {
       const { voters, learners } = world.configuration();
       return voters.length === 5 && learners.length === 25;
     });
     await world.run(10_000);
-    const lost = world.events
+    const holderEvents = world.events
       .slice(before)
       .filter(({ event }) => ["lapsed", "released", "holding"].includes(event.kind));
-    expect(lost).toEqual([]);
+    expect(holderEvents).toEqual([]);
   });
 
-  it("stays a learner while there are five voters, and takes the place of one that leaves", async () => {
+  it("stays a learner while there are five voters, and replaces one that leaves", async () => {
     const world = await NodeWorld.formed(5);
     await world.add(5);
-    await world.until("it listens", () => world.roles() === "app-0 app-1 app-2 app-3 app-4 + app-5");
+    await world.until(
+      "the pod has joined as a learner",
+      () => world.roles() === "app-0 app-1 app-2 app-3 app-4 + app-5",
+    );
     await world.run(5_000);
     expect(world.roles()).toBe("app-0 app-1 app-2 app-3 app-4 + app-5");
     const leaver = world.follower();
     await world.stop(leaver);
-    await world.until("it votes", () => !world.roles().includes("+") && world.isMember(5));
+    await world.until("the pod is a voter", () => !world.roles().includes("+") && world.isMember(5));
     expect(world.roles()).not.toContain(nameOf(leaver));
   });
 
-  it("takes the place of its name's dead incarnation: added, caught up, the old one out, promoted", async () => {
+  it("is added, and then promoted once its dead incarnation has been removed", async () => {
     const world = await NodeWorld.formed(3);
-    const reborn = world.follower();
-    const old = world.self(reborn).id;
+    const replaced = world.follower();
+    const old = world.self(replaced).id;
     const before = world.events.length;
-    await world.kill(reborn, "lost");
-    await world.start(reborn);
-    await world.until("it votes", () => world.configuration().voters.some(({ id }) => id === world.self(reborn).id));
+    await world.kill(replaced, "lost");
+    await world.start(replaced);
+    await world.until("the pod is a voter", () =>
+      world.configuration().voters.some(({ id }) => id === world.self(replaced).id),
+    );
     const leader = nameOf(world.leader());
     const steps = world.events.slice(before).flatMap(({ name, event }) => {
       const isStep = name === leader && event.kind === "configurationChanged";
@@ -60,35 +65,40 @@ describe("a pod that asks to be taken in", () => {
     expect(world.core(world.leader())?.isRemoved(old)).toBe(true);
   });
 
-  it("is taken in however long the leader has led: a new member does not count as silent", async () => {
+  it("is not evicted as unresponsive by a long-standing leader", async () => {
     const world = await NodeWorld.formed(3);
     await world.run(MEMBER_EVICTION_TIMEOUT_MS + 1_000);
-    const reborn = world.follower();
-    await world.kill(reborn, "lost");
-    await world.start(reborn);
-    await world.until("it votes", () => world.isMember(reborn) && world.configuration().learners.length === 0);
-    const lives = world.events.filter(({ name, event }) => name === nameOf(reborn) && event.kind === "started");
-    expect(lives).toHaveLength(2);
+    const replaced = world.follower();
+    await world.kill(replaced, "lost");
+    await world.start(replaced);
+    await world.until(
+      "the pod is a voter",
+      () => world.isMember(replaced) && world.configuration().learners.length === 0,
+    );
+    const incarnations = world.events.filter(
+      ({ name, event }) => name === nameOf(replaced) && event.kind === "started",
+    );
+    expect(incarnations).toHaveLength(2);
   });
 
-  it("starts again as a new one when it was removed before it ever heard that it was in", async () => {
+  it("rejoins as a new incarnation if it was partitioned and removed right after its admission", async () => {
     const world = await NodeWorld.formed(5);
-    const answers = [0, 1, 2, 3, 4];
+    const voters = [0, 1, 2, 3, 4];
     await world.add(5);
-    await world.until("it was taken in", () => {
-      const isIn = world.isMember(5);
-      if (isIn) for (const from of answers) world.mute(from, 5);
-      return isIn;
+    await world.until("the pod has been admitted", () => {
+      const hasJoined = world.isMember(5);
+      if (hasJoined) for (const from of voters) world.mute(from, 5);
+      return hasJoined;
     });
     world.cutOff(5);
     const first = world.self(5).id;
     await world.until(
-      "it was forgotten",
+      "the pod has been evicted",
       () => world.configuration().learners.length === 0,
       3 * MEMBER_EVICTION_TIMEOUT_MS,
     );
     world.heal();
-    await world.until("it listens", () => world.isMember(5));
+    await world.until("the pod has joined as a learner", () => world.isMember(5));
     expect(world.self(5).id).not.toBe(first);
   });
 });

@@ -1,44 +1,47 @@
-/** Containers and nodes that come back with their disks: nobody waits for what a restart has forgotten. */
+/** Containers and machines that restart with their disks intact. State lost in the restart must not delay recovery. */
 import { expect, it } from "vitest";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 
-/** The leader's sidecar crashes, and its container is back before the others have elected. */
+/** Crashes the leader's sidecar and restarts it before the election. Returns the time until there is a holder. */
 async function crash(world: NodeWorld, backAfterMs: number): Promise<number> {
   const leader = world.leader();
   const fromMs = world.clock.nowMs;
   await world.kill(leader);
   await world.run(backAfterMs);
   await world.start(leader);
-  await world.until("a holder", () => world.holders().length === 1);
+  await world.until("a pod holds the lock", () => world.holders().length === 1);
   const tookMs = world.clock.nowMs - fromMs;
   await world.run(2 * D);
   return tookMs;
 }
 
-it.each([0.15, 0.35, 0.5, 0.75])("back after %d D: the next holder is there after D", async (part) => {
-  const world = await NodeWorld.formed(3);
-  await world.run(2 * D);
-  for (let crashes = 0; crashes < 12; crashes += 1) expect(await crash(world, part * D)).toBeLessThanOrEqual(D + 10);
-});
+it.each([0.15, 0.35, 0.5, 0.75])(
+  "fails over within one lease if the leader restarts after %d of a lease",
+  async (part) => {
+    const world = await NodeWorld.formed(3);
+    await world.run(2 * D);
+    for (let crashes = 0; crashes < 12; crashes += 1) expect(await crash(world, part * D)).toBeLessThanOrEqual(D + 10);
+  },
+);
 
 it.each([
   [1, 1],
   [2, 2],
   [2, 3],
   [3, 3],
-])("after a power cut at %i of %i nodes somebody holds soon after they are back", async (lost, size) => {
+])("has a holder soon after %i of %i machines return from a power failure", async (lost, size) => {
   const world = await NodeWorld.formed(size);
   await world.run(90_000);
   for (let at = 0; at < lost; at += 1) await world.kill(at, "kept");
   await world.run(60_000);
   for (let at = 0; at < lost; at += 1) await world.start(at);
   const backAt = world.clock.nowMs;
-  await world.until("a holder", () => world.holders().length > 0, 600_000);
+  await world.until("a pod holds the lock", () => world.holders().length > 0, 600_000);
   expect(world.clock.nowMs - backAt).toBeLessThan(15_000);
 });
 
-it("a pod that finds the disk of another one is nobody, also after its next restart", async () => {
+it("does not assume the membership on another pod's disk, even after a second restart", async () => {
   const world = await NodeWorld.formed(3);
   const ordinal = world.follower();
   world.cutOff(ordinal);

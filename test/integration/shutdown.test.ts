@@ -1,96 +1,102 @@
-/** Whole nodes: a node that gets SIGTERM stays until the others can go on without it. */
+/** Graceful shutdown: a node that receives SIGTERM keeps running until the others can continue without it. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 
-/** SIGTERM at all of them at once; each is gone with its disk as soon as it has left. Returns who is still there. */
+/**
+ * Sends SIGTERM to the pods simultaneously. Each exits and loses its disk as soon as it has left. Returns a live set of
+ * the pods that are still running.
+ */
 function terminate(world: NodeWorld, ordinals: readonly number[]): ReadonlySet<number> {
-  const there = new Set(ordinals);
+  const running = new Set(ordinals);
   for (const ordinal of ordinals) {
     void world.leave(ordinal).then(() => {
-      there.delete(ordinal);
+      running.delete(ordinal);
       return world.kill(ordinal, "lost");
     });
   }
-  return there;
+  return running;
 }
 
 describe("the last voter", () => {
-  it("stays until a newcomer that only listens yet has taken over", async () => {
+  it("keeps running until a learner has taken over", async () => {
     const world = await NodeWorld.formed(1);
     await world.add(1);
-    await world.until("it listens", () => world.configuration().learners.length === 1);
-    const there = terminate(world, [0]);
-    await world.until("the newcomer holds", () => world.holders()[0] === 1, D);
-    await world.until("the other one is gone", () => there.size === 0, 5 * D);
+    await world.until("the pod has joined as a learner", () => world.configuration().learners.length === 1);
+    const running = terminate(world, [0]);
+    await world.until("the new pod holds the lock", () => world.holders()[0] === 1, D);
+    await world.until("the old pod has exited", () => running.size === 0, 5 * D);
     expect(world.roles()).toBe("app-1");
   });
 
-  it("goes where nobody else is left to go on", async () => {
+  it("exits after a timeout if the other member is dead", async () => {
     const world = await NodeWorld.formed(2);
     await world.kill(world.follower());
-    const there = terminate(world, world.ordinals());
-    await world.until("it is gone", () => there.size === 0, 11_000 + D);
+    const running = terminate(world, world.ordinals());
+    await world.until("the pod has exited", () => running.size === 0, 11_000 + D);
   });
 });
 
 describe("the last member", () => {
-  it("leaves an empty disk: a node that starts on it does not belong to the released group", async () => {
+  it("wipes its disk, so that a restart does not rejoin the released group", async () => {
     const world = await NodeWorld.formed(1);
     await world.stop(0);
     await world.start(0);
-    await world.until("it holds", () => world.holders().length === 1);
+    await world.until("the pod holds the lock", () => world.holders().length === 1);
     expect(world.events.filter(({ event }) => event.kind === "rejoined")).toEqual([]);
   });
 
-  it("releases the group only after the last deadline of its application, however the lock was lost", async () => {
+  it("releases the group only after the last issued deadline, even if it has already lost the lock", async () => {
     const world = await NodeWorld.formed(1);
     const { remainingMs } = new NodeApplication(world.node(0)).leader();
     expect(remainingMs).toBeGreaterThan(D / 2);
     world.node(0).replica?.offer({ kind: "resign", to: null, stopped: false });
-    const there = terminate(world, [0]);
+    const running = terminate(world, [0]);
     await world.run(remainingMs - 1);
-    expect(there.size).toBe(1);
-    await world.until("it is gone", () => there.size === 0, D);
+    expect(running.size).toBe(1);
+    await world.until("the pod has exited", () => running.size === 0, D);
   });
 });
 
-describe("a set whose pods all get SIGTERM at once", () => {
-  it.each([0, 1, 2, 3, 4])("but one: app-%i goes on, whichever led", async (stays) => {
-    for (const leader of [0, 1, 2, 3, 4]) {
-      const world = await NodeWorld.formed(5);
-      await world.until("all vote", () => world.configuration().voters.length === 5);
-      if (world.leader() !== leader) await world.moveTo(leader);
-      await world.run(D);
-      expect(new NodeApplication(world.node(leader)).leader().isLeader).toBe(true);
-      const there = terminate(
-        world,
-        world.ordinals().filter((ordinal) => ordinal !== stays),
-      );
-      await world.until("it holds", () => world.holders()[0] === stays, 5 * D);
-      await world.until("the others are gone", () => there.size === 0, 5 * D);
-      expect(world.roles()).toBe(`app-${stays}`);
-    }
-  });
+describe("simultaneous SIGTERM", () => {
+  it.each([0, 1, 2, 3, 4])(
+    "to all pods except app-%i leaves that pod as the holder, whichever pod was the leader",
+    async (survivor) => {
+      for (const leader of [0, 1, 2, 3, 4]) {
+        const world = await NodeWorld.formed(5);
+        await world.until("all pods are voters", () => world.configuration().voters.length === 5);
+        if (world.leader() !== leader) await world.moveTo(leader);
+        await world.run(D);
+        expect(new NodeApplication(world.node(leader)).leader().isLeader).toBe(true);
+        const running = terminate(
+          world,
+          world.ordinals().filter((ordinal) => ordinal !== survivor),
+        );
+        await world.until("the pod holds the lock", () => world.holders()[0] === survivor, 5 * D);
+        await world.until("the other pods have exited", () => running.size === 0, 5 * D);
+        expect(world.roles()).toBe(`app-${survivor}`);
+      }
+    },
+  );
 
-  it("but one that the application took out: it leads, and holds once it may", async () => {
+  it("to all pods except an ineligible one lets that pod hold the lock once it is eligible", async () => {
     const world = await NodeWorld.formed(3);
-    const stays = world.follower();
-    void new NodeApplication(world.node(stays)).setEligible(false);
+    const survivor = world.follower();
+    void new NodeApplication(world.node(survivor)).setEligible(false);
     await world.run(D);
-    const there = terminate(
+    const running = terminate(
       world,
-      world.ordinals().filter((ordinal) => ordinal !== stays),
+      world.ordinals().filter((ordinal) => ordinal !== survivor),
     );
-    await world.until("the others are gone", () => there.size === 0, 5 * D);
-    void new NodeApplication(world.node(stays)).setEligible(true);
-    await world.until("it holds", () => world.holders()[0] === stays, 5 * D);
+    await world.until("the other pods have exited", () => running.size === 0, 5 * D);
+    void new NodeApplication(world.node(survivor)).setEligible(true);
+    await world.until("the pod holds the lock", () => world.holders()[0] === survivor, 5 * D);
   });
 
-  it("is gone within a lease where nobody acts", async () => {
+  it("to all pods completes within 1.5 leases if no application is active", async () => {
     const world = await NodeWorld.formed(5);
-    const there = terminate(world, world.ordinals());
-    await world.until("all are gone", () => there.size === 0, 1.5 * D);
+    const running = terminate(world, world.ordinals());
+    await world.until("all pods have exited", () => running.size === 0, 1.5 * D);
   });
 });

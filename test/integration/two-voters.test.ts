@@ -1,10 +1,12 @@
-/** Two voters do without each other, by the group's object (docs/internals/group-lease.md#two-voters). */
+/**
+ * Either of two voters can continue alone, with the Lease as the tiebreaker (docs/internals/group-lease.md#two-voters).
+ */
 import { describe, expect, it, vi } from "vitest";
 import { AWAY, PROMPT } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 
-/** Both vote, and the object lets either go on. */
+/** Whether there are exactly two voters and the Lease allows either to continue alone. */
 function isPair(world: NodeWorld): boolean {
   const { voters, learners } = world.configuration();
   const pair = world.groupLease.object?.record?.pair;
@@ -14,13 +16,13 @@ function isPair(world: NodeWorld): boolean {
 
 async function paired(): Promise<{ world: NodeWorld; holder: number; other: number }> {
   const world = await NodeWorld.formed(2);
-  await world.until("two voters, and both are named", () => isPair(world), 20_000);
+  await world.until("the Lease records both voters", () => isPair(world), 20_000);
   const [holder = -1] = world.holders();
   return { world, holder, other: 1 - holder };
 }
 
-/** For so long nothing changes: this one holds, and no other. */
-async function holdsOn(world: NodeWorld, holder: number, durationMs: number): Promise<void> {
+/** Expects `holder` to be the only holder throughout the duration. */
+async function expectHolderFor(world: NodeWorld, holder: number, durationMs: number): Promise<void> {
   const untilMs = world.clock.nowMs + durationMs;
   while (world.clock.nowMs < untilMs) {
     await world.run(20);
@@ -28,39 +30,39 @@ async function holdsOn(world: NodeWorld, holder: number, durationMs: number): Pr
   }
 }
 
-async function msUntilHeld(world: NodeWorld, by: number, mostMs: number): Promise<number> {
+async function msUntilHeld(world: NodeWorld, by: number, timeoutMs: number): Promise<number> {
   const fromMs = world.clock.nowMs;
-  await world.until("the other one holds", () => world.holders().includes(by), mostMs);
+  await world.until("the other pod holds the lock", () => world.holders().includes(by), timeoutMs);
   return world.clock.nowMs - fromMs;
 }
 
-describe("of two voters", () => {
-  it("the holder is lost: the other one holds after one lease, and takes in the next", async () => {
+describe("two voters", () => {
+  it("fail over within one lease when the holder is lost, and admit its replacement", async () => {
     const { world, holder, other } = await paired();
     await world.kill(holder, "lost");
     expect(await msUntilHeld(world, other, 30_000)).toBeLessThanOrEqual(2_100);
     await world.start(holder);
-    await world.until("two voters again", () => isPair(world), 20_000);
+    await world.until("there are two voters again", () => isPair(world), 20_000);
     expect(world.holders()).toEqual([other]);
   });
 
-  it("the other one is lost: the holder holds on", async () => {
+  it("keep the holder when the other voter is lost", async () => {
     const { world, holder, other } = await paired();
     await world.kill(other, "lost");
-    await holdsOn(world, holder, 10_000);
+    await expectHolderFor(world, holder, 10_000);
     expect(world.configuration().voters).toHaveLength(1);
   });
 
-  it("the other one is lost, and the API server takes its time for a write: the holder holds on", async () => {
+  it("keep the holder when the other voter is lost and the API server is slow", async () => {
     const { world, holder, other } = await paired();
-    // So much that the write has to be sent before the third heartbeat without an answer.
-    const wayMs = (U - 3.2 * H) / 2;
-    world.reachGroupLease(holder, { thereMs: wayMs, backMs: wayMs, patienceMs: 10 * D });
+    // With this latency, the write succeeds in time only if it is sent before the third missed heartbeat.
+    const oneWayMs = (U - 3.2 * H) / 2;
+    world.reachGroupLease(holder, { thereMs: oneWayMs, backMs: oneWayMs, patienceMs: 10 * D });
     await world.kill(other, "lost");
-    await holdsOn(world, holder, 5 * D);
+    await expectHolderFor(world, holder, 5 * D);
   });
 
-  it("the founder has its promise on the disk before the new group", async () => {
+  it("persist the survivor's promise before the new group", async () => {
     const { world, holder, other } = await paired();
     const { storage } = world.node(other).options;
     const promises: number[] = [];
@@ -80,37 +82,37 @@ describe("of two voters", () => {
     expect(before).toBeGreaterThan(0);
   });
 
-  it("both are well, and the API server is away for a minute: the holder holds on", async () => {
+  it("keep the holder during an API server outage of one minute", async () => {
     const { world, holder, other } = await paired();
     await world.run(100_000);
     for (const pod of [holder, other]) world.reachGroupLease(pod, AWAY);
-    await holdsOn(world, holder, 60_000);
+    await expectHolderFor(world, holder, 60_000);
     for (const pod of [holder, other]) world.reachGroupLease(pod, PROMPT);
-    await holdsOn(world, holder, 10_000);
+    await expectHolderFor(world, holder, 10_000);
   });
 
-  it("both are lost: new ones hold within two minutes", async () => {
+  it("are replaced within two minutes when both are lost", async () => {
     const { world } = await paired();
     await world.run(70_000);
     for (const pod of [0, 1]) await world.kill(pod, "lost");
     for (const pod of [0, 1]) await world.start(pod);
     const fromMs = world.clock.nowMs;
-    await world.until("one of them holds", () => world.holders().length > 0, 200_000);
+    await world.until("a new pod holds the lock", () => world.holders().length > 0, 200_000);
     expect(world.clock.nowMs - fromMs).toBeLessThan(115_000);
   });
 
-  it("each is cut off from the other: the holder stays, and the object is written once", async () => {
+  it("keep the holder during a network partition, with at most two writes of the Lease", async () => {
     const { world, holder, other } = await paired();
     const version = Number(world.groupLease.object?.version);
     world.cut(holder, other);
-    await holdsOn(world, holder, 20_000);
+    await expectHolderFor(world, holder, 20_000);
     expect(Number(world.groupLease.object?.version)).toBeLessThanOrEqual(version + 2);
     world.heal();
-    await world.until("two voters again", () => isPair(world), 20_000);
+    await world.until("there are two voters again", () => isPair(world), 20_000);
     expect(world.holders()).toEqual([holder]);
   });
 
-  it("only the other one reaches the API server when they are cut off: it holds, and never both", async () => {
+  it("fail over without overlap if only the other voter reaches the API server during a partition", async () => {
     const { world, holder, other } = await paired();
     world.reachGroupLease(holder, AWAY);
     world.cut(holder, other);
@@ -118,14 +120,14 @@ describe("of two voters", () => {
       await world.run(5);
       expect(world.holders().length).toBeLessThan(2);
     }
-    await holdsOn(world, other, 5_000);
+    await expectHolderFor(world, other, 5_000);
     world.heal();
     world.reachGroupLease(holder, PROMPT);
-    await world.until("two voters again", () => isPair(world), 40_000);
+    await world.until("there are two voters again", () => isPair(world), 40_000);
     expect(world.holders()).toEqual([other]);
   });
 
-  it("the holder is lost while the API server is away: the other one holds soon after that is back", async () => {
+  it("fail over soon after an API server outage during which the holder was lost", async () => {
     const { world, holder, other } = await paired();
     world.reachGroupLease(other, AWAY);
     await world.kill(holder, "lost");
@@ -136,12 +138,12 @@ describe("of two voters", () => {
   });
 });
 
-it("three pods that have lost one are such a pair after a minute", async () => {
+it("turns three pods into two voters with a tiebreaker a minute after one is lost", async () => {
   const world = await NodeWorld.formed(3);
-  await world.until("three voters", () => world.configuration().voters.length === 3, 20_000);
+  await world.until("there are three voters", () => world.configuration().voters.length === 3, 20_000);
   const lost = world.follower();
   await world.kill(lost, "lost");
-  await world.until("two voters, and both are named", () => isPair(world), 75_000);
+  await world.until("the Lease records both voters", () => isPair(world), 75_000);
   const [holder = -1] = world.holders();
   const other = 3 - lost - holder;
   await world.kill(holder, "lost");
@@ -149,18 +151,18 @@ it("three pods that have lost one are such a pair after a minute", async () => {
 });
 
 it.each([0, 30_000, 58_000, 61_000, 65_000, 90_000])(
-  "three pods of which one was lost %i ms ago, and the API server is away for a minute: the holder holds on",
+  "keeps the holder during a one-minute API server outage that starts %i ms after one of three pods is lost",
   async (afterMs) => {
     const world = await NodeWorld.formed(3);
-    await world.until("three voters", () => world.configuration().voters.length === 3, 20_000);
+    await world.until("there are three voters", () => world.configuration().voters.length === 3, 20_000);
     const [holder = -1] = world.holders();
     const lost = world.follower();
     await world.kill(lost, "lost");
-    await holdsOn(world, holder, afterMs);
-    const left = [0, 1, 2].filter((pod) => pod !== lost);
-    for (const pod of left) world.reachGroupLease(pod, AWAY);
-    await holdsOn(world, holder, 60_000);
-    for (const pod of left) world.reachGroupLease(pod, PROMPT);
-    await holdsOn(world, holder, 10_000);
+    await expectHolderFor(world, holder, afterMs);
+    const survivors = [0, 1, 2].filter((pod) => pod !== lost);
+    for (const pod of survivors) world.reachGroupLease(pod, AWAY);
+    await expectHolderFor(world, holder, 60_000);
+    for (const pod of survivors) world.reachGroupLease(pod, PROMPT);
+    await expectHolderFor(world, holder, 10_000);
   },
 );

@@ -1,8 +1,11 @@
 /**
- * The group's lock on this node: who holds it, what the application is told of it, and to whom it goes.
+ * The default lock on this node: reports its status, issues deadlines, and handles resignation, transfer and
+ * eligibility.
  *
- * Once it is being given up, no answer says "leader" before a new tenure; see drain.ts. Of the processes that name
- * themselves, one has it (docs/guides/multi-process.md); after that one, another process of this pod may be next.
+ * Invariants:
+ * - Once a drain has started, no response reports leadership until a new tenure begins; see drain.ts.
+ * - Of the processes that send a client ID, only one owns a given token (docs/guides/multi-process.md). Another process
+ *   in the same pod may own the next token.
  */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
@@ -10,29 +13,28 @@ import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
+import type { PodState } from "../pod-state.ts";
+import { type Drain, type DrainCause, Drainer } from "./drain.ts";
 import {
   IssuedDeadline,
   type LeaderStatus,
   nextChangeAt,
-  notHolder,
-  notHolderOf,
-  recentUntil,
+  notHolderError,
+  wrongTokenError,
+  leaderTimeoutAt,
   type StatusContext,
   statusOf,
 } from "./status.ts";
-import type { Drain, DrainCause } from "./drain.ts";
-import { Drainer } from "./drain.ts";
-import type { PodState } from "../pod-state.ts";
 
 export interface DefaultLockOptions {
   readonly core: Core;
   readonly clock: Clock;
-  /** Resolves once the effects of this input have been carried out. */
+  /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
   readonly drainTimeoutMs: number;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
-  /** Something that answers depend on may have changed. */
+  /** Called when the lock status may have changed. */
   readonly changed: () => void;
 }
 
@@ -54,9 +56,9 @@ export class DefaultLock {
     this.#bootedAt = options.clock.monotonic();
     this.#drainer = new Drainer({
       ...options,
-      told: this.#issued,
+      issued: this.#issued,
       release: (drain, now) => this.#release(drain, now),
-      released: () => this.#mayHoldAgain(),
+      onReleased: () => this.#restoreEligibility(),
     });
   }
 
@@ -64,26 +66,26 @@ export class DefaultLock {
     return this.#drainer.drain !== null || this.#pod.stopping;
   }
 
-  /** To whom the lock that is given up should go; null: to anybody. */
+  /** The requested target of the current drain if it can still take over. Null leaves the choice to the core. */
   get successor(): string | null {
-    const to = this.#drainer.drain?.to ?? null;
+    const to = this.#drainer.drain?.target ?? null;
     return this.#core.transferTarget(to, this.#clock.now()) === null ? null : to;
   }
 
   status(now: Now): LeaderStatus {
-    return statusOf(this.#core.lockView(now), this.#circumstances, now);
+    return statusOf(this.#core.lockView(now), this.#statusContext, now);
   }
 
   /**
-   * The same for an application: the deadline that it is told counts until it has passed. The first process that asks
-   * by name gets the token, and the others are told no deadline.
+   * Returns the status for an application request and records its deadline, on which the application may rely until it
+   * passes. The first client with an ID to request the lock owns the token, and other clients are issued no deadline.
    */
   issueStatus(now: Now, client: string | null): LeaderStatus {
     this.releaseIfOwnerGone(now);
     return this.#issued.issue(this.status(now), client, now);
   }
 
-  /** After a connection has ended, or time has passed: a process that is gone has stopped. */
+  /** Releases the lock if the session of its owner has expired. Called after a disconnect and by the status timer. */
   releaseIfOwnerGone(now: Now): void {
     const { held } = this.#core.lockView(now);
     const token = this.#drainer.drain?.token ?? held?.tenure.token;
@@ -92,59 +94,68 @@ export class DefaultLock {
     else if (held !== null) void this.#startDrain("silence", 0, held.tenure.token, now);
   }
 
-  /** Whether every deadline that the application was told has passed. */
-  isIdle(now: Now): boolean {
+  /** Whether every deadline issued to the application has passed. */
+  haveDeadlinesPassed(now: Now): boolean {
     const { until } = this.#issued;
     return until === null || now.monotonicMs >= until;
   }
 
-  /** The next instant at which time alone changes the standing; null: none. */
+  /** The next time at which the status changes without an input, or null if there is none. */
   nextChangeAt(now: Now): MonotonicMs | null {
-    const aged = nextChangeAt(this.#core.lockView(now), this.#circumstances, now);
-    // A drain looks by itself.
-    const gone = this.#drainer.drain === null ? this.#issued.goneAt(this.#core.lockView(now).held?.tenure.token) : null;
-    return gone === null || (aged !== null && aged < gone) ? aged : gone;
+    const statusChangeAt = nextChangeAt(this.#core.lockView(now), this.#statusContext, now);
+    // During a drain, the drainer has its own timer for the owner's session.
+    const ownerGoneAt =
+      this.#drainer.drain === null ? this.#issued.ownerGoneAt(this.#core.lockView(now).held?.tenure.token) : null;
+    return ownerGoneAt === null || (statusChangeAt !== null && statusChangeAt < ownerGoneAt)
+      ? statusChangeAt
+      : ownerGoneAt;
   }
 
-  /** The voter that this pod would hand over to, if its application wants the lock, or a process that has a name. */
-  askingSuccessor(now: Now, by: "anybody" | "named"): string | null {
+  /**
+   * The name of the preferred handover target if its application is active, and otherwise null.
+   *
+   * @param demand With "identified", only a client that sends an ID counts as active.
+   */
+  activeSuccessor(now: Now, demand: "any" | "identified"): string | null {
     const best = this.#core.transferTarget(null, now);
     const peer = this.#core.view(now).peers.find(({ member }) => member.id === best?.id);
-    const asks = by === "named" ? peer?.named : peer?.asking;
-    return asks === true ? (best?.name ?? null) : null;
+    const isActive = demand === "identified" ? peer?.named : peer?.asking;
+    return isActive === true ? (best?.name ?? null) : null;
   }
 
-  /** No leader has spoken for as long as its lease lasts, or since this node's start. */
+  /**
+   * Whether a lease duration has passed since the last contact with a Raft leader, or else since this replica started.
+   */
   isLeaderless(now: Now): boolean {
     return this.leaderlessMs(now) >= 0;
   }
 
-  /** For how long that is so; below 0: a leader may be about to speak. */
+  /** How long ago the Raft leader timed out. Negative if it has not. */
   leaderlessMs(now: Now): number {
-    return now.monotonicMs - recentUntil(this.#core.lockView(now), this.#bootedAt);
+    return now.monotonicMs - leaderTimeoutAt(this.#core.lockView(now), this.#bootedAt);
   }
 
   /**
-   * The application says that it has stopped. Resolves once the lock is released; from the call on every answer is
-   * "no".
+   * The application confirms that it has stopped. Responses stop reporting leadership immediately, and the promise
+   * resolves once the lock is released.
    *
-   * @param token the one that it gives up; null: whichever is present
+   * @param token The token to give up, or null for the current one.
    */
   async resign(to: string | null, token: FencingToken | null): Promise<void> {
     const now = this.#clock.now();
-    const present = this.#mustHoldOrDrain(now);
-    if (token !== null && token !== present) throw notHolderOf(token);
+    const currentToken = this.#requireToken(now);
+    if (token !== null && token !== currentToken) throw wrongTokenError(token);
     if (to !== null) this.#requireTarget(to, now);
-    const drain = this.#drainer.drainOf("resign", present, 0, now);
-    // An order without a token is a person's, who wants the lock elsewhere.
-    if (token === null) drain.leavesPod = true;
+    const drain = this.#drainer.currentOrNew("resign", currentToken, 0, now);
+    // A request without a token comes from an operator, who wants the lock to move to another pod.
+    if (token === null) drain.mustLeavePod = true;
     drain.confirm(to);
     await this.#drainer.begin(drain);
   }
 
   /**
-   * A person or a rule moves the lock: drain, hand over, stay eligible. Resolves once released. During another drain it
-   * only says to whom.
+   * Drains and hands over, at the request of an operator or because the application is idle. The pod is eligible again
+   * afterwards. If a drain is already running, this only sets its target. Resolves once the lock is released.
    */
   async transfer(
     to: string | null,
@@ -152,36 +163,39 @@ export class DefaultLock {
     timeoutMs = this.#options.drainTimeoutMs,
   ): Promise<void> {
     const now = this.#clock.now();
-    const token = this.#mustHoldOrDrain(now);
+    const token = this.#requireToken(now);
     this.#requireTarget(to, now);
-    const drain = this.#drainer.drainOf(cause, token, timeoutMs, now);
+    const drain = this.#drainer.currentOrNew(cause, token, timeoutMs, now);
     drain.setTarget(to);
-    // Answers say "not the leader" before anybody hears of the change, because they may ask at once.
+    // Start the drain before the next input notifies listeners, because they may read the status immediately.
     const released = this.#drainer.begin(drain);
     void this.#options.perform({ kind: "setEligible", eligible: false });
     await released;
   }
 
-  /** The pod may hold locks from now on, or must not. A holder drains first; to be eligible again counts after that. */
-  async eligibilityChanged(): Promise<void> {
+  /**
+   * Applies the pod's eligibility. A holder that becomes ineligible drains, and regaining eligibility takes effect
+   * after that.
+   */
+  async onEligibilityChanged(): Promise<void> {
     if (!this.#pod.eligible) await this.#withdraw("ineligible", this.#options.drainTimeoutMs);
     else if (!this.draining) await this.#options.perform({ kind: "setEligible", eligible: true });
   }
 
-  /** The pod stops. Resolves once released, or at once where nothing is held. */
+  /** Drains for shutdown. Resolves once the drain is over, or immediately if the lock is not held. */
   async leave(drainTimeoutMs: number): Promise<void> {
     this.#drainer.drain?.shortenTimeout(this.#clock.now(), drainTimeoutMs);
     this.#drainer.wake();
     await this.#withdraw("signal", drainTimeoutMs);
-    await this.#drainer.over();
+    await this.#drainer.finished();
   }
 
-  /** Ends the wait of a drain: nobody carries its order out any more. */
+  /** Abandons a running drain, because the replica is stopping. */
   stop(): void {
     this.#drainer.stop();
   }
 
-  get #circumstances(): StatusContext {
+  get #statusContext(): StatusContext {
     return {
       draining: this.draining,
       eligible: this.#pod.eligible,
@@ -191,31 +205,31 @@ export class DefaultLock {
     };
   }
 
-  /** The token that is held or given up. */
-  #mustHoldOrDrain(now: Now): FencingToken {
+  /** Returns the token that is held or being drained. Throws `not_holder` if there is none. */
+  #requireToken(now: Now): FencingToken {
     const { drain } = this.#drainer;
     if (drain !== null) return drain.token;
     const { token, name } = this.status(now);
-    if (token === null) throw notHolder(name);
+    if (token === null) throw notHolderError(name);
     return token;
   }
 
-  /** @param to null: anybody */
+  /** Throws `unknown_target` unless the named pod, or any pod if `to` is null, can take over. */
   #requireTarget(to: string | null, now: Now): void {
     if (this.#core.transferTarget(to, now) !== null) return;
-    const missing = to === null ? "there is no voter" : `"${to}" is not a voter`;
-    throw new TenureError("unknown_target", `${missing} that is connected, eligible and not this pod`);
+    const problem = to === null ? "there is no other voter" : `"${to}" is not another voter`;
+    throw new TenureError("unknown_target", `${problem} that is connected and eligible`);
   }
 
-  /** Takes this node out of the running. */
+  /** Makes the core ineligible, and drains the lock if it is held. */
   async #withdraw(cause: DrainCause, timeoutMs: number): Promise<void> {
-    this.#giveUpIfHeld(cause, timeoutMs);
+    this.#drainIfHeld(cause, timeoutMs);
     await this.#options.perform({ kind: "setEligible", eligible: false });
-    // A claim that was being written may have won meanwhile.
-    if (!this.#pod.mayHold) this.#giveUpIfHeld(cause, timeoutMs);
+    // A claim that was being persisted may have acquired the lock in the meantime.
+    if (!this.#pod.mayHold) this.#drainIfHeld(cause, timeoutMs);
   }
 
-  #giveUpIfHeld(cause: DrainCause, timeoutMs: number): void {
+  #drainIfHeld(cause: DrainCause, timeoutMs: number): void {
     const now = this.#clock.now();
     const { held } = this.#core.lockView(now);
     if (held === null || this.#drainer.drain !== null) return;
@@ -223,26 +237,28 @@ export class DefaultLock {
   }
 
   #startDrain(cause: DrainCause, timeoutMs: number, token: FencingToken, now: Now): Promise<void> {
-    return this.#drainer.begin(this.#drainer.drainOf(cause, token, timeoutMs, now));
+    return this.#drainer.begin(this.#drainer.currentOrNew(cause, token, timeoutMs, now));
   }
 
-  /** Who was chosen as the drain began may be gone by now; anybody is better than an election. */
+  /** If the requested target is no longer available, hand over to any voter, which is faster than an election. */
   async #release(drain: Drain, now: Now): Promise<void> {
     const { perform } = this.#options;
-    const isAble = drain.to === null || this.#core.transferTarget(drain.to, now) !== null;
-    if (this.#isForAnotherProcess(drain, now)) await perform({ kind: "reclaim" });
-    else await perform({ kind: "resign", to: isAble ? drain.to : null, stopped: true });
+    const isTargetAvailable = drain.target === null || this.#core.transferTarget(drain.target, now) !== null;
+    if (this.#shouldStayInPod(drain, now)) await perform({ kind: "reclaim" });
+    else await perform({ kind: "resign", to: isTargetAvailable ? drain.target : null, stopped: true });
   }
 
-  #mayHoldAgain(): void {
+  #restoreEligibility(): void {
     if (this.#pod.mayHold) void this.#options.perform({ kind: "setEligible", eligible: true });
   }
 
-  /** The lock goes to a pod where a process asks. If there is none, another process of this pod may be next. */
-  #isForAnotherProcess({ cause, to, token, leavesPod }: Drain, now: Now): boolean {
-    if (this.#issued.owner?.token !== token || leavesPod || to !== null || !this.#pod.eligible) return false;
-    // Elsewhere, a health check may be all that asks without a name.
-    const by = this.#pod.activity.processes.hasActiveClient(now.monotonicMs) ? "named" : "anybody";
-    return (cause === "resign" || cause === "silence") && this.askingSuccessor(now, by) === null;
+  /**
+   * Whether to claim the lock again for another process in this pod. A pod with an active application takes precedence.
+   */
+  #shouldStayInPod({ cause, target, token, mustLeavePod }: Drain, now: Now): boolean {
+    if (this.#issued.owner?.token !== token || mustLeavePod || target !== null || !this.#pod.eligible) return false;
+    // Anonymous requests in another pod may be only a health check, so they do not outrank an active client here.
+    const demand = this.#pod.activity.processes.hasActiveClient(now.monotonicMs) ? "identified" : "any";
+    return (cause === "resign" || cause === "silence") && this.activeSuccessor(now, demand) === null;
   }
 }

@@ -1,11 +1,12 @@
 /**
- * How long a holder that gives up the lock waits for its application.
+ * Draining the default lock: the holder stops issuing deadlines and waits for its application before it releases the
+ * lock (L7). `Drain` holds the state of one drain, and `Drainer` runs it.
  *
- * It is over when the application has said that it stopped, or when the drain time is out *and* the last deadline that
- * the application was told has passed. SIGTERM, a closed connection or silence do not say that it stopped.
- *
- * How this pod gives up a lock: from the first moment no answer says "leader", and the lock is released once the
- * application has stopped; see drain.ts.
+ * Invariants:
+ * - From the start of a drain, no response reports leadership.
+ * - A drain that starts with an outstanding deadline ends when the application confirms that it has stopped. Failing
+ *   that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the owner's session has
+ *   expired. SIGTERM, a closed connection and inactivity are not confirmations.
  */
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -14,21 +15,100 @@ import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
 import type { IssuedDeadline } from "./status.ts";
 
+/**
+ * Why a drain started. The values appear in logs.
+ * - `signal`: the sidecar received SIGTERM.
+ * - `ineligible`: the pod was made ineligible.
+ * - `transfer`: an operator moves the lock. The pod stays eligible.
+ * - `resign`: the application releases the lock.
+ * - `silence`: the application is idle, or the session of the owner has expired. The pod stays eligible.
+ */
+export type DrainCause = "signal" | "ineligible" | "transfer" | "resign" | "silence";
+
+export class Drain {
+  readonly cause: DrainCause;
+  /** The token of the tenure that is ending. */
+  readonly token: FencingToken;
+  /** How long the application is given to stop. */
+  readonly timeoutMs: number;
+  readonly #issuedDeadline: MonotonicMs | null;
+  /** Prevents another process in this pod from acquiring the lock next. */
+  mustLeavePod = false;
+  #timeoutAt: number;
+  #confirmed = false;
+  #target: string | null = null;
+
+  /**
+   * @param issuedDeadline The last deadline issued to the application. If there is none or it has passed, the
+   *   application cannot be acting and the drain is complete immediately.
+   */
+  constructor(
+    cause: DrainCause,
+    token: FencingToken,
+    startedAt: Now,
+    timeoutMs: number,
+    issuedDeadline: MonotonicMs | null,
+  ) {
+    this.cause = cause;
+    this.token = token;
+    this.#issuedDeadline = issuedDeadline !== null && issuedDeadline > startedAt.monotonicMs ? issuedDeadline : null;
+    this.timeoutMs = timeoutMs;
+    this.#timeoutAt = startedAt.monotonicMs + timeoutMs;
+  }
+
+  /** Whether an issued deadline was still in the future when the drain started. */
+  get hadOutstandingDeadline(): boolean {
+    return this.#issuedDeadline !== null;
+  }
+
+  get confirmed(): boolean {
+    return this.#confirmed;
+  }
+
+  /** The most recently requested successor, or null for the best candidate. */
+  get target(): string | null {
+    return this.#target;
+  }
+
+  setTarget(target: string | null): void {
+    this.#target = target ?? this.#target;
+  }
+
+  confirm(target: string | null): void {
+    this.#confirmed = true;
+    this.setTarget(target);
+  }
+
+  /** Makes the timeout elapse no later than `timeoutMs` from now. */
+  shortenTimeout(now: Now, timeoutMs: number): void {
+    this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
+  }
+
+  isComplete(now: Now): boolean {
+    return this.#confirmed || this.remainingMs(now) === 0;
+  }
+
+  /** The time until the drain completes without a confirmation, or 0 once it has. */
+  remainingMs(now: Now): number {
+    if (this.#issuedDeadline === null) return 0;
+    return Math.max(0, this.#timeoutAt - now.monotonicMs, this.#issuedDeadline - now.monotonicMs);
+  }
+}
+
 export interface DrainerOptions {
   readonly clock: Clock;
   readonly pod: PodState;
-  readonly told: IssuedDeadline;
-  /** The application has stopped. Resolves once the lock is released. */
+  readonly issued: IssuedDeadline;
+  /** Called once the application has stopped. Resolves when the lock has been released. */
   readonly release: (drain: Drain, now: Now) => Promise<void>;
-  /** From now on this pod may have the lock again. */
-  readonly released: () => void;
+  /** Called after the release, from which point this pod may acquire the lock again. */
+  readonly onReleased: () => void;
   readonly observe: (event: NodeEvent) => void;
   readonly changed: () => void;
 }
 
 export class Drainer {
   readonly #options: DrainerOptions;
-  /** Woken when the drain may be over. */
   readonly #sleeper: Sleeper;
   #drain: Drain | null = null;
   #drained: Promise<void> | null = null;
@@ -39,134 +119,64 @@ export class Drainer {
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  /** The one that has begun and is not over. */
+  /** The running drain, if any. */
   get drain(): Drain | null {
     return this.#drain;
   }
 
-  /** The drain that has begun, or else a new one. */
-  drainOf(cause: DrainCause, token: FencingToken, timeoutMs: number, now: Now): Drain {
-    return this.#drain ?? new Drain(cause, token, now, timeoutMs, this.#options.told.until);
+  /** Returns the running drain, or a new one that has yet to be passed to `begin`. */
+  currentOrNew(cause: DrainCause, token: FencingToken, timeoutMs: number, now: Now): Drain {
+    return this.#drain ?? new Drain(cause, token, now, timeoutMs, this.#options.issued.until);
   }
 
-  /** Begins this drain, or looks at it again. From here on no answer says "leader". Resolves once released. */
+  /** Starts the drain, or re-evaluates it if it is already running. Resolves once it has finished. */
   async begin(drain: Drain): Promise<void> {
     if (this.#drain === drain) {
       this.wake();
     } else {
       this.#drain = drain;
-      this.#drained = this.#finish(drain);
+      this.#drained = this.#run(drain);
       this.#options.changed();
     }
     await this.#drained;
   }
 
-  /** It may be over by now. */
+  /** Re-evaluates whether the running drain is complete. */
   wake(): void {
     this.#sleeper.wake();
   }
 
-  /** Resolves once the present drain is over, if there is one. */
-  async over(): Promise<void> {
+  /** Resolves once the running drain, if any, has finished. */
+  async finished(): Promise<void> {
     await this.#drained;
   }
 
-  /** Ends the wait of a drain: nobody carries its order out any more. */
+  /** Abandons the running drain without releasing the lock. */
   stop(): void {
     this.#stopped = true;
     this.wake();
   }
 
-  async #finish(drain: Drain): Promise<void> {
-    const { clock, pod, told, release, released, observe, changed } = this.#options;
+  async #run(drain: Drain): Promise<void> {
+    const { clock, pod, issued, release, onReleased, observe, changed } = this.#options;
     const { cause, timeoutMs, token } = drain;
     if (cause !== "resign") observe({ kind: "draining", cause, timeoutMs });
     let now = clock.now();
-    while (!this.#stopped && !drain.isComplete(now) && !told.isOwnerGone(token, now)) {
-      const goneMs = (told.goneAt(token) ?? Infinity) - now.monotonicMs;
-      await this.#sleeper.sleep(Math.min(drain.wakeMs(now), goneMs));
+    while (!this.#stopped && !drain.isComplete(now) && !issued.isOwnerGone(token, now)) {
+      const ownerGoneInMs = (issued.ownerGoneAt(token) ?? Infinity) - now.monotonicMs;
+      await this.#sleeper.sleep(Math.min(drain.remainingMs(now), ownerGoneInMs));
       now = clock.now();
     }
     if (this.#stopped) return;
-    if (cause !== "resign" && drain.isAwaited) observe({ kind: "drained", confirmed: drain.confirmed });
-    told.clear();
-    // A pod that stops hands over when there is somebody to take over: see shutdown.ts.
+    if (cause !== "resign" && drain.hadOutstandingDeadline) observe({ kind: "drained", confirmed: drain.confirmed });
+    issued.clear();
+    // During a shutdown, shutdown.ts hands over once a successor is available.
     if (pod.stopping) return;
     await release(drain, now);
     if (this.#stopped) return;
     this.#drain = null;
     this.#drained = null;
-    released();
+    onReleased();
     changed();
-  }
-}
-
-/**
- * `resign`: the application gives up by itself. `transfer`: a person moves the lock; `silence`: the application does
- * not ask, or the process that had the lock is gone; with either, this node stays eligible.
- */
-export type DrainCause = "signal" | "ineligible" | "transfer" | "resign" | "silence";
-
-export class Drain {
-  readonly cause: DrainCause;
-  /** The one that is given up. */
-  readonly token: FencingToken;
-  /** How long the application has for itself. */
-  readonly timeoutMs: number;
-  readonly #told: MonotonicMs | null;
-  /** No other process of this pod is to have the lock next. */
-  leavesPod = false;
-  #timeoutAt: number;
-  #confirmed = false;
-  #to: string | null = null;
-
-  /**
-   * @param told the latest deadline that the application was told; it is told none from here on. Null: none. Without
-   * one that is still ahead there is nobody to wait for.
-   */
-  constructor(cause: DrainCause, token: FencingToken, startedAt: Now, timeoutMs: number, told: MonotonicMs | null) {
-    this.cause = cause;
-    this.token = token;
-    this.#told = told !== null && told > startedAt.monotonicMs ? told : null;
-    this.timeoutMs = timeoutMs;
-    this.#timeoutAt = startedAt.monotonicMs + timeoutMs;
-  }
-
-  /** The application was told a deadline that was still ahead as this began. */
-  get isAwaited(): boolean {
-    return this.#told !== null;
-  }
-
-  get confirmed(): boolean {
-    return this.#confirmed;
-  }
-
-  /** Who is to take over; null: the best candidate. The last request counts. */
-  get to(): string | null {
-    return this.#to;
-  }
-
-  setTarget(to: string | null): void {
-    this.#to = to ?? this.#to;
-  }
-
-  confirm(to: string | null): void {
-    this.#confirmed = true;
-    this.setTarget(to);
-  }
-
-  /** The drain time ends after `timeoutMs`, if it would not end sooner. */
-  shortenTimeout(now: Now, timeoutMs: number): void {
-    this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
-  }
-
-  isComplete(now: Now): boolean {
-    return this.#confirmed || this.wakeMs(now) === 0;
-  }
-
-  /** How long until time alone could end the drain, in ms; 0 once it has. */
-  wakeMs(now: Now): number {
-    if (this.#told === null) return 0;
-    return Math.max(0, this.#timeoutAt - now.monotonicMs, this.#told - now.monotonicMs);
   }
 }

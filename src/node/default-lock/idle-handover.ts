@@ -1,5 +1,8 @@
 /**
- * A holder whose application does not ask makes room for a pod whose application does.
+ * Moves the default lock from a pod whose application is idle to one whose application is active.
+ *
+ * Each member reports the activity of its application to the Raft leader. The holder keeps the lock unless its
+ * successor is known to be active, so the lock does not circulate in a group where all applications are idle.
  */
 import { TenureError } from "../../base/errors.ts";
 import type { Now } from "../../base/types.ts";
@@ -17,18 +20,21 @@ export interface IdleHandoverOptions {
 
 export class IdleHandover {
   readonly #options: IdleHandoverOptions;
-  /** What the core knows of the application. */
-  #told = { asking: false, named: false };
-  #gaveWayAt = -Infinity;
+  /**
+   * The activity last reported to the core. `asking`: the application wants the lock. `named`: an active client has an
+   * ID.
+   */
+  #reported = { asking: false, named: false };
+  #lastAttemptAt = -Infinity;
 
   constructor(options: IdleHandoverOptions) {
     this.#options = options;
   }
 
   /**
-   * Peers learn whether the application of this pod asks. A holder whose application does not hands over to a voter
-   * whose application does; where that fails, it tries again after as long a silence. One that is asked without a name
-   * only, as by a health check, makes room for a process that has one.
+   * Reports changes in activity, and starts a handover if one is due. An idle holder yields to any active application.
+   * A holder that has seen only anonymous requests, which may be a health check, yields to a client with an ID. A
+   * failed handover is retried after a delay.
    */
   tick(now: Now): void {
     const { node, pod, lock, offer } = this.#options;
@@ -36,20 +42,21 @@ export class IdleHandover {
     const { monotonicMs } = now;
     const asking = activity.wants(monotonicMs);
     const named = activity.processes.hasActiveClient(monotonicMs);
-    if (asking !== this.#told.asking || named !== this.#told.named) {
-      if (offer({ kind: "setAsking", asking, named })) this.#told = { asking, named };
+    if (asking !== this.#reported.asking || named !== this.#reported.named) {
+      if (offer({ kind: "setAsking", asking, named })) this.#reported = { asking, named };
     }
-    const by = activity.isIdle(monotonicMs) ? "anybody" : activity.isUncertain(monotonicMs) ? "named" : null;
-    // Whether a process with a name asks is known at once, and whether one without does, only after a while.
-    const isKnownAtOnce = by === "named" || activity.processes.hasSeenClient;
-    const restMs = isKnownAtOnce ? node.timing.leaseDurationMs : node.applicationTimeoutMs;
-    if (by === null || monotonicMs - this.#gaveWayAt < restMs) return;
-    const successor = lock.draining || !lock.status(now).isLeader ? null : lock.askingSuccessor(now, by);
+    const demand = activity.isIdle(monotonicMs) ? "any" : activity.isUncertain(monotonicMs) ? "identified" : null;
+    // The activity of a client with an ID is known immediately, whereas anonymous activity takes a full timeout to
+    // judge.
+    const isKnownImmediately = demand === "identified" || activity.processes.hasSeenClient;
+    const retryDelayMs = isKnownImmediately ? node.timing.leaseDurationMs : node.applicationTimeoutMs;
+    if (demand === null || monotonicMs - this.#lastAttemptAt < retryDelayMs) return;
+    const successor = lock.draining || !lock.status(now).isLeader ? null : lock.activeSuccessor(now, demand);
     if (successor === null) return;
-    this.#gaveWayAt = monotonicMs;
-    // An application without a name may be at work, and gets the time to finish.
-    lock.transfer(successor, "silence", by === "named" ? undefined : 0).catch((error: unknown) => {
-      // The lease may run out between the look at it and the order.
+    this.#lastAttemptAt = monotonicMs;
+    // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
+    lock.transfer(successor, "silence", demand === "identified" ? undefined : 0).catch((error: unknown) => {
+      // The lease may expire between the status check and the transfer.
       if (!(error instanceof TenureError)) throw error;
     });
   }

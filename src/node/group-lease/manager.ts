@@ -1,8 +1,11 @@
 /**
- * Reads and writes the group lease, one request at a time, as policy.ts decides (docs/internals/group-lease.md#g1).
- * The time of a request is noted before it is sent.
+ * The control loop of the group lease. It reads and writes the Lease as policy.ts decides, using conditional writes and
+ * exponential backoff, and reports the outcomes to the node (docs/internals/group-lease.md).
  *
- * The wait for answers of the group lease's store, which a pod that has to end gives up: one may take long.
+ * Invariants:
+ * - The loop has at most one request in flight.
+ * - The clocks are read before a request is sent, so an expiry is never measured from a time after the write (G2).
+ * - A bootstrap write with an unknown result is repeated with the same record until the Lease changes.
  */
 import { present } from "../../base/assert.ts";
 import { type ErrorCode, TenureError } from "../../base/errors.ts";
@@ -16,321 +19,332 @@ import {
   durationToWrite,
   type GroupLeaseAction,
   type LocalState,
-  type OwnGroup,
+  type LocalGroup,
 } from "./policy.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
-export const GIVEN_UP = "no answer before the pod had to end";
-
-export class RequestCanceller {
-  readonly #clock: Clock;
-  #giveUp: (() => void) | null = null;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** One request at a time. Rejects with `group_lease_unavailable` when it is given up. */
-  track<T>(request: Promise<T>): Promise<T> {
-    const { promise, resolve, reject } = Promise.withResolvers<T>();
-    request.then(resolve, reject);
-    this.#giveUp = () => reject(new TenureError("group_lease_unavailable", GIVEN_UP));
-    return promise;
-  }
-
-  /** The request that is under way then is given up. */
-  async within(durationMs: number, work: Promise<void>): Promise<void> {
-    const cancel = this.#clock.wakeAt(monotonicMs(this.#clock.monotonic() + durationMs), () => this.cancel());
-    await work;
-    cancel();
-  }
-
-  cancel(): void {
-    this.#giveUp?.();
-  }
-}
-
-/** The first pause after a failed request, and the longest: a fiftieth of T would be too rare where T is long. */
-const TAKEOVER_MS = 10;
+/** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
+const WAKE_DELAY_MS = 10;
+/**
+ * The range of the backoff after a failed request. The cap is absolute, so a long group lease does not delay retries.
+ */
 const MIN_RETRY_MS = 200;
 const MAX_RETRY_MS = 2_000;
-/** Answers further apart than this, or than T / 5, say nothing of the time in between. */
+/**
+ * A gap between responses restarts the bootstrap wait if it exceeds both this and a fifth of the lease duration (G6).
+ */
 const MIN_GAP_MS = 1_000;
-/** A release that does not succeed is given up after this: the next pods then wait until the group lease has ended. */
-const RELEASE_MS = 10_000;
-/** How long a pod that is told to stop waits for the answer to a request that is under way. */
-const LAST_ANSWER_MS = 3_000;
+/** A release is abandoned after this long. The next group then waits for the group lease to expire. */
+const RELEASE_TIMEOUT_MS = 10_000;
+/** How long a stopping pod waits for the response to a request in flight. */
+const STOP_TIMEOUT_MS = 3_000;
+const CANCELLED_MESSAGE = "the request was cancelled because the sidecar is shutting down";
 
-/** What the requests have led to. */
-export type Outcome =
-  /** The object says that this pod has founded a group. */
+/** The results that the manager reports to the node. */
+export type GroupLeaseOutcome =
+  /** The Lease shows that this pod's bootstrap write succeeded. */
   | {
-      readonly kind: "founded";
+      readonly kind: "bootstrapped";
       readonly record: GroupRecord;
       readonly predecessor: GroupRecord | null;
       readonly validity: Validity | null;
     }
-  /** The group of this pod is over. */
-  | { readonly kind: "over"; readonly groupId: string }
-  /** Of two voters, the object names this leader alone, by a write of that leadership; null: that is about to end. */
-  | { readonly kind: "namedAlone"; readonly leadership: number | null }
-  /** Until when the group of that id may be relied on. */
-  | { readonly kind: "prolonged"; readonly groupId: string; readonly validity: Validity }
-  /** Once for each new reason. */
-  | { readonly kind: "troubled"; readonly code: ErrorCode; readonly message: string };
+  /** This pod's group has ended. */
+  | { readonly kind: "groupEnded"; readonly groupId: string }
+  /** A write has given the tiebreaker to this leadership. Null means that the next write gives it up (P3). */
+  | { readonly kind: "tiebreakerChanged"; readonly leadership: number | null }
+  /** The latest validity of the group that the Lease names. */
+  | { readonly kind: "extended"; readonly groupId: string; readonly validity: Validity }
+  /** A request failed. Consecutive failures with the same message are reported once. */
+  | { readonly kind: "requestFailed"; readonly code: ErrorCode; readonly message: string };
 
 export interface GroupLeaseManagerOptions {
   readonly store: GroupLeaseStore;
   readonly clock: Clock;
   readonly clockDrift: number;
-  /** From 0 up to, not including, 1: so that pods do not ask in step. */
+  /** Returns jitter in [0, 1), so that pods do not read in lockstep. */
   readonly random: () => number;
-  readonly situation: (now: Now) => LocalState;
-  /** What a new group of this pod begins with, after the newest one that it knows. */
-  readonly newGroup: (after: GroupRecord | null) => GroupRecord;
-  /** Resolves once the pod has acted on it. */
-  readonly onOutcome: (outcome: Outcome) => Promise<void> | void;
-  /** The program itself has failed. */
+  readonly localState: (now: Now) => LocalState;
+  /** Returns the initial record of a new group that follows the newest observed one. */
+  readonly newGroup: (predecessor: GroupRecord | null) => GroupRecord;
+  /** Resolves once the node has acted on the outcome. */
+  readonly onOutcome: (outcome: GroupLeaseOutcome) => Promise<void> | void;
+  /** Called on an unexpected error, which is fatal. */
   readonly fail: (error: unknown) => void;
 }
 
-/** A founding whose write was sent: until the object has changed, it may still happen. */
-interface Attempt {
+/** A bootstrap write that has been sent. It may still take effect for as long as the Lease has `expectedVersion`. */
+interface BootstrapAttempt {
   readonly record: GroupRecord;
   readonly predecessor: GroupRecord | null;
-  readonly over: string | null;
+  readonly expectedVersion: string | null;
 }
 
 export class GroupLeaseManager {
   readonly #options: GroupLeaseManagerOptions;
-  readonly #lease: GroupLeaseTracker;
-  readonly #patience: RequestCanceller;
+  readonly #tracker: GroupLeaseTracker;
+  readonly #canceller: RequestCanceller;
   readonly #sleeper: Sleeper;
   readonly #debouncer: Debouncer;
-  #attempt: Attempt | null = null;
-  /** The last failure of each kind, until a request of that kind succeeds. */
-  readonly #failures: { read: TenureError | null; write: TenureError | null } = { read: null, write: null };
-  #told: string | null = null;
-  /** Null: the object is as this pod last saw it, as far as it knows. */
+  #attempt: BootstrapAttempt | null = null;
+  /** The last error for each kind of request, cleared when a request of that kind succeeds. */
+  readonly #errors: { read: TenureError | null; write: TenureError | null } = { read: null, write: null };
+  #lastReportedError: string | null = null;
+  /** When to read again after a failure or a write conflict. Null if the last observation is believed to be current. */
   #retryAt: MonotonicMs | null = null;
   #retryMs = MIN_RETRY_MS;
-  /** Changes with each answer. */
+  /** Drawn again after each successful request. */
   #random: number;
   #isStopped = false;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: GroupLeaseManagerOptions) {
     this.#options = options;
-    this.#lease = new GroupLeaseTracker(options.clockDrift);
-    this.#patience = new RequestCanceller(options.clock);
+    this.#tracker = new GroupLeaseTracker(options.clockDrift);
+    this.#canceller = new RequestCanceller(options.clock);
     this.#sleeper = new Sleeper(options.clock);
-    this.#debouncer = new Debouncer(options.clock, TAKEOVER_MS, () => this.wake());
+    this.#debouncer = new Debouncer(options.clock, WAKE_DELAY_MS, () => this.wake());
     this.#random = options.random();
   }
 
   get observed(): ObservedLease | null {
-    return this.#lease.observed;
+    return this.#tracker.observed;
   }
 
-  /** Half of the wait for a new group is still to come. */
-  get isFresh(): boolean {
-    const { observed: sight } = this;
-    const waitMs = sight?.object?.record?.durationMs ?? 0;
-    return sight !== null && this.#options.clock.monotonic() - sight.since < waitMs / 2;
+  /** Whether more than half of the bootstrap wait remains. */
+  get isBootstrapFarOff(): boolean {
+    const { observed } = this;
+    const waitMs = observed?.object?.record?.durationMs ?? 0;
+    return observed !== null && this.#options.clock.monotonic() - observed.unchangedSince < waitMs / 2;
   }
 
-  /** Why the group lease cannot be read or written; null: it can. */
-  get trouble(): string | null {
-    return (this.#failures.read ?? this.#failures.write)?.message ?? null;
+  /** Why the Lease cannot be read or written, or null if it can. */
+  get lastError(): string | null {
+    return (this.#errors.read ?? this.#errors.write)?.message ?? null;
   }
 
-  /** What the Lease allows that group, as far as this pod has seen; null: nothing. */
+  /** The expiry and token ceiling that this pod has observed for the group, if any. */
   validityOf(groupId: string): Validity | null {
-    return this.#lease.validityOf(groupId);
+    return this.#tracker.validityOf(groupId);
   }
 
   start(): void {
     this.#running = this.#run().catch((error: unknown) => this.#options.fail(error));
   }
 
-  /** Something has changed that the next step may depend on. */
+  /** Re-evaluates the policy, because its input may have changed. */
   wake(): void {
     this.#sleeper.wake();
   }
 
-  /** Once a takeover that has just begun is over: somebody waits for that. */
+  /** Like `wake`, but delayed, so that a write does not slow down a takeover for which an application is waiting. */
   wakeDebounced(): void {
     this.#debouncer.trigger();
   }
 
-  /** The process is about to end. */
+  /** Stops immediately, and cancels the request in flight without reporting it as a failure. */
   async close(): Promise<void> {
-    this.#told = GIVEN_UP;
+    this.#lastReportedError = CANCELLED_MESSAGE;
     const stopped = this.stop();
-    this.#patience.cancel();
+    this.#canceller.cancel();
     await stopped;
   }
 
-  /** What is under way is to be known, within a while. */
+  /** Stops the loop, waiting a limited time for the result of the request in flight. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.wake();
-    await this.#patience.within(LAST_ANSWER_MS, this.#running);
+    await this.#canceller.withTimeout(STOP_TIMEOUT_MS, this.#running);
   }
 
   /**
-   * G7: nobody holds in this group any more, nor ever will. Repeats the write until the object has changed, for a
-   * while.
+   * Marks the group as released, so that the next one need not wait (G7). The caller guarantees that the group will
+   * never have a holder again. Retries until the Lease no longer names the group as active, or until the timeout.
    *
-   * @param longestLeaseMs see GroupRecord
+   * @param longestLeaseMs See `GroupRecord`.
    */
   async release(groupId: string, longestLeaseMs: number): Promise<void> {
     await this.stop();
-    await this.#patience.within(RELEASE_MS, this.#release(groupId, longestLeaseMs));
+    await this.#canceller.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, longestLeaseMs));
   }
 
   async #release(groupId: string, longestLeaseMs: number): Promise<void> {
-    const untilMs = this.#options.clock.monotonic() + RELEASE_MS;
-    // What this pod has seen may be older than its group.
-    let isSeenNow = false;
+    const untilMs = this.#options.clock.monotonic() + RELEASE_TIMEOUT_MS;
+    // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
+    let hasFreshRead = false;
     while (this.#options.clock.monotonic() < untilMs) {
       const record = this.observed?.object?.record ?? null;
-      const isToBeReleased = record?.groupId === groupId && !record.isReleased;
-      if (isToBeReleased)
-        await this.#write({ ...record, isReleased: true, longestLeaseMs, leader: null, holder: null });
-      else if (isSeenNow) return;
-      if (this.trouble !== null) await this.#sleeper.sleep(this.#retryMs);
+      const needsRelease = record?.groupId === groupId && !record.isReleased;
+      if (needsRelease) await this.#write({ ...record, isReleased: true, longestLeaseMs, leader: null, holder: null });
+      else if (hasFreshRead) return;
+      if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
       await this.#read();
-      isSeenNow = this.#failures.read === null;
+      hasFreshRead = this.#errors.read === null;
     }
   }
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
-      const { step, againAt } = this.#decide();
-      if (step.kind === "nothing") await this.#sleeper.sleep(Math.max(0, againAt - this.#options.clock.monotonic()));
-      else await this.#carryOut(step);
+      const { action, nextDecisionAt } = this.#decide();
+      if (action.kind === "wait")
+        await this.#sleeper.sleep(Math.max(0, nextDecisionAt - this.#options.clock.monotonic()));
+      else await this.#execute(action);
     }
   }
 
   #decide(): Decision {
-    const { clock, clockDrift, situation } = this.#options;
+    const { clock, clockDrift, localState } = this.#options;
     const now = clock.now();
-    const around = situation(now);
+    const state = localState(now);
     const groupId = this.observed?.object?.record?.groupId;
-    const shownEnd = groupId === undefined ? null : this.#lease.endOf(groupId);
-    const [sight, retryAt, random] = [this.observed, this.#retryAt, this.#random];
-    return decide({ ...around, own: this.#withEnd(around.own), sight, retryAt, random, shownEnd, clockDrift }, now);
+    const observedExpiry = groupId === undefined ? null : this.#tracker.expiryOf(groupId);
+    const [observed, retryAt, random] = [this.observed, this.#retryAt, this.#random];
+    return decide(
+      { ...state, group: this.#withLatestExpiry(state.group), observed, retryAt, random, observedExpiry, clockDrift },
+      now,
+    );
   }
 
-  async #carryOut(step: Exclude<GroupLeaseAction, { readonly kind: "nothing" }>): Promise<void> {
+  async #execute(action: Exclude<GroupLeaseAction, { readonly kind: "wait" }>): Promise<void> {
     const { onOutcome } = this.#options;
-    switch (step.kind) {
-      case "look":
+    switch (action.kind) {
+      case "read":
         return this.#read();
-      case "over":
-        return onOutcome(step);
+      case "groupEnded":
+        return onOutcome(action);
       case "renew":
-        if (!(await this.#write(step.record)) || step.alone === null) return;
-        return onOutcome({ kind: "namedAlone", leadership: step.alone });
-      case "giveBack":
-        return onOutcome({ kind: "namedAlone", leadership: null });
-      case "found":
-        this.#attempt ??= this.#newAttempt(step.after);
+        if (!(await this.#write(action.record)) || action.tiebreaker === null) return;
+        return onOutcome({ kind: "tiebreakerChanged", leadership: action.tiebreaker });
+      case "releaseTiebreaker":
+        return onOutcome({ kind: "tiebreakerChanged", leadership: null });
+      case "bootstrap":
+        this.#attempt ??= this.#newAttempt(action.predecessor);
         await this.#write(this.#attempt.record);
     }
   }
 
-  #newAttempt(predecessor: GroupRecord | null): Attempt {
+  #newAttempt(predecessor: GroupRecord | null): BootstrapAttempt {
     const { clock, newGroup } = this.#options;
-    const sight = present(this.observed, "a pod reads the Lease before it bootstraps a group");
+    const observed = present(this.observed, "a pod reads the Lease before it bootstraps a group");
     const record = newGroup(predecessor);
-    const durationMs = durationToWrite(sight, record.durationMs, clock.now());
-    return { record: { ...record, durationMs }, predecessor, over: sight.object?.version ?? null };
+    const durationMs = durationToWrite(observed, record.durationMs, clock.now());
+    return { record: { ...record, durationMs }, predecessor, expectedVersion: observed.object?.version ?? null };
   }
 
-  /** The core may not know yet what the object has shown: its disk may be slow. */
-  #withEnd(own: OwnGroup | null): OwnGroup | null {
-    const end = own === null ? null : this.#lease.endOf(own.groupId);
-    return own === null || end === null || (own.end !== null && own.end > end) ? own : { ...own, end };
+  /** Applies the tracker's expiry, which can be later than the core's while the core waits for a slow disk. */
+  #withLatestExpiry(group: LocalGroup | null): LocalGroup | null {
+    const expiresAt = group === null ? null : this.#tracker.expiryOf(group.groupId);
+    return group === null || expiresAt === null || (group.expiresAt !== null && group.expiresAt > expiresAt)
+      ? group
+      : { ...group, expiresAt };
   }
 
   async #read(): Promise<void> {
-    const { clock, situation, store } = this.#options;
-    const asked = clock.now();
+    const { clock, localState, store } = this.#options;
+    const sent = clock.now();
     try {
-      const object = await this.#patience.track(store.read());
+      const object = await this.#canceller.track(store.read());
       const now = clock.now();
-      const waitMs = object?.record?.durationMs ?? situation(now).durationMs;
-      this.#lease.onRead(object, asked, now, Math.max(waitMs / 5, MIN_GAP_MS));
-      this.#succeeded("read");
+      const waitMs = object?.record?.durationMs ?? localState(now).durationMs;
+      this.#tracker.onRead(object, sent, now, Math.max(waitMs / 5, MIN_GAP_MS));
+      this.#onSuccess("read");
       await this.#settleAttempt(object);
-      this.#tellEnd(object);
+      this.#reportValidity(object);
     } catch (error) {
-      this.#failed("read", error);
+      this.#onFailure("read", error);
     }
   }
 
-  /** False if it has failed, or may have. */
+  /** Returns false if the write failed or its result is unknown. */
   async #write(record: GroupRecord): Promise<boolean> {
     const { clock, store } = this.#options;
     const sent = clock.now();
     try {
-      const version = await this.#patience.track(store.write(record, this.observed?.object?.version ?? null));
+      const version = await this.#canceller.track(store.write(record, this.observed?.object?.version ?? null));
       if (version === null) {
-        // Somebody else was first.
+        // The write conflicted with another. Read the new version immediately.
         this.#retryAt = clock.monotonic();
         return false;
       }
       const now = clock.now();
-      this.#lease.onWrite(version, record, sent, now);
-      this.#succeeded("write");
+      this.#tracker.onWrite(version, record, sent, now);
+      this.#onSuccess("write");
       await this.#settleAttempt({ version, record });
-      this.#tellEnd({ version, record });
+      this.#reportValidity({ version, record });
       return true;
     } catch (error) {
-      this.#failed("write", error);
+      this.#onFailure("write", error);
       return false;
     }
   }
 
-  /** A conditional write can only happen while the object is as it was. */
+  /** Once the version has changed, a pending bootstrap write has either succeeded or can no longer succeed. */
   async #settleAttempt(object: GroupObject | null): Promise<void> {
     const attempt = this.#attempt;
-    if (attempt === null || (object?.version ?? null) === attempt.over) return;
+    if (attempt === null || (object?.version ?? null) === attempt.expectedVersion) return;
     this.#attempt = null;
     const { groupId } = attempt.record;
     if (object?.record?.groupId !== groupId) return;
-    const [record, validity] = [object.record, this.#lease.validityOf(groupId)];
-    await this.#options.onOutcome({ kind: "founded", record, predecessor: attempt.predecessor, validity });
+    const [record, validity] = [object.record, this.#tracker.validityOf(groupId)];
+    await this.#options.onOutcome({ kind: "bootstrapped", record, predecessor: attempt.predecessor, validity });
   }
 
-  #tellEnd(object: GroupObject | null): void {
+  #reportValidity(object: GroupObject | null): void {
     const groupId = object?.record?.groupId;
     if (groupId === undefined) return;
-    const validity = this.#lease.validityOf(groupId);
-    if (validity !== null) void this.#options.onOutcome({ kind: "prolonged", groupId, validity });
+    const validity = this.#tracker.validityOf(groupId);
+    if (validity !== null) void this.#options.onOutcome({ kind: "extended", groupId, validity });
   }
 
-  #succeeded(request: "read" | "write"): void {
+  #onSuccess(request: "read" | "write"): void {
     this.#retryAt = null;
     this.#random = this.#options.random();
-    this.#failures[request] = null;
-    if (this.trouble !== null) return;
+    this.#errors[request] = null;
+    if (this.lastError !== null) return;
     this.#retryMs = MIN_RETRY_MS;
-    this.#told = null;
+    this.#lastReportedError = null;
   }
 
-  #failed(request: "read" | "write", error: unknown): void {
-    // Anything else is a fault of this program.
+  #onFailure(request: "read" | "write", error: unknown): void {
+    // Any other error is a bug.
     if (!(error instanceof TenureError)) throw error;
-    this.#failures[request] = error;
+    this.#errors[request] = error;
     const { code, message } = error;
-    if (this.#told !== message) void this.#options.onOutcome({ kind: "troubled", code, message });
-    this.#told = message;
+    if (this.#lastReportedError !== message) void this.#options.onOutcome({ kind: "requestFailed", code, message });
+    this.#lastReportedError = message;
     this.#retryAt = monotonicMs(this.#options.clock.monotonic() + this.#retryMs);
-    // The lock may wait for the first request that succeeds after an outage.
-    const mostMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
-    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, mostMs);
+    // Keep the backoff short relative to the lease, because after an outage the lock may be waiting for the next
+    // success.
+    const capMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
+    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, capMs);
+  }
+}
+
+/** Lets a stopping pod abandon a slow request. The request itself continues and may still take effect. */
+class RequestCanceller {
+  readonly #clock: Clock;
+  #cancel: (() => void) | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Tracks one request at a time. The result rejects with `group_lease_unavailable` if the request is cancelled. */
+  track<T>(request: Promise<T>): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    request.then(resolve, reject);
+    this.#cancel = () => reject(new TenureError("group_lease_unavailable", CANCELLED_MESSAGE));
+    return promise;
+  }
+
+  /** Waits for `work`, and cancels the request that is in flight after `durationMs`. */
+  async withTimeout(durationMs: number, work: Promise<void>): Promise<void> {
+    const cancel = this.#clock.wakeAt(monotonicMs(this.#clock.monotonic() + durationMs), () => this.cancel());
+    await work;
+    cancel();
+  }
+
+  cancel(): void {
+    this.#cancel?.();
   }
 }

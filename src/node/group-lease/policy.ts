@@ -1,9 +1,14 @@
 /**
- * What a pod does about the group lease: look at it, renew it, found a group, or leave one that is over; and when it
- * looks again. A pure function of what is known, rule by rule (docs/internals/group-lease.md).
+ * The group-lease policy: a pure function that decides whether a pod reads the Lease, renews it, bootstraps a group or
+ * leaves a group that has ended, and when to decide again. manager.ts executes the decisions.
  *
- * Two voters do without each other by the group's object (docs/internals/group-lease.md#two-voters): what a leader
- * writes of them into it, and when one of them founds the next group at once.
+ * It implements the group-lease rules (G1 to G8) and the rules for two voters, for which the Lease is the tiebreaker
+ * (P1 to P6). Both are specified in docs/internals/group-lease.md.
+ *
+ * Invariants:
+ * - Only a Raft leader with a valid leader lease and its followers renew, so a group without a quorum expires.
+ * - No write shortens a bootstrap wait that is already running.
+ * - A leader stops relying on the tiebreaker before it sends a write that gives it up.
  */
 import { type HolderMs, type Member, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../lease/timing.ts";
@@ -13,254 +18,211 @@ import type { Core } from "../../raft/core.ts";
 import type { PairView } from "../../raft/two-voters.ts";
 import type { ObservedLease } from "./tracker.ts";
 
-/** This node as one of two voters. */
-export interface OwnPair extends PairView {
-  readonly self: string;
-  /** This leader is about to change the voters, or will be if the other one stays silent. */
-  readonly wantsToBeAlone: boolean;
-  /** From then on the other one counts as lost, if nothing is heard of it before; null: this leader has its promise. */
-  readonly lostAt: MonotonicMs | null;
-}
-
-export function ownPairOf(
-  core: Core,
-  self: Member,
-  wantsToBeAlone: boolean,
-  clockDrift: number,
-  now: Now,
-): OwnPair | null {
-  const { pair } = core;
-  if (pair === null) return null;
-  const { role, leaseRuns, leaderLeaseMs } = core.lockView(now);
-  const isServed = pair.heardAt === null || (role === "leader" && leaseRuns);
-  const lostAt = isServed ? null : monotonicMs(pair.heardAt + usableLeaseMs(leaderLeaseMs, clockDrift));
-  return { ...pair, self: self.id, wantsToBeAlone, lostAt };
-}
-
-/** What the object is to say of the voters. Only a leader changes it; an object of another group says nothing. */
-export function pairFor(own: OwnGroup, record: GroupRecord | null): Pair | null {
-  const before = record?.groupId === own.groupId ? (record.pair ?? null) : null;
-  const { pair, standing } = own;
-  if (standing !== "leads" || pair === null || !pair.isCommitted) return before;
-  if (pair.wantsToBeAlone) return { voters: pair.voters, only: pair.self };
-  return pair.isMutual ? { voters: pair.voters, only: null } : before;
-}
-
-/** A leader that has to be alone needs a success of its own, whatever the object says. */
-export function isPairDue(own: OwnGroup, record: GroupRecord): boolean {
-  const wanted = pairFor(own, record);
-  const { pair } = record;
-  if (wanted === null) return false;
-  const isShown = pair?.only === wanted.only && isSame(pair.voters, wanted.voters);
-  return !isShown || (isAlone(own, wanted) && own.pair?.isNamedAlone === false);
-}
-
-/** Whether nobody but this node may go on by it. */
-export function isAlone({ pair }: OwnGroup, named: Pair | null): boolean {
-  return pair !== null && named?.only === pair.self;
-}
-
-/** The other one is lost, and the object lets this one go on without it. */
-export function mayFailOver(own: OwnGroup | null, record: GroupRecord | null, now: Now): boolean {
-  const pair = own?.pair ?? null;
-  const named = record?.pair ?? null;
-  if (own === null || pair === null || named === null || record?.groupId !== own.groupId) return false;
-  if (!pair.isMutual || !isLost(pair, now) || !isSame(named.voters, pair.voters)) return false;
-  return named.only === null || (named.only === pair.self && pair.isCommitted);
-}
-
-export function isLost({ lostAt }: OwnPair, now: Now): boolean {
-  return lostAt !== null && now.monotonicMs >= lostAt;
-}
-
-function isSame(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
-}
-
 /** The group that this pod is a member of. */
-export interface OwnGroup {
+export interface LocalGroup {
   readonly groupId: string;
   readonly tokenBase: number;
   /** The token ceiling to write: a full headroom above the log, and never below one that this pod knows (G8). */
   readonly wantedTokenCeiling: number;
   /** The ceiling should be raised without waiting for the next regular renewal. */
   readonly isShortOfTokens: boolean;
-  /** `leads`: a majority has acknowledged it lately. `follows`: it hears a leader. `alone`: neither. */
-  readonly standing: "leads" | "follows" | "alone";
-  /** Until when the group may have a holder, as far as this pod can tell. */
-  readonly end: HolderMs | null;
-  /** `host:port` of the leader. */
+  /** `leader`: the Raft leader, with a valid leader lease. `follower`: in recent contact with a Raft leader. */
+  readonly role: "leader" | "follower" | "leaderless";
+  /** Until when this pod may rely on the group lease, or null if it has no expiry yet (G2). */
+  readonly expiresAt: HolderMs | null;
+  /** The `host:port` of the Raft leader. */
   readonly leader: string | null;
   readonly holder: GroupRecord["holder"];
-  /** Null unless this is one of two voters. */
-  readonly pair: OwnPair | null;
-  /** Nobody has held for longer than it takes to find the next holder. */
+  /** Null unless this node is one of exactly two voters. */
+  readonly pair: LocalPair | null;
+  /** The default lock has been without a holder for longer than a failover takes. */
   readonly isVacant: boolean;
 }
 
-/** What the node knows of itself. */
+/** The state of this node as one of two voters. */
+export interface LocalPair extends PairView {
+  readonly self: string;
+  /** This leader is about to change the voters, or will if the other voter stays unresponsive. */
+  readonly wantsTiebreaker: boolean;
+  /**
+   * When the other voter counts as lost unless a message from it arrives. Null while this leader holds its promise, and
+   * before the first contact.
+   */
+  readonly lostAt: MonotonicMs | null;
+}
+
+/** The part of the policy's input that the node supplies. */
 export interface LocalState {
-  readonly own: OwnGroup | null;
-  /** T as this pod would set it, in ms: whole seconds. */
+  readonly group: LocalGroup | null;
+  /** The duration that this pod wants to write into the Lease, a whole number of seconds. */
   readonly durationMs: number;
-  /** Everyone whom the service lists was asked, and nobody is a member of a group. */
-  readonly isNobodyElse: boolean;
-  /** A pod of another protocol may hold the lock, of a group that the object does not show. */
-  readonly othersMayHold: boolean;
-  /** It was told to stop. */
+  /** Every address that the Service lists was probed, and no pod is a member of a group. */
+  readonly foundNoGroup: boolean;
+  /** A pod with an incompatible peer protocol may hold the lock in a group that the Lease does not show. */
+  readonly incompatiblePeerMayHold: boolean;
+  /** The pod is shutting down. */
   readonly isLeaving: boolean;
-  /** It enters or leaves a group right now, or has failed. */
+  /** The pod is entering or leaving a group, or has failed. */
   readonly isBusy: boolean;
 }
 
 export interface PolicyInput extends LocalState {
-  /** Null: no answer yet. */
-  readonly sight: ObservedLease | null;
-  /** The last request has failed, or somebody else was first: to look again then. Null: the object is as seen. */
+  /** Null before the first response. */
+  readonly observed: ObservedLease | null;
+  /** When to read again after a failed request or a write conflict. Null if `observed` is believed to be current. */
   readonly retryAt: MonotonicMs | null;
-  /** From 0 up to, not including, 1: so that pods do not ask in step. */
+  /** Jitter in [0, 1), so that pods do not read in lockstep. */
   readonly random: number;
-  /** Until when the group that the object names may have a holder, as far as reads have shown; null: they have not. */
-  readonly shownEnd: HolderMs | null;
+  /** The expiry of the group that the Lease names, which may be another group. Null if it is unknown. */
+  readonly observedExpiry: HolderMs | null;
   readonly clockDrift: number;
 }
 
 export type GroupLeaseAction =
-  | { readonly kind: "nothing" }
-  | { readonly kind: "look" }
-  /** The group of this pod is over: forget it, and join as a new member. */
-  | { readonly kind: "over"; readonly groupId: string }
-  /** `alone`: the leadership that it names alone of two voters; null: none. */
-  | { readonly kind: "renew"; readonly record: GroupRecord; readonly alone: number | null }
-  /** This leader is named alone, and the next write ends that: from now on it leaves the two voters as they are. */
-  | { readonly kind: "giveBack" }
-  /** A group after this one; null: there was none. */
-  | { readonly kind: "found"; readonly after: GroupRecord | null };
+  | { readonly kind: "wait" }
+  | { readonly kind: "read" }
+  /** This pod's group has ended. The pod discards its state and joins as a new member. */
+  | { readonly kind: "groupEnded"; readonly groupId: string }
+  /** `tiebreaker` is the number of the leadership to which the write gives the tiebreaker, if it does. */
+  | { readonly kind: "renew"; readonly record: GroupRecord; readonly tiebreaker: number | null }
+  /** Stop relying on the tiebreaker, because the next write gives it up. */
+  | { readonly kind: "releaseTiebreaker" }
+  /** `predecessor` is the newest group observed, if any. */
+  | { readonly kind: "bootstrap"; readonly predecessor: GroupRecord | null };
 
 export interface Decision {
-  readonly step: GroupLeaseAction;
-  /** When to decide again, if nothing happens before. */
-  readonly againAt: MonotonicMs;
+  readonly action: GroupLeaseAction;
+  /** When to decide again unless an event occurs first. */
+  readonly nextDecisionAt: MonotonicMs;
 }
 
-/** A step by what the object shows. */
-type Seen = PolicyInput & { readonly sight: ObservedLease };
+/** The input once the Lease has been read. */
+type ObservedInput = PolicyInput & { readonly observed: ObservedLease };
 
-const NOTHING: GroupLeaseAction = { kind: "nothing" };
-const LOOK: GroupLeaseAction = { kind: "look" };
-const GIVE_BACK: GroupLeaseAction = { kind: "giveBack" };
-/** How often a pod looks that has no group, or hears no leader: a group may be released, or founded, at any moment. */
-const SEARCHING_MS = 1_000;
-/** What is new without being urgent is written at most this often: the holder, for people, and a longer T. */
-const NEWS_INTERVAL_MS = 1_000;
+const WAIT: GroupLeaseAction = { kind: "wait" };
+const READ: GroupLeaseAction = { kind: "read" };
+const RELEASE_TIEBREAKER: GroupLeaseAction = { kind: "releaseTiebreaker" };
+/** The read interval without a Raft leader, when a group may be released or bootstrapped at any moment. */
+const LEADERLESS_READ_INTERVAL_MS = 1_000;
+/**
+ * The minimum age of the Lease before a write that is not urgent: a new holder, a longer duration or a higher token
+ * ceiling.
+ */
+const MIN_WRITE_INTERVAL_MS = 1_000;
 
-export function decide(situation: PolicyInput, now: Now): Decision {
-  const { sight, retryAt } = situation;
-  if (sight === null || retryAt !== null) {
-    // What was seen last may be out of date.
-    const againAt = retryAt ?? now.monotonicMs;
-    return { step: now.monotonicMs >= againAt ? LOOK : NOTHING, againAt };
+export function decide(input: PolicyInput, now: Now): Decision {
+  const { observed, retryAt } = input;
+  if (observed === null || retryAt !== null) {
+    // The last observation may be stale, so read before doing anything else.
+    const nextDecisionAt = retryAt ?? now.monotonicMs;
+    return { action: now.monotonicMs >= nextDecisionAt ? READ : WAIT, nextDecisionAt };
   }
-  const seen = { ...situation, sight };
-  const step = nextStep(seen, now);
-  const lookAt = nextLook(seen, now);
-  // A renewal does not wait for a look, which may take long: it fails anyway if the object has changed.
-  const isWrite = step.kind === "renew" || step.kind === "giveBack";
-  if (now.monotonicMs >= lookAt && !isWrite) return { step: LOOK, againAt: lookAt };
-  return { step, againAt: monotonicMs(Math.min(lookAt, ...changesAt(seen, now))) };
+  const observedInput = { ...input, observed };
+  const action = nextAction(observedInput, now);
+  const readAt = nextReadAt(observedInput, now);
+  // A renewal does not wait for a read, which may be slow. The conditional write fails anyway if the Lease has changed.
+  const isWrite = action.kind === "renew" || action.kind === "releaseTiebreaker";
+  if (now.monotonicMs >= readAt && !isWrite) return { action: READ, nextDecisionAt: readAt };
+  return { action, nextDecisionAt: monotonicMs(Math.min(readAt, ...upcomingDeadlines(observedInput, now))) };
 }
 
-/** G1 */
-function nextLook({ own, durationMs, random, sight }: Seen, now: Now): MonotonicMs {
-  const tenthMs = (sight.object?.record?.durationMs ?? durationMs) / 10;
-  const isSearching = own === null || own.standing === "alone" || (own.pair !== null && isLost(own.pair, now));
-  const everyMs = isSearching ? Math.min(SEARCHING_MS, tenthMs) : tenthMs;
-  return monotonicMs(sight.answeredAt + everyMs * (0.75 + random / 4));
+/** A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader (G1). */
+function nextReadAt({ group, durationMs, random, observed }: ObservedInput, now: Now): MonotonicMs {
+  const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
+  const isLeaderless =
+    group === null || group.role === "leaderless" || (group.pair !== null && isLost(group.pair, now));
+  const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
+  return monotonicMs(observed.lastResponseAt + intervalMs * (0.75 + random / 4));
 }
 
-/** When time alone will lead to another step: a renewal, or one of two voters is lost. */
-function changesAt({ own, sight, clockDrift }: Seen, now: Now): readonly number[] {
-  const lostAt = own?.pair?.lostAt ?? now.monotonicMs;
-  const record = sight.object?.record;
-  const isOwn = own?.standing === "leads" && record?.groupId === own.groupId;
-  const renewMs = isOwn ? usableLeaseMs(record.durationMs, clockDrift) / 4 - (now.holderMs - sight.firstSeenAt) : 0;
+/** The future times at which the leader's renewal becomes due or the other of two voters counts as lost. */
+function upcomingDeadlines({ group, observed, clockDrift }: ObservedInput, now: Now): readonly number[] {
+  const lostAt = group?.pair?.lostAt ?? now.monotonicMs;
+  const record = observed.object?.record;
+  const isLeaderOfRecord = group?.role === "leader" && record?.groupId === group.groupId;
+  const renewMs = isLeaderOfRecord
+    ? usableLeaseMs(record.durationMs, clockDrift) / 4 - (now.holderMs - observed.firstSeenAt)
+    : 0;
   return [lostAt, now.monotonicMs + renewMs].filter((at) => at > now.monotonicMs);
 }
 
-function nextStep(situation: Seen, now: Now): GroupLeaseAction {
-  const step = stepOf(situation, now);
-  const isEnd = step.kind === "found" || (step.kind === "renew" && step.alone === null);
-  return isEnd && situation.own?.pair?.isNamedAlone === true ? GIVE_BACK : step;
+function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
+  const action = desiredAction(input, now);
+  const givesUpTiebreaker = action.kind === "bootstrap" || (action.kind === "renew" && action.tiebreaker === null);
+  return givesUpTiebreaker && input.group?.pair?.isNamedAlone === true ? RELEASE_TIEBREAKER : action;
 }
 
-function stepOf(situation: Seen, now: Now): GroupLeaseAction {
-  const { own, sight, isLeaving, isBusy } = situation;
-  const record = sight.object?.record ?? null;
-  if (isBusy || (isLeaving && (own === null || own.standing === "alone"))) return NOTHING;
-  if (own !== null && record !== null && isOver(situation, own, record, now)) {
-    return isLeaving ? NOTHING : { kind: "over", groupId: own.groupId };
+function desiredAction(input: ObservedInput, now: Now): GroupLeaseAction {
+  const { group, observed, isLeaving, isBusy } = input;
+  const record = observed.object?.record ?? null;
+  if (isBusy || (isLeaving && (group === null || group.role === "leaderless"))) return WAIT;
+  if (group !== null && record !== null && hasGroupEnded(input, group, record, now)) {
+    return isLeaving ? WAIT : { kind: "groupEnded", groupId: group.groupId };
   }
-  if (own !== null && own.standing !== "alone") {
-    if (mayRenew(own, record, now)) {
-      return isRenewalDue(situation, own, record, now) ? renewal(situation, own, now) : NOTHING;
+  if (group !== null && group.role !== "leaderless") {
+    if (mayRenew(group, record, now)) {
+      return isRenewalDue(input, group, record, now) ? renewal(input, group, now) : WAIT;
     }
-    if (own.standing === "follows") return NOTHING;
+    if (group.role === "follower") return WAIT;
   }
-  return mayBootstrap(situation, record, now) ? { kind: "found", after: sight.newest } : NOTHING;
+  return mayBootstrap(input, record, now) ? { kind: "bootstrap", predecessor: observed.newest } : WAIT;
 }
 
-/** G5. A missing or blank object, or one of before this group's time, is no reason, unless a group lives by it. */
-function isOver({ shownEnd }: PolicyInput, own: OwnGroup, record: GroupRecord, now: Now): boolean {
-  if (record.groupId === own.groupId) return record.isReleased;
-  return record.tokenBase > own.tokenBase || (runs(shownEnd, now) && !runs(own.end, now));
+/**
+ * Whether this pod's group was released or superseded (G5). A record with a lower token base may come from a restored
+ * backup, so it ends the group only if the group's own lease has expired and the other group is being renewed.
+ */
+function hasGroupEnded({ observedExpiry }: PolicyInput, group: LocalGroup, record: GroupRecord, now: Now): boolean {
+  if (record.groupId === group.groupId) return record.isReleased;
+  return record.tokenBase > group.tokenBase || (isValid(observedExpiry, now) && !isValid(group.expiresAt, now));
 }
 
-function runs(end: HolderMs | null, now: Now): boolean {
-  return end !== null && now.holderMs < end;
+function isValid(expiresAt: HolderMs | null, now: Now): boolean {
+  return expiresAt !== null && now.holderMs < expiresAt;
 }
 
-/** G5: what is not this group's is taken again only while others are certain to wait. */
-function mayRenew(own: OwnGroup, record: GroupRecord | null, now: Now): boolean {
-  return record?.groupId === own.groupId || runs(own.end, now);
+/** A Lease that does not name this group may be overwritten only while other pods are certain to be waiting (G5). */
+function mayRenew(group: LocalGroup, record: GroupRecord | null, now: Now): boolean {
+  return record?.groupId === group.groupId || isValid(group.expiresAt, now);
 }
 
-/** G3 */
+/** The Raft leader renews first. Followers wait longer, so they write only if the leader cannot (G3). */
 function isRenewalDue(
-  { sight, clockDrift, durationMs }: Seen,
-  own: OwnGroup,
+  { observed, clockDrift, durationMs }: ObservedInput,
+  group: LocalGroup,
   record: GroupRecord | null,
   now: Now,
 ): boolean {
-  if (record?.groupId !== own.groupId) return true;
-  const ageMs = now.holderMs - sight.firstSeenAt;
+  if (record?.groupId !== group.groupId) return true;
+  const ageMs = now.holderMs - observed.firstSeenAt;
   // A follower raises the ceiling too, because the leader may be unable to reach the API server.
-  if (own.isShortOfTokens && ageMs >= NEWS_INTERVAL_MS) return true;
+  if (group.isShortOfTokens && ageMs >= MIN_WRITE_INTERVAL_MS) return true;
   const usableMs = usableLeaseMs(record.durationMs, clockDrift);
-  // Who has restarted may see an old version for the first time, and know of its end from others.
-  const leftMs = own.end === null ? 0 : own.end - now.holderMs;
-  if (own.standing === "follows") return leftMs <= usableMs / 4 || ageMs >= usableMs / 2;
-  const { holder, isVacant } = own;
+  // A restarted pod cannot tell the age of the version, but may have learned the expiry from its peers.
+  const leftMs = group.expiresAt === null ? 0 : group.expiresAt - now.holderMs;
+  if (group.role === "follower") return leftMs <= usableMs / 4 || ageMs >= usableMs / 2;
+  const { holder, isVacant } = group;
   const isNewHolder = holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
   return (
-    isPairDue(own, record) ||
+    isPairDue(group, record) ||
     leftMs <= usableMs / 2 ||
-    own.leader !== record.leader ||
+    group.leader !== record.leader ||
     ageMs >= usableMs / 4 ||
-    ((isNewHolder || durationMs > record.durationMs) && ageMs >= NEWS_INTERVAL_MS)
+    ((isNewHolder || durationMs > record.durationMs) && ageMs >= MIN_WRITE_INTERVAL_MS)
   );
 }
 
-function renewal({ sight, durationMs }: Seen, own: OwnGroup, now: Now): GroupLeaseAction {
-  const { groupId, tokenBase, leader, isVacant } = own;
-  const wholeSecondsMs = durationToWrite(sight, durationMs, now);
-  const before = sight.object?.record ?? null;
-  const tokenCeiling = Math.max(own.wantedTokenCeiling, before?.groupId === groupId ? ceilingOf(before) : 0);
-  const pair = pairFor(own, before);
-  const holder = own.holder ?? (isVacant ? null : (before?.holder ?? null));
+function renewal({ observed, durationMs }: ObservedInput, group: LocalGroup, now: Now): GroupLeaseAction {
+  const { groupId, tokenBase, leader, isVacant } = group;
+  const wholeSecondsMs = durationToWrite(observed, durationMs, now);
+  const previous = observed.object?.record ?? null;
+  const tokenCeiling = Math.max(group.wantedTokenCeiling, previous?.groupId === groupId ? ceilingOf(previous) : 0);
+  const pair = pairFor(group, previous);
+  const holder = group.holder ?? (isVacant ? null : (previous?.holder ?? null));
   return {
     kind: "renew",
     record: { groupId, tokenBase, tokenCeiling, isReleased: false, durationMs: wholeSecondsMs, leader, holder, pair },
-    alone: isAlone(own, pair) ? (own.pair?.leadership ?? null) : null,
+    tiebreaker: grantsTiebreaker(group, pair) ? (group.pair?.leadership ?? null) : null,
   };
 }
 
@@ -270,24 +232,88 @@ function renewal({ sight, durationMs }: Seen, own: OwnGroup, now: Now): GroupLea
  * Pods that cannot read the new version keep relying on the one it replaces, and a pod that starts later waits only for
  * the new duration. The new duration therefore covers whatever is left of the old one.
  */
-export function durationToWrite(sight: ObservedLease, wantedMs: number, now: Now): number {
-  const record = sight.object?.record;
+export function durationToWrite(observed: ObservedLease, wantedMs: number, now: Now): number {
+  const record = observed.object?.record;
   // Only named locks can outlive a released group, and none of them outlives its group lease.
   const grantsMs = record?.isReleased === true ? namedLockTtlMs(record.longestLeaseMs ?? 0) : Infinity;
-  const leftMs = sight.since + Math.min(waitMs(sight, 0), grantsMs) - now.monotonicMs;
+  const leftMs = observed.unchangedSince + Math.min(bootstrapWaitMs(observed, 0), grantsMs) - now.monotonicMs;
   return Math.ceil(Math.max(wantedMs, leftMs) / 1_000) * 1_000;
 }
 
-/** G6. A pod that hears a leader that may renew does not come here. */
-function mayBootstrap(situation: Seen, record: GroupRecord | null, now: Now): boolean {
-  const { sight, own, durationMs, isNobodyElse, othersMayHold } = situation;
-  if (othersMayHold) return false;
-  if (record?.isReleased === true || mayFailOver(own, record, now)) return true;
-  if (sight.object === null && sight.newest === null && own === null && isNobodyElse) return true;
-  return now.monotonicMs - sight.since >= waitMs(sight, durationMs);
+/**
+ * A pod may bootstrap after a release, as the survivor of two voters, on a first installation, or once the Lease has
+ * been unchanged for its full duration (G6). Not called while the pod has a Raft leader that may renew.
+ */
+function mayBootstrap(input: ObservedInput, record: GroupRecord | null, now: Now): boolean {
+  const { observed, group, durationMs, foundNoGroup, incompatiblePeerMayHold } = input;
+  if (incompatiblePeerMayHold) return false;
+  if (record?.isReleased === true || mayFailOver(group, record, now)) return true;
+  if (observed.object === null && observed.newest === null && group === null && foundNoGroup) return true;
+  return now.monotonicMs - observed.unchangedSince >= bootstrapWaitMs(observed, durationMs);
 }
 
-/** T of the object, as last seen. */
-function waitMs({ object, newest }: ObservedLease, unknownMs: number): number {
-  return (object?.record ?? newest)?.durationMs ?? unknownMs;
+/** The bootstrap wait: the last duration observed in the Lease, or `fallbackMs` if there was none. */
+function bootstrapWaitMs({ object, newest }: ObservedLease, fallbackMs: number): number {
+  return (object?.record ?? newest)?.durationMs ?? fallbackMs;
+}
+
+export function localPairOf(
+  core: Core,
+  self: Member,
+  wantsTiebreaker: boolean,
+  clockDrift: number,
+  now: Now,
+): LocalPair | null {
+  const { pair } = core;
+  if (pair === null) return null;
+  const { role, leaseRuns, leaderLeaseMs } = core.lockView(now);
+  const cannotBeLost = pair.heardAt === null || (role === "leader" && leaseRuns);
+  const lostAt = cannotBeLost ? null : monotonicMs(pair.heardAt + usableLeaseMs(leaderLeaseMs, clockDrift));
+  return { ...pair, self: self.id, wantsTiebreaker, lostAt };
+}
+
+/**
+ * The voters and tiebreaker to record in the Lease. Only a Raft leader changes them, and it shares the tiebreaker only
+ * once the other voter has the committed configuration (P4). Values written by another group are ignored.
+ */
+function pairFor(group: LocalGroup, record: GroupRecord | null): Pair | null {
+  const previous = record?.groupId === group.groupId ? (record.pair ?? null) : null;
+  const { pair, role } = group;
+  if (role !== "leader" || pair === null || !pair.isCommitted) return previous;
+  if (pair.wantsTiebreaker) return { voters: pair.voters, only: pair.self };
+  return pair.isMutual ? { voters: pair.voters, only: null } : previous;
+}
+
+/**
+ * Whether the recorded pair needs a write. Only a leader's own write gives it the tiebreaker, whatever the Lease shows
+ * (P3).
+ */
+function isPairDue(group: LocalGroup, record: GroupRecord): boolean {
+  const wanted = pairFor(group, record);
+  const { pair } = record;
+  if (wanted === null) return false;
+  const isRecorded = pair?.only === wanted.only && areSameVoters(pair.voters, wanted.voters);
+  return !isRecorded || (grantsTiebreaker(group, wanted) && group.pair?.isNamedAlone === false);
+}
+
+/** Whether `recorded` gives the tiebreaker to this node. */
+function grantsTiebreaker({ pair }: LocalGroup, recorded: Pair | null): boolean {
+  return pair !== null && recorded?.only === pair.self;
+}
+
+/** Whether the other voter is lost and the Lease allows this one to continue alone (P1). */
+function mayFailOver(group: LocalGroup | null, record: GroupRecord | null, now: Now): boolean {
+  const pair = group?.pair ?? null;
+  const recorded = record?.pair ?? null;
+  if (group === null || pair === null || recorded === null || record?.groupId !== group.groupId) return false;
+  if (!pair.isMutual || !isLost(pair, now) || !areSameVoters(recorded.voters, pair.voters)) return false;
+  return recorded.only === null || (recorded.only === pair.self && pair.isCommitted);
+}
+
+function isLost({ lostAt }: LocalPair, now: Now): boolean {
+  return lostAt !== null && now.monotonicMs >= lostAt;
+}
+
+function areSameVoters(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id));
 }

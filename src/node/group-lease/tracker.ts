@@ -1,6 +1,9 @@
 /**
- * What this process knows of the group lease: the object as last seen, for how long it has been so, and until when its
- * group may rely on it (docs/internals/group-lease.md#g2). Nothing of it is ever on a disk.
+ * Tracks the Lease as last observed, how long it has been unchanged, and until when its group may rely on it
+ * (docs/internals/group-lease.md#g2). As in client-go's leader election, all times are local observations; timestamps
+ * in the Lease are not used.
+ *
+ * Invariants: an expiry is measured from a time that precedes the write that it is based on, and nothing is persisted.
  */
 import { type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
@@ -8,17 +11,20 @@ import { ceilingOf } from "../../lease/token.ts";
 import type { GroupObject, GroupRecord } from "../../ports/group-lease.ts";
 
 export interface ObservedLease {
-  /** Null: there is no object. */
+  /** Null if the Lease does not exist. */
   readonly object: GroupObject | null;
-  /** What the newest group wrote last, also where the object is missing or empty by now; null: never seen. */
+  /** The last record of the newest group ever observed, even if the Lease has since been deleted or emptied. */
   readonly newest: GroupRecord | null;
-  /** When an answer first showed it so. */
+  /** When a response first showed this version. */
   readonly firstSeenAt: HolderMs;
-  /** The same, but with no long gap between answers since: others may have been unable to write. */
-  readonly since: MonotonicMs;
-  readonly answeredAt: MonotonicMs;
-  /** When the last question was sent that was answered so. */
-  readonly askedAt: HolderMs;
+  /**
+   * The start of the bootstrap wait (G6). Unlike `firstSeenAt`, it is reset by a long gap between responses, during
+   * which the group may have been unable to write.
+   */
+  readonly unchangedSince: MonotonicMs;
+  readonly lastResponseAt: MonotonicMs;
+  /** When the latest request that returned this version was sent. */
+  readonly lastRequestAt: HolderMs;
 }
 
 /** What the Lease allows a group: to have holders until `end`, and to issue tokens up to `tokenCeiling`. */
@@ -29,46 +35,47 @@ export interface Validity {
 
 export class GroupLeaseTracker {
   readonly #clockDrift: number;
-  #sight: ObservedLease | null = null;
+  #observed: ObservedLease | null = null;
   #validity: (Validity & { readonly groupId: string }) | null = null;
 
   constructor(clockDrift: number) {
     this.#clockDrift = clockDrift;
   }
 
-  /** The object as last seen; null: never yet. */
+  /** Null before the first response. */
   get observed(): ObservedLease | null {
-    return this.#sight;
+    return this.#observed;
   }
 
   /**
-   * A read was answered.
+   * Records the response to a read.
    *
-   * @param asked when it was sent
-   * @param longestGapMs from an answer to the next question, for what they show to count as unchanged
+   * @param sent When the request was sent.
+   * @param longestGapMs The longest time from one response to the next request that does not restart the bootstrap
+   *   wait.
    */
-  onRead(object: GroupObject | null, asked: Now, now: Now, longestGapMs: number): void {
-    const before = this.#sight;
-    const isSame = before !== null && before.object?.version === object?.version;
+  onRead(object: GroupObject | null, sent: Now, now: Now, longestGapMs: number): void {
+    const previous = this.#observed;
+    const isSame = previous !== null && previous.object?.version === object?.version;
     const record = object?.record ?? null;
-    // A newer version was written after the last read that did not show it had been sent.
-    if (before !== null && !isSame && record !== null) this.#extendValidity(record, before.askedAt);
-    const isUnchanged = isSame && asked.monotonicMs - before.answeredAt <= longestGapMs;
-    this.#sight = {
-      ...this.#sightOf(object, asked, now),
-      firstSeenAt: isSame ? before.firstSeenAt : now.holderMs,
-      since: isUnchanged ? before.since : now.monotonicMs,
+    // The new version was written after the previous read was sent, because that read did not return it.
+    if (previous !== null && !isSame && record !== null) this.#extendValidity(record, previous.lastRequestAt);
+    const isUnchanged = isSame && sent.monotonicMs - previous.lastResponseAt <= longestGapMs;
+    this.#observed = {
+      ...this.#observationOf(object, sent, now),
+      firstSeenAt: isSame ? previous.firstSeenAt : now.holderMs,
+      unchangedSince: isUnchanged ? previous.unchangedSince : now.monotonicMs,
     };
   }
 
-  /** A write of this process has succeeded; `sent`: noted before it was sent. */
+  /** Records a successful write by this process. `sent` was read from the clocks before the request was sent. */
   onWrite(version: string, record: GroupRecord, sent: Now, now: Now): void {
     this.#extendValidity(record, sent.holderMs);
-    this.#sight = this.#sightOf({ version, record }, sent, now);
+    this.#observed = this.#observationOf({ version, record }, sent, now);
   }
 
-  /** Until when that group may have a holder, as far as this process can tell; null: it cannot. */
-  endOf(groupId: string): HolderMs | null {
+  /** Until when the group may have holders, or null if this process has no evidence. */
+  expiryOf(groupId: string): HolderMs | null {
     return this.validityOf(groupId)?.end ?? null;
   }
 
@@ -78,19 +85,19 @@ export class GroupLeaseTracker {
     return { end, tokenCeiling };
   }
 
-  #sightOf(object: GroupObject | null, asked: Now, { monotonicMs, holderMs: firstSeenAt }: Now): ObservedLease {
+  #observationOf(object: GroupObject | null, sent: Now, { monotonicMs, holderMs: firstSeenAt }: Now): ObservedLease {
     const record = object?.record ?? null;
-    const before = this.#sight?.newest ?? null;
-    const newest = record !== null && record.tokenBase >= (before?.tokenBase ?? 0) ? record : before;
-    const [since, answeredAt, askedAt] = [monotonicMs, monotonicMs, asked.holderMs];
-    return { object, newest, firstSeenAt, since, answeredAt, askedAt };
+    const previous = this.#observed?.newest ?? null;
+    const newest = record !== null && record.tokenBase >= (previous?.tokenBase ?? 0) ? record : previous;
+    const [unchangedSince, lastResponseAt, lastRequestAt] = [monotonicMs, monotonicMs, sent.holderMs];
+    return { object, newest, firstSeenAt, unchangedSince, lastResponseAt, lastRequestAt };
   }
 
   #extendValidity(record: GroupRecord, from: HolderMs): void {
     const { groupId, durationMs, isReleased } = record;
     if (isReleased) return;
     const end = holderMs(from + usableLeaseMs(durationMs, this.#clockDrift));
-    const known = this.endOf(groupId);
+    const known = this.expiryOf(groupId);
     this.#validity = { groupId, end: known === null || end > known ? end : known, tokenCeiling: ceilingOf(record) };
   }
 }

@@ -1,99 +1,113 @@
 /**
- * Pods of another version of the peer protocol. Their group may have a holder although the object does not show it, so
- * nothing is founded beside them, whatever the object says (docs/internals/group-lease.md#g6).
+ * Tracks pods that use an incompatible peer protocol. Their group may have a holder without appearing in the Lease, so
+ * no group is bootstrapped while one of them may hold the lock (docs/internals/group-lease.md#g6).
+ *
+ * Invariant: a pod advertises only the wait that follows from its own probes. Relaying the waits of other pods would
+ * let pods prolong each other's wait forever.
  */
 import { type MonotonicMs, monotonicMs } from "../../base/types.ts";
 import type { ProbeResult } from "../../ports/transport.ts";
 
-/** Some rounds of questions: a single one may get no answer from a pod that is only slow. */
-const ROUNDS_MS = 3_000;
+/** Covers several probe rounds, because a slow pod may miss a single probe. */
+const PROBE_WINDOW_MS = 3_000;
 
 export class IncompatiblePeers {
-  readonly #quietMs: number;
-  /** The pods that answered so, by name or else address, with the address. They may be out of reach, and still hold. */
+  readonly #fullWaitMs: number;
+  /**
+   * The address of each incompatible pod, keyed by its name if known and otherwise by the address. An unreachable pod
+   * stays listed, because it may still hold the lock.
+   */
   readonly #pods = new Map<string, string>();
-  /** Until when a pod's word counts that it is in no group. Then it cannot hold, as after a rollback that got stuck. */
-  readonly #outsiders = new Map<string, MonotonicMs>();
-  /** The lock of such a pod may last until then. What this pod knows itself, and what others have told it. */
-  #heldUntil = monotonicMs(0);
-  #toldUntil = monotonicMs(0);
-  /** Until when such a pod may be at an address that has given no clear answer yet. */
-  readonly #doubts = new Map<string, MonotonicMs>();
-  /** The lock of one that ran in this pod may last until then. */
-  #ranUntil = monotonicMs(0);
-  /** Until when there may be any, while nobody was asked: DNS may not answer. */
-  #unaskedUntil = monotonicMs(0);
+  /**
+   * Incompatible pods that reported being in no group, as after a stalled rollback, with the expiry of each report.
+   * Such pods cannot hold the lock.
+   */
+  readonly #nonMembers = new Map<string, MonotonicMs>();
+  /** Until when an incompatible pod may hold the lock, according to this pod's own probes. */
+  #observedUntil = monotonicMs(0);
+  /** The same, according to the handshakes of other pods. */
+  #reportedUntil = monotonicMs(0);
+  /** For each probed address, until when inconclusive probes of it block a bootstrap. */
+  readonly #inconclusive = new Map<string, MonotonicMs>();
+  /** Until when the lock of an incompatible sidecar that previously ran in this pod may be valid. */
+  #localPredecessorUntil = monotonicMs(0);
+  /** Until when a bootstrap is blocked if no probe round completes, for example because DNS does not respond. */
+  #unprobedUntil = monotonicMs(0);
 
-  /** @param leaseDurationMs after a pod was killed, its application may act for as long */
+  /** @param leaseDurationMs How long the application of a killed pod may continue to act. */
   constructor(leaseDurationMs: number) {
-    this.#quietMs = leaseDurationMs + ROUNDS_MS;
+    this.#fullWaitMs = leaseDurationMs + PROBE_WINDOW_MS;
   }
 
-  /** Whether a pod of another protocol may hold the lock. In doubt, it may. */
+  /** Whether an incompatible pod may hold the lock. True if that cannot be ruled out yet. */
   mayHold(now: MonotonicMs): boolean {
-    const doubts = [this.#ranUntil, this.#unaskedUntil, ...this.#doubts.values()];
-    return this.isNear(now) || doubts.some((until) => now < until);
+    const deadlines = [this.#localPredecessorUntil, this.#unprobedUntil, ...this.#inconclusive.values()];
+    return this.isAnyKnown(now) || deadlines.some((until) => now < until);
   }
 
-  /** Whether this pod knows of one, by itself or from others. */
-  isNear(now: MonotonicMs): boolean {
-    return this.waitMs(now) > 0 || now < this.#toldUntil;
+  /** Whether an incompatible pod is running or ran recently, according to this pod's probes or another pod. */
+  isAnyKnown(now: MonotonicMs): boolean {
+    return this.waitMs(now) > 0 || now < this.#reportedUntil;
   }
 
-  /** Their names, or else addresses. */
+  /** The names of the incompatible pods, or their addresses where the name is unknown. */
   get pods(): readonly string[] {
     return [...this.#pods.keys()];
   }
 
-  /** For how long this pod waits because of what it has heard itself: others must not send it back. */
+  /** The remaining wait to advertise to other pods. It is based only on this pod's own probes. */
   waitMs(now: MonotonicMs): number {
-    return this.#pods.size > 0 ? this.#quietMs : Math.max(0, this.#heldUntil - now);
+    return this.#pods.size > 0 ? this.#fullWaitMs : Math.max(0, this.#observedUntil - now);
   }
 
-  /** Such a sidecar ran in this pod before, and its lock was promised for so long. */
-  ranHere(promiseMs: number, now: MonotonicMs): void {
-    this.#ranUntil = monotonicMs(now + promiseMs);
+  /** Records that an incompatible sidecar used this data directory, with promises of the given duration. */
+  recordLocalPredecessor(promiseMs: number, now: MonotonicMs): void {
+    this.#localPredecessorUntil = monotonicMs(now + promiseMs);
   }
 
-  /** A search begins: earlier answers may be out of date. */
-  begin(now: MonotonicMs): void {
-    this.#doubts.clear();
-    this.#unaskedUntil = monotonicMs(now + ROUNDS_MS);
+  /** Starts over, because the results of a previous search may be stale. */
+  startSearch(now: MonotonicMs): void {
+    this.#inconclusive.clear();
+    this.#unprobedUntil = monotonicMs(now + PROBE_WINDOW_MS);
   }
 
-  /** What was heard at each address that the service lists. */
-  answered(answers: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs): void {
-    this.#unaskedUntil = now;
-    for (const address of this.#doubts.keys()) if (!answers.has(address)) this.#doubts.delete(address);
-    for (const [pod, address] of this.#pods) if (!answers.has(address)) this.#pods.delete(pod);
-    for (const [address, answer] of answers) this.#hear(address, answer, now);
+  /** Applies the probe results for all addresses that the Service lists. Null means that nothing listens there. */
+  onProbeResults(results: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs): void {
+    this.#unprobedUntil = now;
+    for (const address of this.#inconclusive.keys()) if (!results.has(address)) this.#inconclusive.delete(address);
+    for (const [pod, address] of this.#pods) if (!results.has(address)) this.#pods.delete(pod);
+    for (const [address, result] of results) this.#applyResult(address, result, now);
   }
 
-  /** A pod of that name speaks this protocol. There is one pod of a name, so the one before it has ended. */
-  replaced(name: string): void {
+  /**
+   * A pod with this name uses the current protocol. Pod names are unique, so its incompatible predecessor has stopped.
+   */
+  onCompatiblePeer(name: string): void {
     this.#pods.delete(name);
   }
 
-  /** It says that it is in no group. To be said again and again: its own protocol may take it into one. */
-  ruleOut(name: string, now: MonotonicMs): void {
-    for (const [pod, until] of this.#outsiders) if (now >= until) this.#outsiders.delete(pod);
-    // Only names that the service has led to, because strangers may say many.
-    if (this.#pods.delete(name) || this.#outsiders.has(name)) this.#outsiders.set(name, monotonicMs(now + ROUNDS_MS));
+  /** An incompatible pod reports that it is in no group. The report expires, because the pod may still join one. */
+  onNonMember(name: string, now: MonotonicMs): void {
+    for (const [pod, until] of this.#nonMembers) if (now >= until) this.#nonMembers.delete(pod);
+    // Record only names that were discovered through the Service, because an unauthenticated client could send any
+    // number.
+    if (this.#pods.delete(name) || this.#nonMembers.has(name))
+      this.#nonMembers.set(name, monotonicMs(now + PROBE_WINDOW_MS));
   }
 
-  #hear(address: string, answer: ProbeResult | null, now: MonotonicMs): void {
-    if (answer?.kind === "unclear") {
-      if (!this.#doubts.has(address)) this.#doubts.set(address, monotonicMs(now + ROUNDS_MS));
+  #applyResult(address: string, result: ProbeResult | null, now: MonotonicMs): void {
+    if (result?.kind === "unclear") {
+      if (!this.#inconclusive.has(address)) this.#inconclusive.set(address, monotonicMs(now + PROBE_WINDOW_MS));
       return;
     }
-    this.#doubts.set(address, now);
-    for (const [pod, at] of this.#pods) if (at === address) this.#pods.delete(pod);
-    if (answer?.kind === "otherProtocol" && now >= (this.#outsiders.get(answer.name ?? "") ?? 0)) {
-      this.#pods.set(answer.name ?? address, address);
-      this.#heldUntil = monotonicMs(Math.max(this.#heldUntil, now + this.#quietMs));
+    this.#inconclusive.set(address, now);
+    for (const [pod, podAddress] of this.#pods) if (podAddress === address) this.#pods.delete(pod);
+    if (result?.kind === "otherProtocol" && now >= (this.#nonMembers.get(result.name ?? "") ?? 0)) {
+      this.#pods.set(result.name ?? address, address);
+      this.#observedUntil = monotonicMs(Math.max(this.#observedUntil, now + this.#fullWaitMs));
     }
-    if (answer?.kind === "peer" && answer.waitMs !== undefined) {
-      this.#toldUntil = monotonicMs(Math.max(this.#toldUntil, now + answer.waitMs));
+    if (result?.kind === "peer" && result.waitMs !== undefined) {
+      this.#reportedUntil = monotonicMs(Math.max(this.#reportedUntil, now + result.waitMs));
     }
   }
 }

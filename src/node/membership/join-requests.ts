@@ -1,6 +1,7 @@
 /**
- * Answers pods that ask to be taken in, and proposes the next change of members (policy.ts) where this node leads.
- * A pod hears that it is a member only once a committed configuration names it.
+ * Handles join requests and, on the Raft leader, reconciles the membership one change at a time as policy.ts decides.
+ *
+ * Invariant: a pod receives `joinAccepted` only once a committed configuration includes it.
  */
 import { MAX_MEMBERS } from "../../base/limits.ts";
 import { type Member, type MemberId, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
@@ -12,118 +13,120 @@ import { type CoreSnapshot, isMemberOf } from "../../raft/entry.ts";
 import type { CoreView } from "../../raft/view.ts";
 import { nextChange } from "./policy.ts";
 
-/** An older request does not count any more; it is repeated several times as often. */
-const JOIN_FRESH_MS = 1_500;
-/** Above so many members a leader has hundreds of steps a second, and looks at the members after some of them only. */
-const SMALL_GROUP = 10;
+/** A join request expires after this long. A joining pod repeats its request more often than that. */
+const JOIN_REQUEST_TTL_MS = 1_500;
+/** The leader of a larger group processes hundreds of inputs per second, so it rate-limits the membership policy. */
+const SMALL_GROUP_SIZE = 10;
 
 export interface JoinRequestsOptions {
   readonly core: Core;
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly groupId: string;
-  readonly welcome: (snapshot: CoreSnapshot) => MembershipMessage;
+  readonly acceptanceOf: (snapshot: CoreSnapshot) => MembershipMessage;
   readonly sendTo: (name: string, message: MembershipMessage) => void;
 }
 
 export class JoinRequests {
   readonly #options: JoinRequestsOptions;
-  /** By name: of two pods with one name only the last one that asked counts. */
-  readonly #asked = new Map<string, { readonly member: Member; readonly atMs: number }>();
-  /** When this leader added them: before that nobody can have been silent. The last MAX_MEMBERS. */
+  /** Keyed by pod name, so the latest request replaces that of another pod with the same name. */
+  readonly #pending = new Map<string, { readonly member: Member; readonly atMs: number }>();
+  /** When this leader added each of the last MAX_MEMBERS members. Their eviction timeout cannot start earlier. */
   readonly #addedAt = new Map<MemberId, MonotonicMs>();
-  #voters = { count: 0, since: monotonicMs(0) };
-  /** Nothing is looked at before this instant. */
-  #lookAtMs = 0;
-  /** The same while everybody votes and nobody asks for anything: only silence can change something. */
+  #voterCount = { count: 0, since: monotonicMs(0) };
+  /** The policy is not evaluated before this time. */
+  #nextCheckAtMs = 0;
+  /**
+   * The same limit while all members are voters and no request is pending, when only a timeout can require a change.
+   */
   #settledUntilMs = 0;
-  #wantsToBeAlone = false;
-  #proposed: { readonly change: MemberChange; readonly lastIndex: number } | null = null;
+  #wantsTiebreaker = false;
+  #lastProposal: { readonly change: MemberChange; readonly lastIndex: number } | null = null;
 
   constructor(options: JoinRequestsOptions) {
     this.#options = options;
   }
 
-  asked(from: Member, now: Now): void {
+  onRequest(from: Member, now: Now): void {
     const { core } = this.#options;
     if (core.isRemoved(from.id)) return this.rejectRemoved(from);
     const { role, leader } = core.lockView(now);
     if (role !== "leader") return this.#redirect(from, leader);
-    if (this.#isCommitted(from.id)) return this.#welcome(from);
-    this.#lookAtMs = now.monotonicMs;
-    this.#asked.delete(from.name);
-    if (this.#asked.size < MAX_MEMBERS) this.#asked.set(from.name, { member: from, atMs: now.monotonicMs });
+    if (this.#isCommitted(from.id)) return this.#accept(from);
+    this.#nextCheckAtMs = now.monotonicMs;
+    this.#pending.delete(from.name);
+    if (this.#pending.size < MAX_MEMBERS) this.#pending.set(from.name, { member: from, atMs: now.monotonicMs });
   }
 
-  /** Tells an incarnation that a committed configuration has left it out. */
+  /** Notifies an incarnation that a committed configuration has removed it. */
   rejectRemoved(from: Member): void {
     const { groupId, sendTo } = this.#options;
     sendTo(from.name, { kind: "removed", groupId, member: from.id });
   }
 
-  /** After each step: welcomes those who are members by now, and returns the next change to propose, if any. */
-  next(now: Now): MemberChange | null {
+  /** Accepts the pending pods whose membership has been committed, and returns the next change to propose, if any. */
+  reconcile(now: Now): MemberChange | null {
     const { core, self, timing } = this.#options;
-    // The usual case, after every heartbeat.
-    if (this.#asked.size === 0 && core.isSettled && now.monotonicMs < this.#settledUntilMs) return null;
-    this.#forget(now);
-    for (const { member } of this.#asked.values()) {
+    // Fast path: this runs after every heartbeat.
+    if (this.#pending.size === 0 && core.isSettled && now.monotonicMs < this.#settledUntilMs) return null;
+    this.#expireRequests(now);
+    for (const { member } of this.#pending.values()) {
       if (!this.#isCommitted(member.id)) continue;
-      this.#asked.delete(member.name);
-      this.#welcome(member);
+      this.#pending.delete(member.name);
+      this.#accept(member);
     }
-    if (now.monotonicMs < this.#lookAtMs || !core.mayChange(now)) return null;
+    if (now.monotonicMs < this.#nextCheckAtMs || !core.mayChange(now)) return null;
     const members = core.members;
-    const joiners = [...this.#asked.values()]
+    const joiners = [...this.#pending.values()]
       .map(({ member }) => member)
       .filter(({ id }) => !core.isRemoved(id) && members.every((known) => known.id !== id));
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
     const change = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
-    const isBarred = change !== null && core.needsToBeAlone(change);
-    this.#wantsToBeAlone = isBarred || (core.pair !== null && this.#isOtherSilent(view, core.pair.other, now));
-    if (isBarred) return null;
+    const isBlocked = change !== null && core.needsToBeAlone(change);
+    this.#wantsTiebreaker = isBlocked || (core.pair !== null && this.#isOtherUnresponsive(view, core.pair.other, now));
+    if (isBlocked) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex)) {
-      if (change.kind === "addLearner") this.#added(change.member.id, now.monotonicMs);
+      if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
       return change;
     }
-    const isSmall = members.length <= SMALL_GROUP;
-    this.#lookAtMs = now.monotonicMs + (isSmall ? 0 : timing.heartbeatIntervalMs / 8);
+    const isSmall = members.length <= SMALL_GROUP_SIZE;
+    this.#nextCheckAtMs = now.monotonicMs + (isSmall ? 0 : timing.heartbeatIntervalMs / 8);
     this.#settledUntilMs = now.monotonicMs + timing.heartbeatIntervalMs;
     return null;
   }
 
   /**
-   * The group's object must name this leader alone before the voters change, or soon: after some more silence, the
-   * other one of two is passed over while the lease runs.
+   * Whether this leader of two voters should take the tiebreaker: either a change of voters is waiting for it (P3), or
+   * the other voter is unresponsive and may soon have to be demoted while the lease is still valid (P6).
    */
   get wantsTiebreaker(): boolean {
-    return this.#wantsToBeAlone;
+    return this.#wantsTiebreaker;
   }
 
-  #isOtherSilent({ peers, leaderSeenAt }: CoreView, other: MemberId, { monotonicMs: nowMs }: Now): boolean {
+  #isOtherUnresponsive({ peers, leaderSeenAt }: CoreView, other: MemberId, { monotonicMs: nowMs }: Now): boolean {
     const heardAt = peers.find(({ member }) => member.id === other)?.heardAt ?? leaderSeenAt ?? nowMs;
     return nowMs - heardAt >= 2 * this.#options.timing.heartbeatIntervalMs;
   }
 
-  /** A new leader counts from its election. */
+  /** When the number of voters last changed. A new leader counts from its election. */
   #votersSince({ configuration, leaderSeenAt }: CoreView, { monotonicMs: nowMs }: Now): MonotonicMs {
     const count = configuration.voters.length;
-    if (count !== this.#voters.count) this.#voters = { count, since: nowMs };
-    return monotonicMs(Math.max(this.#voters.since, leaderSeenAt ?? nowMs));
+    if (count !== this.#voterCount.count) this.#voterCount = { count, since: nowMs };
+    return monotonicMs(Math.max(this.#voterCount.since, leaderSeenAt ?? nowMs));
   }
 
-  /** A change that led to no entry would lead to none again: it must not keep the node busy. */
+  /** Whether the core already rejected this change for the same log. Proposing it again would cause a busy loop. */
   #isRepeated(change: MemberChange, lastIndex: number): boolean {
     const { id } = change.kind === "addLearner" ? change.member : change;
-    const last = this.#proposed;
+    const last = this.#lastProposal;
     const lastId = last?.change.kind === "addLearner" ? last.change.member.id : last?.change.id;
     const isRepeated = last?.lastIndex === lastIndex && last.change.kind === change.kind && lastId === id;
-    this.#proposed = { change, lastIndex };
+    this.#lastProposal = { change, lastIndex };
     return isRepeated;
   }
 
-  #added(id: MemberId, at: MonotonicMs): void {
+  #recordAdded(id: MemberId, at: MonotonicMs): void {
     this.#addedAt.delete(id);
     const [oldest] = this.#addedAt.keys();
     if (this.#addedAt.size >= MAX_MEMBERS && oldest !== undefined) this.#addedAt.delete(oldest);
@@ -136,18 +139,18 @@ export class JoinRequests {
     if (known !== undefined) sendTo(from.name, { kind: "joinElsewhere", leader: known });
   }
 
-  #welcome(member: Member): void {
-    const { core, sendTo, welcome } = this.#options;
-    sendTo(member.name, welcome(core.snapshot()));
+  #accept(member: Member): void {
+    const { core, sendTo, acceptanceOf } = this.#options;
+    sendTo(member.name, acceptanceOf(core.snapshot()));
   }
 
   #isCommitted(id: MemberId): boolean {
     return isMemberOf(this.#options.core.committedConfiguration, id);
   }
 
-  #forget(now: Now): void {
-    for (const [name, { atMs }] of this.#asked) {
-      if (now.monotonicMs - atMs > JOIN_FRESH_MS) this.#asked.delete(name);
+  #expireRequests(now: Now): void {
+    for (const [name, { atMs }] of this.#pending) {
+      if (now.monotonicMs - atMs > JOIN_REQUEST_TTL_MS) this.#pending.delete(name);
     }
   }
 }

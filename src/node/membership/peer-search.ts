@@ -1,6 +1,8 @@
 /**
- * How a pod that hears no leader finds its peers: it asks the leader that the group lease names, and else everyone whom
- * the service lists. Answers are hints; the handshake decides who is there.
+ * Peer discovery for a pod without a Raft leader. Each round probes the leader that the Lease names and, if that finds
+ * no member, every address that the Service lists. Rounds repeat with exponential backoff.
+ *
+ * Probe results are only hints. The identity of a peer is established by the handshake.
  */
 import { messageOf } from "../../base/errors.ts";
 import { hostPort, parseHostPort } from "../../base/host-port.ts";
@@ -12,69 +14,69 @@ import type { LocalState } from "../group-lease/policy.ts";
 import { Sleeper } from "../timers.ts";
 import { IncompatiblePeers } from "./incompatible-peers.ts";
 
-/** Between two rounds: a newcomer is to be a member within a second, and one that finds nobody should be no burden. */
-const FIRST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 1_000;
+/** Backoff between rounds. A new pod should join within a second, but a fruitless search should cause little load. */
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 1_000;
 /**
- * For each address of the service: how long a slow leader is asked alone. Many pods that start at once would else keep
- * a busy machine at work with handshakes among each other, and none would get in.
+ * How long only a slow leader is probed, per address that the Service lists. If many starting pods all probed each
+ * other, the handshakes could overload a busy machine so that none of them joins.
  */
-const ALONE_MS = 2_000;
+const LEADER_ONLY_MS_PER_ADDRESS = 2_000;
 
-export interface SearchOptions {
+export interface PeerSearchOptions {
   readonly clock: Clock;
   readonly transport: Transport;
-  /** What the service lists. */
+  /** Resolves the addresses that the Service lists. */
   readonly addresses: () => Promise<readonly PeerAddress[]>;
-  /** `host:port` of the leader, by the group lease; null: unknown. */
-  readonly leader: () => string | null;
-  /** Whether this pod hears no leader. */
+  /** The `host:port` of the Raft leader according to the Lease, or null if unknown. */
+  readonly leaderAddress: () => string | null;
+  /** Whether this pod is without a Raft leader. */
   readonly isNeeded: () => boolean;
-  /** Whether it founds no group for long, so that it need not know yet who else is there. */
-  readonly hasTime: () => boolean;
-  /** Members of a group that have answered. */
-  readonly met: (members: readonly Member[]) => void;
+  /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
+  readonly canDeferFullProbe: () => boolean;
+  /** Called with the probed pods that are members of a group. */
+  readonly onMembersFound: (members: readonly Member[]) => void;
   readonly leaseDurationMs: number;
-  /** A round is over that has found nobody. */
-  readonly foundNobody: () => void;
+  /** Called after a round if the last full probe found no member of any group. */
+  readonly onNoGroupFound: () => void;
 }
 
 export class PeerSearch {
-  readonly otherProtocol: IncompatiblePeers;
-  readonly #options: SearchOptions;
+  readonly incompatiblePeers: IncompatiblePeers;
+  readonly #options: PeerSearchOptions;
   #isStopped = false;
   #isRunning = false;
-  #isNobodyElse = false;
-  #dnsTrouble: string | null = null;
-  /** When everyone was asked last, or the search began. */
-  #askedAllAt = monotonicMs(0);
+  #foundNoGroup = false;
+  #dnsError: string | null = null;
+  /** When all addresses were last probed, or else when the search started. */
+  #probedAllAt = monotonicMs(0);
 
-  constructor(options: SearchOptions) {
+  constructor(options: PeerSearchOptions) {
     this.#options = options;
-    this.otherProtocol = new IncompatiblePeers(options.leaseDurationMs);
+    this.incompatiblePeers = new IncompatiblePeers(options.leaseDurationMs);
   }
 
-  /** What other pods tell and ask of pods of another protocol. */
+  /** The transport handlers that exchange information about incompatible peers. */
   get handlers(): Pick<TransportHandlers, "met" | "outsider" | "waitMs"> {
     const { clock } = this.#options;
     return {
-      met: ({ name }) => this.otherProtocol.replaced(name),
-      outsider: (name) => this.otherProtocol.ruleOut(name, clock.monotonic()),
-      waitMs: () => this.otherProtocol.waitMs(clock.monotonic()),
+      met: ({ name }) => this.incompatiblePeers.onCompatiblePeer(name),
+      outsider: (name) => this.incompatiblePeers.onNonMember(name, clock.monotonic()),
+      waitMs: () => this.incompatiblePeers.waitMs(clock.monotonic()),
     };
   }
 
-  situation({ monotonicMs: at }: Now): Pick<LocalState, "isNobodyElse" | "othersMayHold"> {
-    return { isNobodyElse: this.#isNobodyElse, othersMayHold: this.otherProtocol.mayHold(at) };
+  findings({ monotonicMs: at }: Now): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold"> {
+    return { foundNoGroup: this.#foundNoGroup, incompatiblePeerMayHold: this.incompatiblePeers.mayHold(at) };
   }
 
-  /** Why the service's addresses are unknown; null: they are known. */
-  get trouble(): string | null {
-    return this.#dnsTrouble;
+  /** The error of the last DNS lookup, or null if it succeeded. */
+  get lastError(): string | null {
+    return this.#dnsError;
   }
 
-  /** Searches until it is not needed any more; does nothing where it does already. */
-  begin(): void {
+  /** Starts a search that runs for as long as it is needed. Does nothing if one is already running. */
+  start(): void {
     if (!this.#isRunning && !this.#isStopped && this.#options.isNeeded()) void this.#run();
   }
 
@@ -83,60 +85,64 @@ export class PeerSearch {
   }
 
   async #run(): Promise<void> {
-    const { clock, foundNobody, isNeeded } = this.#options;
+    const { clock, onNoGroupFound, isNeeded } = this.#options;
     this.#isRunning = true;
-    this.otherProtocol.begin(clock.monotonic());
-    this.#isNobodyElse = false;
-    this.#askedAllAt = clock.monotonic();
+    this.incompatiblePeers.startSearch(clock.monotonic());
+    this.#foundNoGroup = false;
+    this.#probedAllAt = clock.monotonic();
     const sleeper = new Sleeper(clock);
-    let pauseMs = FIRST_PAUSE_MS;
+    let backoffMs = MIN_BACKOFF_MS;
     while (!this.#isStopped && isNeeded()) {
-      const leader = await this.#askLeader();
-      if (!this.#heard([leader])) await this.#askAll(leader?.kind === "unclear");
-      if (this.#isNobodyElse) foundNobody();
-      await sleeper.sleep(pauseMs);
-      pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+      const leader = await this.#probeLeader();
+      if (!this.#reportMembers([leader])) await this.#probeAll(leader?.kind === "unclear");
+      if (this.#foundNoGroup) onNoGroupFound();
+      await sleeper.sleep(backoffMs);
+      backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
     }
     this.#isRunning = false;
   }
 
-  async #askLeader(): Promise<ProbeResult | null> {
-    const { leader, transport } = this.#options;
-    const address = parseHostPort(leader() ?? "");
-    return address === null || leader() === transport.address ? null : transport.ask(address);
+  async #probeLeader(): Promise<ProbeResult | null> {
+    const { leaderAddress, transport } = this.#options;
+    const address = parseHostPort(leaderAddress() ?? "");
+    return address === null || leaderAddress() === transport.address ? null : transport.ask(address);
   }
 
-  /** @param mayWait the leader may only be slow */
-  async #askAll(mayWait: boolean): Promise<void> {
-    const { addresses, clock, hasTime, transport } = this.#options;
+  /** @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow. */
+  async #probeAll(isLeaderSlow: boolean): Promise<void> {
+    const { addresses, clock, canDeferFullProbe, transport } = this.#options;
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
-      this.#dnsTrouble = null;
+      this.#dnsError = null;
     } catch (error) {
-      this.#dnsTrouble = messageOf(error);
-      this.#isNobodyElse = false;
+      this.#dnsError = messageOf(error);
+      this.#foundNoGroup = false;
       return;
     }
-    if (mayWait && hasTime() && clock.monotonic() < this.#askedAllAt + listed.length * ALONE_MS) {
-      // Nothing is known of pods of another protocol, should the group be released now.
-      return this.otherProtocol.begin(clock.monotonic());
+    if (
+      isLeaderSlow &&
+      canDeferFullProbe() &&
+      clock.monotonic() < this.#probedAllAt + listed.length * LEADER_ONLY_MS_PER_ADDRESS
+    ) {
+      // Incompatible peers have not been ruled out, which must block a bootstrap if the group is released now.
+      return this.incompatiblePeers.startSearch(clock.monotonic());
     }
-    const answers = new Map<string, ProbeResult | null>();
-    const ask = async (address: PeerAddress): Promise<unknown> =>
-      answers.set(hostPort(address), await transport.ask(address));
-    await Promise.all(listed.map(ask));
-    this.#askedAllAt = clock.monotonic();
-    this.otherProtocol.answered(answers, this.#askedAllAt);
-    this.#isNobodyElse = !this.#heard([...answers.values()]);
+    const results = new Map<string, ProbeResult | null>();
+    const probe = async (address: PeerAddress): Promise<unknown> =>
+      results.set(hostPort(address), await transport.ask(address));
+    await Promise.all(listed.map(probe));
+    this.#probedAllAt = clock.monotonic();
+    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt);
+    this.#foundNoGroup = !this.#reportMembers([...results.values()]);
   }
 
-  /** Whether a member of a group was among them. */
-  #heard(answers: readonly (ProbeResult | null)[]): boolean {
-    const members = answers.flatMap((answer) =>
-      answer?.kind === "peer" && answer.groupId !== null ? [answer.member] : [],
+  /** Reports the members among the results, and returns whether there were any. */
+  #reportMembers(results: readonly (ProbeResult | null)[]): boolean {
+    const members = results.flatMap((result) =>
+      result?.kind === "peer" && result.groupId !== null ? [result.member] : [],
     );
-    if (members.length > 0 && !this.#isStopped) this.#options.met(members);
+    if (members.length > 0 && !this.#isStopped) this.#options.onMembersFound(members);
     return members.length > 0;
   }
 }

@@ -1,6 +1,9 @@
 /**
- * Whom a leader adds, promotes, demotes and removes: one step at a time, from what it knows at this moment.
- * A wrong decision here costs availability, never exclusion: src/raft/change.ts refuses what is not safe.
+ * The membership policy: a pure function that selects the next member for the Raft leader to add, promote, demote or
+ * remove. It uses single-server changes, and new members catch up as learners (Ongaro's dissertation, chapter 4).
+ *
+ * A wrong decision here can cost availability but never mutual exclusion, because src/raft/change.ts rejects unsafe
+ * changes.
  */
 import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
@@ -11,46 +14,46 @@ import { allMembers } from "../../raft/entry.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
 export interface MembershipInput {
-  /** Of a leader that may change the members now. */
+  /** The view of a Raft leader that is currently allowed to change the membership. */
   readonly view: CoreView;
   readonly self: Member;
   readonly timing: LeaseTiming;
-  /** Incarnations that asked to be taken in, lately, and are in no configuration. */
+  /** Incarnations that recently requested to join and are in no configuration. */
   readonly joiners: readonly Member[];
-  /** When this leader added a member, where it did. */
+  /** When each member was added, for those that this leader added. */
   readonly addedAt: ReadonlyMap<MemberId, MonotonicMs>;
-  /** Since when there are as many voters as now, as far as this leader knows. */
+  /** When the number of voters last changed, as far as this leader knows. */
   readonly votersSince: MonotonicMs;
   readonly now: Now;
 }
 
-/** Another member, as this leader knows it. */
+/** The leader's view of another member. */
 interface PeerState extends PeerView {
-  readonly votes: boolean;
-  readonly silentMs: number;
-  readonly isHeard: boolean;
-  /** Heard, and it has every committed entry. */
-  readonly hasAll: boolean;
+  readonly isVoter: boolean;
+  readonly sinceContactMs: number;
+  readonly isResponsive: boolean;
+  /** Responsive, and has every committed entry. */
+  readonly isCaughtUp: boolean;
 }
 
 interface Group extends MembershipInput {
-  /** In the order in which they came, voters first. */
+  /** All members except the leader: voters first, then learners, each in configuration order. */
   readonly others: readonly PeerState[];
-  /** All voters but this leader. */
+  /** All voters except the leader. */
   readonly voters: readonly PeerState[];
-  /** Learners that could vote at once, the preferred one first. */
+  /** The learners that could be promoted now, in order of preference. */
   readonly standbys: readonly PeerState[];
 }
 
-/** The next step; null when there is nothing to do. */
-export function nextChange(known: MembershipInput): MemberChange | null {
-  const group = groupOf(known);
-  // Any other change would wait for a majority, and this one would have to wait behind it.
-  if (!isMajorityHeard(group.voters)) return passOverSilent(group);
+/** Returns the next change, or null if none is needed. */
+export function nextChange(input: MembershipInput): MemberChange | null {
+  const group = groupOf(input);
+  // Without a quorum no other change could commit, and it would block this one.
+  if (!hasResponsiveQuorum(group.voters)) return demoteUnresponsive(group);
   return (
     promoteSuccessor(group) ??
     removeLost(group) ??
-    promotePair(group) ??
+    promoteStandby(group) ??
     removeLeaver(group) ??
     addJoiner(group) ??
     demoteSurplus(group)
@@ -58,46 +61,47 @@ export function nextChange(known: MembershipInput): MemberChange | null {
 }
 
 /**
- * With an even number of voters, the others can go on without the silent half if this leader is quick: one voter fewer
- * makes them a majority. Demoted only: it may be back in a moment.
+ * Demotes the voter that has been unresponsive the longest, if the rest form a quorum without it. This lets a group
+ * with an even number of voters survive the loss of half of them, provided that the leader acts before its lease
+ * expires. The voter is not removed, because it may return shortly.
  */
-function passOverSilent({ voters, timing }: Group): MemberChange | null {
-  const silent = voters.filter(({ silentMs }) => silentMs > heardWithinMs(timing));
-  const [longest] = silent.toSorted((a, b) => b.silentMs - a.silentMs);
-  return longest !== undefined && mayGo(voters, longest) ? { kind: "demote", id: longest.member.id } : null;
+function demoteUnresponsive({ voters, timing }: Group): MemberChange | null {
+  const unresponsive = voters.filter(({ sinceContactMs }) => sinceContactMs > responseTimeoutMs(timing));
+  const [longest] = unresponsive.toSorted((a, b) => b.sinceContactMs - a.sinceContactMs);
+  return longest !== undefined && canDrop(voters, longest) ? { kind: "demote", id: longest.member.id } : null;
 }
 
 /**
- * A leader that stops, has resigned, or whose application does not want the lock, needs a voter to hand over to. One
- * that has just died would leave nobody a majority, so it has to answer first.
+ * A leader that is stopping, has resigned or is ineligible needs a voter to hand over to. The candidate must have
+ * acknowledged the latest round, because promoting a learner that has just died could cost the quorum.
  */
 function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | null {
-  const [heir] = standbys;
-  if (mayHold(view) || heir?.eligible !== true || !heir.isUpToNow) return null;
-  if (voters.some(({ isHeard, eligible }) => isHeard && eligible)) return null;
-  if (voters.length + 1 < MAX_VOTERS) return { kind: "promote", id: heir.member.id };
+  const [successor] = standbys;
+  if (mayHold(view) || successor?.eligible !== true || !successor.isUpToNow) return null;
+  if (voters.some(({ isResponsive, eligible }) => isResponsive && eligible)) return null;
+  if (voters.length + 1 < MAX_VOTERS) return { kind: "promote", id: successor.member.id };
   return demoteLast(voters);
 }
 
 /**
- * Silent for long, or its pod has come back as another incarnation that has caught up. A leader that stops does not
- * wait for who may come back: only the last member to go can release the group.
+ * Removes a member that has reached the eviction timeout, or whose pod has returned as a new incarnation that has
+ * caught up. A stopping leader waits only one lease duration, because only the last member can release the group.
  */
 function removeLost({ view, others, voters, timing }: Group): MemberChange | null {
   const lost = others.find((other) => {
-    const isReplaced = newestLearner(others, other)?.hasAll === true;
-    const isGivenUp = other.silentMs > timing.leaseDurationMs && (isReplaced || view.leaving);
-    return (isGivenUp || other.silentMs > evictionTimeoutMs(timing)) && mayGo(voters, other);
+    const isReplaced = newestLearner(others, other)?.isCaughtUp === true;
+    const isEvictedEarly = other.sinceContactMs > timing.leaseDurationMs && (isReplaced || view.leaving);
+    return (isEvictedEarly || other.sinceContactMs > evictionTimeoutMs(timing)) && canDrop(voters, other);
   });
   return lost === undefined ? null : { kind: "remove", id: lost.member.id };
 }
 
 /**
- * Two voters can do without each other, by the group's object (src/raft/two-voters.ts), once both have the
- * configuration: so the second has to answer first. Any other even number survives no more failures than one fewer: two
- * are promoted, or the one that is missing.
+ * Promotes learners toward an odd number of voters, because an even number tolerates no more failures than one voter
+ * fewer. Two voters are the exception: with the Lease as tiebreaker either can continue alone (src/raft/two-voters.ts),
+ * but only once both have the configuration, so the second must have acknowledged the latest round.
  */
-function promotePair({ voters, standbys }: Group): MemberChange | null {
+function promoteStandby({ voters, standbys }: Group): MemberChange | null {
   const staying = 1 + voters.filter(({ leaving }) => !leaving).length;
   const [first] = standbys;
   const missing = staying % 2 === 0 || (staying === 1 && first?.isUpToNow === true && !first.isEarlier) ? 1 : 2;
@@ -108,20 +112,23 @@ function promotePair({ voters, standbys }: Group): MemberChange | null {
 function removeLeaver(group: Group): MemberChange | null {
   const leavers = group.others.filter(({ leaving }) => leaving);
   if (leavers.length === 0) return null;
-  const free = leavers.find((leaver) => mayGo(group.voters, leaver));
-  return free === undefined ? passOverSilent(group) : { kind: "remove", id: free.member.id };
+  const removable = leavers.find((leaver) => canDrop(group.voters, leaver));
+  return removable === undefined ? demoteUnresponsive(group) : { kind: "remove", id: removable.member.id };
 }
 
 function addJoiner({ others, joiners, self, timing }: Group): MemberChange | null {
   if (others.length + 1 >= MAX_MEMBERS) return null;
-  // Two living pods of one name must not take turns.
-  const isAlive = ({ member, silentMs }: PeerState, name: string): boolean =>
-    member.name === name && silentMs <= 2 * timing.heartbeatIntervalMs;
+  // Two live pods with the same name must not keep replacing each other.
+  const isAlive = ({ member, sinceContactMs }: PeerState, name: string): boolean =>
+    member.name === name && sinceContactMs <= 2 * timing.heartbeatIntervalMs;
   const joiner = joiners.find(({ name }) => name !== self.name && !others.some((other) => isAlive(other, name)));
   return joiner === undefined ? null : { kind: "addLearner", member: joiner };
 }
 
-/** Not at once: in a rolling update the missing pod is soon back. A leader that may not hold hands over first. */
+/**
+ * Restores an odd number of voters, but only after the eviction timeout, because in a rolling update the missing pod
+ * soon returns. A leader that may not hold the lock hands over first.
+ */
 function demoteSurplus({ view, voters, votersSince, now, timing }: Group): MemberChange | null {
   const [other] = voters;
   const isPair = voters.length === 1 && other?.isEarlier === false;
@@ -139,58 +146,63 @@ function mayHold({ eligible, revoked }: CoreView): boolean {
   return eligible && !revoked;
 }
 
-/** A learner may always go; a voter, if those who stay can commit that it went. */
-function mayGo(voters: readonly PeerState[], leaver: PeerState): boolean {
-  return !leaver.votes || isMajorityHeard(voters.filter((voter) => voter !== leaver));
+/** A learner can always be dropped. A voter can be dropped if the remaining voters can commit the change. */
+function canDrop(voters: readonly PeerState[], leaver: PeerState): boolean {
+  return !leaver.isVoter || hasResponsiveQuorum(voters.filter((voter) => voter !== leaver));
 }
 
-/** @param voters all but this leader, which hears itself */
-function isMajorityHeard(voters: readonly PeerState[]): boolean {
-  return 1 + voters.filter(({ isHeard }) => isHeard).length >= majoritySize(voters.length + 1);
+/** @param voters All voters except the leader, which always counts as responsive. */
+function hasResponsiveQuorum(voters: readonly PeerState[]): boolean {
+  return 1 + voters.filter(({ isResponsive }) => isResponsive).length >= majoritySize(voters.length + 1);
 }
 
-/** Equals stay in the order in which they came. */
+/** Prefers responsive members, then eligible ones, then higher priorities. Ties keep the configuration order. */
 function byPreference(a: PeerState, b: PeerState): number {
-  return Number(b.isHeard) - Number(a.isHeard) || Number(b.eligible) - Number(a.eligible) || b.priority - a.priority;
+  return (
+    Number(b.isResponsive) - Number(a.isResponsive) ||
+    Number(b.eligible) - Number(a.eligible) ||
+    b.priority - a.priority
+  );
 }
 
 function newestLearner(others: readonly PeerState[], { member }: PeerState): PeerState | undefined {
-  return others.findLast((other) => !other.votes && other.member.name === member.name);
+  return others.findLast((other) => !other.isVoter && other.member.name === member.name);
 }
 
-/** Before the lease ends that the last answer gave: there has to be time to go on without a silent one. */
-function heardWithinMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): number {
+/** Shorter than the usable lease, which leaves time to demote an unresponsive voter before the lease expires. */
+function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): number {
   return Math.min(3 * heartbeatIntervalMs, usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs);
 }
 
-/** Longer leases have longer heartbeat intervals. */
+/** Scales with the lease duration, because longer leases have longer heartbeat intervals. */
 function evictionTimeoutMs({ leaseDurationMs }: LeaseTiming): number {
   return Math.max(MEMBER_EVICTION_TIMEOUT_MS, 4 * leaseDurationMs);
 }
 
-function groupOf(known: MembershipInput): Group {
-  const { view, self } = known;
+function groupOf(input: MembershipInput): Group {
+  const { view, self } = input;
   const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
   const others = allMembers(view.configuration).flatMap(({ id }) => {
     const peer = peers.get(id);
-    return peer === undefined ? [] : [otherOf(known, peer)];
+    return peer === undefined ? [] : [peerStateOf(input, peer)];
   });
-  const voters = others.filter(({ votes }) => votes);
+  const voters = others.filter(({ isVoter }) => isVoter);
   const hasVoter = (name: string): boolean => name === self.name || voters.some(({ member }) => member.name === name);
   const standbys = others
-    .filter((other) => other.hasAll && !other.leaving && newestLearner(others, other) === other)
+    .filter((other) => other.isCaughtUp && !other.leaving && newestLearner(others, other) === other)
     .filter(({ member }) => !hasVoter(member.name))
     .toSorted(byPreference);
-  return { ...known, others, voters, standbys };
+  return { ...input, others, voters, standbys };
 }
 
-function otherOf({ view, timing, now, addedAt }: MembershipInput, peer: PeerView): PeerState {
+function peerStateOf({ view, timing, now, addedAt }: MembershipInput, peer: PeerView): PeerState {
   const { member, heardAt, answeredAt, matchIndex } = peer;
-  // Never heard by this leader: silent since the election, or since it was added after that.
+  // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
-  const silentMs = now.monotonicMs - (heardAt ?? knownSince);
-  // As the lease is counted: a late answer does not renew it, so no majority may rest on it.
-  const isHeard = answeredAt !== null && now.holderMs - answeredAt <= heardWithinMs(timing);
-  const votes = view.configuration.voters.some(({ id }) => id === member.id);
-  return { ...peer, votes, silentMs, isHeard, hasAll: isHeard && matchIndex >= view.commitIndex };
+  const sinceContactMs = now.monotonicMs - (heardAt ?? knownSince);
+  // Measured from the sending of the round, like the lease: a late reply does not renew it, so no quorum may rely on
+  // one.
+  const isResponsive = answeredAt !== null && now.holderMs - answeredAt <= responseTimeoutMs(timing);
+  const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
+  return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp: isResponsive && matchIndex >= view.commitIndex };
 }

@@ -1,22 +1,24 @@
 /**
- * The application's side of a node (src/ports/application.ts).
+ * Implements the `Application` port (src/ports/application.ts), through which the HTTP API accesses the default lock.
  *
- * Every answer is made from the clocks at the moment of the call. The change counter rises whenever two answers in a
- * row differ in anything but the time that is left. It begins with the milliseconds since 2025-01-01, so that an index
- * of an earlier life of this process is below all of this one, unless the wall clock was set back.
+ * Invariants:
+ * - Every response is computed from the clocks at the time of the call.
+ * - The change index rises whenever two consecutive statuses differ in anything but the remaining time.
+ * - The index starts at the milliseconds since 2025-01-01, so it keeps rising across restarts unless the wall clock is
+ *   set back.
  */
 import { type FencingToken, type Now, term } from "../../base/types.ts";
 import type { Application, LeaderResponse } from "../../ports/application.ts";
-import { notHolder, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
+import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
 
 const MS_PER_SECOND = 1_000;
 
-/** An election takes about as long. */
+/** The approximate duration of an election. */
 const ELECTION_MS = 50;
 
-/** A disk that has not finished one sync for this long is as good as dead: the liveness probe fails. */
+/** The liveness probe fails once a single disk sync has taken this long. */
 const STUCK_SYNC_MS = 30_000;
 
 export class NodeApplication implements Application {
@@ -26,78 +28,81 @@ export class NodeApplication implements Application {
   readonly #debouncer: Debouncer;
   #last: LeaderStatus | null = null;
   #index: number;
-  #isTelling = false;
+  #isNotifyQueued = false;
   #ready = false;
 
   constructor(node: TenureNode) {
     this.#node = node;
     this.#index = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
     this.#debouncer = new Debouncer(node.options.clock, ELECTION_MS, () => this.#notify());
-    node.onChange((now) => void this.#standing(now));
+    node.onChange((now) => void this.#currentStatus(now));
   }
 
   leader(client: string | null = null): LeaderResponse {
-    const { pod, replica: life, outsider, options } = this.#node;
+    const { pod, replica, isOutsideGroup, options } = this.#node;
     const { activity } = pod;
     activity.asked();
     if (client !== null) activity.processes.touch(client);
-    const standing = this.#note(life?.lock.issueStatus(options.clock.now(), client) ?? withoutGroup(outsider));
-    return this.#answer(client === null ? standing : statusForClient(client, standing));
+    const status = this.#recordStatus(
+      replica?.lock.issueStatus(options.clock.now(), client) ?? statusWithoutGroup(isOutsideGroup),
+    );
+    return this.#toResponse(client === null ? status : statusForClient(client, status));
   }
 
   standing(now?: Now): LeaderResponse {
-    return this.#answer(this.#standing(now));
+    return this.#toResponse(this.#currentStatus(now));
   }
 
   connects(client: string): () => void {
-    const ends = this.#node.pod.activity.processes.trackConnection(client);
+    const untrack = this.#node.pod.activity.processes.trackConnection(client);
     return () => {
-      ends();
-      this.#node.replica?.processEnded();
+      untrack();
+      this.#node.replica?.onClientDisconnected();
     };
   }
 
   waits(client: string | null): () => void {
     const { activity } = this.#node.pod;
-    const isOver = activity.waits();
-    const isOverForProcess = client === null ? null : activity.processes.trackWait(client);
+    const endPodWait = activity.waits();
+    const endClientWait = client === null ? null : activity.processes.trackWait(client);
     return () => {
-      isOver();
-      isOverForProcess?.();
+      endPodWait();
+      endClientWait?.();
     };
   }
 
-  #answer(standing: LeaderStatus): LeaderResponse {
+  #toResponse(status: LeaderStatus): LeaderResponse {
     const { name, group, clock } = this.#node.options;
-    const { deadline } = standing;
+    const { deadline } = status;
     return {
-      isLeader: standing.isLeader,
-      name: standing.name,
+      isLeader: status.isLeader,
+      name: status.name,
       self: name,
       group,
-      token: standing.token,
-      term: standing.term,
-      remainingMs: standing.remainingMs,
+      token: status.token,
+      term: status.term,
+      remainingMs: status.remainingMs,
       deadlineMonotonicNs: deadline === null ? null : clock.toMonotonicNs(deadline).toString(),
-      reason: standing.reason,
+      reason: status.reason,
       index: this.#index,
-      client: standing.client,
+      client: status.client,
     };
   }
 
   ready(): boolean {
-    const { isBesideOthers, groupLease, replica: life, options } = this.#node;
-    // From then on it could take over. Beside pods of another protocol it is, so that an update replaces these, too.
-    // But where it cannot read the group lease, the update must stop: no pod could hold at the end.
-    const hasGroupLease = (life?.groupLeaseLeftMs(options.clock.now()) ?? null) !== null;
-    this.#ready ||= hasGroupLease || (isBesideOthers && groupLease.observed !== null);
+    const { awaitsIncompatiblePeers, groupLease, replica, options } = this.#node;
+    // A pod is ready once it has a group lease and so could take over. A pod that waits for incompatible peers is ready
+    // too, so that the rolling update goes on to replace them. It must be able to read the Lease, though, or the update
+    // would end with no pod able to hold the lock.
+    const hasGroupLease = (replica?.groupLeaseLeftMs(options.clock.now()) ?? null) !== null;
+    this.#ready ||= hasGroupLease || (awaitsIncompatiblePeers && groupLease.observed !== null);
     return this.#ready;
   }
 
-  /** False when the disk hangs: the container is then better restarted. */
+  /** False while the disk hangs, so that the container is restarted. */
   live(): boolean {
-    const { replica: life, options } = this.#node;
-    return life === null || life.syncingMs(options.clock.now()) < STUCK_SYNC_MS;
+    const { replica, options } = this.#node;
+    return replica === null || replica.syncingMs(options.clock.now()) < STUCK_SYNC_MS;
   }
 
   onChange(listener: () => void): () => void {
@@ -108,69 +113,69 @@ export class NodeApplication implements Application {
   }
 
   async resign(to: string | null, token: FencingToken | null): Promise<void> {
-    const { replica: life } = this.#node;
-    if (life === null) throw notHolder(null);
-    await life.lock.resign(to, token);
+    const { replica } = this.#node;
+    if (replica === null) throw notHolderError(null);
+    await replica.lock.resign(to, token);
   }
 
   async transfer(to: string | null): Promise<void> {
-    const { replica: life } = this.#node;
-    if (life === null) throw notHolder(null);
-    await life.lock.transfer(to);
+    const { replica } = this.#node;
+    if (replica === null) throw notHolderError(null);
+    await replica.lock.transfer(to);
   }
 
   async setEligible(eligible: boolean): Promise<void> {
-    const { replica: life, pod, options } = this.#node;
+    const { replica, pod, options } = this.#node;
     if (pod.eligible !== eligible) this.#node.observe({ kind: "eligibilityChanged", eligible });
     pod.setEligible(eligible, options.drainTimeoutMs);
-    this.#node.changed();
-    await life?.lock.eligibilityChanged();
+    this.#node.notifyChange();
+    await replica?.lock.onEligibilityChanged();
   }
 
   eligible(): boolean {
     return this.#node.pod.eligible;
   }
 
-  #standing(now?: Now): LeaderStatus {
-    const { replica: life, outsider, options } = this.#node;
-    return this.#note(life?.lock.status(now ?? options.clock.now()) ?? withoutGroup(outsider));
+  #currentStatus(now?: Now): LeaderStatus {
+    const { replica, isOutsideGroup, options } = this.#node;
+    return this.#recordStatus(replica?.lock.status(now ?? options.clock.now()) ?? statusWithoutGroup(isOutsideGroup));
   }
 
-  /** Counts the change, if it is one. */
-  #note(standing: LeaderStatus): LeaderStatus {
+  /** Increments the index and notifies listeners if the status differs from the previous one. */
+  #recordStatus(status: LeaderStatus): LeaderStatus {
     const last = this.#last;
-    const same =
+    const isUnchanged =
       last !== null &&
-      last.isLeader === standing.isLeader &&
-      last.name === standing.name &&
-      last.token === standing.token &&
-      last.term === standing.term &&
-      last.reason === standing.reason &&
-      last.client === standing.client;
-    this.#last = standing;
-    if (!same) this.#index += 1;
-    if (same || last === null) return standing;
-    if (standing.name === null && !last.isLeader) this.#debouncer.trigger();
+      last.isLeader === status.isLeader &&
+      last.name === status.name &&
+      last.token === status.token &&
+      last.term === status.term &&
+      last.reason === status.reason &&
+      last.client === status.client;
+    this.#last = status;
+    if (!isUnchanged) this.#index += 1;
+    if (isUnchanged || last === null) return status;
+    if (status.name === null && !last.isLeader) this.#debouncer.trigger();
     else this.#notify();
-    return standing;
+    return status;
   }
 
   /**
-   * Tells everybody who waits for a change, also when a poll or a scrape saw it first. Not within the call, so that an
-   * answer and its index belong together.
+   * Notifies all listeners, even if a poll or scrape observed the change first. They run in a microtask, so that they
+   * cannot advance the index while a response is being built.
    */
   #notify(): void {
-    if (this.#isTelling) return;
-    this.#isTelling = true;
+    if (this.#isNotifyQueued) return;
+    this.#isNotifyQueued = true;
     queueMicrotask(() => {
-      this.#isTelling = false;
+      this.#isNotifyQueued = false;
       for (const listener of this.#listeners) listener();
     });
   }
 }
 
-function withoutGroup(outsider: boolean): LeaderStatus {
-  const reason = outsider ? "joining" : "starting";
+function statusWithoutGroup(isOutsideGroup: boolean): LeaderStatus {
+  const reason = isOutsideGroup ? "joining" : "starting";
   return {
     isLeader: false,
     name: null,

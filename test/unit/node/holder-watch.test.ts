@@ -1,4 +1,4 @@
-/** Who holds the lock, and for how long this node has known it. */
+/** When a node first and last observed each tenure. */
 import { describe, expect, it } from "vitest";
 import { fencingToken, logIndex, memberId, monotonicMs, term } from "../../../src/base/types.ts";
 import type { Tenure } from "../../../src/lease/register.ts";
@@ -9,11 +9,11 @@ function tenure(ordinal: number, claim: number): Tenure {
   return { holder, claim: logIndex(claim), term: term(1), token: fencingToken(100 + claim), released: false };
 }
 
-describe("a tenure", () => {
+describe("HolderWatch", () => {
   const first = tenure(0, 2);
   const second = tenure(1, 5);
 
-  it("is known from when it was first seen to when it was last, through a moment without contact", () => {
+  it("records the first and last observation of a tenure, across a gap in contact", () => {
     const watch = new HolderWatch(monotonicMs(0));
     watch.update(first, false, monotonicMs(1_000));
     watch.update(null, false, monotonicMs(1_500));
@@ -24,7 +24,7 @@ describe("a tenure", () => {
     expect(watch.seenAgo(second.claim, monotonicMs(3_000.4))).toEqual({ firstSeenMs: 500, lastSeenMs: 500 });
   });
 
-  it("that was never seen has no times, nor has the oldest of more than 128", () => {
+  it("has no times for an unobserved tenure, or for the oldest of more than 128", () => {
     const never = { firstSeenMs: null, lastSeenMs: null };
     const watch = new HolderWatch(monotonicMs(0));
     expect(watch.seenAgo(first.claim, monotonicMs(900))).toEqual(never);

@@ -1,7 +1,7 @@
-/** Several steps that wait for the disk together are one write. */
+/** The appends of a batch of steps are merged into one write. */
 import { describe, expect, it } from "vitest";
 import { logIndex, memberId, term } from "../../../src/base/types.ts";
-import { merge } from "../../../src/node/runner.ts";
+import { mergeAppends } from "../../../src/node/runner.ts";
 import type { Append, Effects } from "../../../src/raft/effect.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 
@@ -13,10 +13,10 @@ function noop(index: number, inTerm: number): Entry {
   return { kind: "noop", index: logIndex(index), term: term(inTerm) };
 }
 
-describe("merging appends", () => {
-  it("is as if each had been made durable in turn", () => {
+describe("mergeAppends", () => {
+  it("has the same result as persisting each append in turn", () => {
     const voter = memberId("1".padStart(32, "0"));
-    const merged = merge([
+    const merged = mergeAppends([
       effects({ entries: [noop(5, 1), noop(6, 1)], hardState: { term: term(1), votedFor: null, largestPromiseMs: 0 } }),
       effects({ truncateAfter: logIndex(5), entries: [noop(6, 2)] }),
       effects({
@@ -33,20 +33,20 @@ describe("merging appends", () => {
     });
   });
 
-  it("cuts nothing off the disk that only this batch has added", () => {
-    const merged = merge([
+  it("does not truncate the disk for entries that only this batch added", () => {
+    const merged = mergeAppends([
       effects({ entries: [noop(5, 3), noop(6, 3)] }),
       effects({ truncateAfter: logIndex(5), entries: [noop(6, 4)] }),
     ]);
     expect(merged).toEqual({ entries: [noop(5, 3), noop(6, 4)] });
-    const all = merge([
+    const all = mergeAppends([
       effects({ entries: [noop(5, 3)] }),
       effects({ truncateAfter: logIndex(4), entries: [noop(5, 4)] }),
     ]);
     expect(all).toEqual({ entries: [noop(5, 4)] });
   });
 
-  it("is nothing when nothing changed", () => {
-    expect(merge([{ persist: null, snapshot: null, send: [], apply: [], events: [] }])).toBeNull();
+  it("returns null if no step persists anything", () => {
+    expect(mergeAppends([{ persist: null, snapshot: null, send: [], apply: [], events: [] }])).toBeNull();
   });
 });

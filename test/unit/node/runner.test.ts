@@ -1,4 +1,4 @@
-/** The runner: persist, then send, then tell. */
+/** The runner executes the effects of the Raft core in order: persist, send, notify. */
 import { describe, expect, it } from "vitest";
 import { MAX_SLEEP_MS } from "../../../src/base/limits.ts";
 import { holderMs, logIndex, type MonotonicMs, monotonicMs, type Now, term } from "../../../src/base/types.ts";
@@ -35,7 +35,7 @@ class ManualClock implements Clock {
   }
 }
 
-interface Rig {
+interface Fixture {
   readonly runner: CoreRunner;
   readonly clock: ManualClock;
   readonly trace: string[];
@@ -44,8 +44,8 @@ interface Rig {
   finishSync: (error?: Error) => void;
 }
 
-/** One voter of so many, whose disk finishes only when it is told to. */
-function rig(voters = 3, largestPromiseMs = 0): Rig {
+/** One voter of a group, whose disk syncs complete only when the test calls `finishSync`. */
+function createFixture(voters = 3, largestPromiseMs = 0): Fixture {
   const clock = new ManualClock();
   const trace: string[] = [];
   const failures: unknown[] = [];
@@ -65,7 +65,7 @@ function rig(voters = 3, largestPromiseMs = 0): Rig {
     bootedAt: clock.now(),
     groupLeaseEnd: FOREVER,
   });
-  const made: Rig = {
+  const fixture: Fixture = {
     clock,
     trace,
     sent,
@@ -78,7 +78,7 @@ function rig(voters = 3, largestPromiseMs = 0): Rig {
         append: (batch: Append) => {
           trace.push(`sync ${batch.hardState?.term ?? "-"} ${batch.entries.length}`);
           return new Promise<void>((resolve, reject) => {
-            made.finishSync = (error) => (error === undefined ? resolve() : reject(error));
+            fixture.finishSync = (error) => (error === undefined ? resolve() : reject(error));
           });
         },
       },
@@ -87,12 +87,12 @@ function rig(voters = 3, largestPromiseMs = 0): Rig {
         trace.push(`send ${to.name} ${message.kind}`);
         sent.push(message);
       },
-      holds: () => trace.push("holds"),
-      done: (batch) => trace.push(`done ${batch.length}`),
+      onAcquired: () => trace.push("holds"),
+      afterBatch: (batch) => trace.push(`done ${batch.length}`),
       fail: (error) => failures.push(error),
     }),
   };
-  return made;
+  return fixture;
 }
 
 function voteRequest(from: number, inTerm: number): Parameters<CoreRunner["offer"]>[0] {
@@ -106,9 +106,9 @@ async function turn(): Promise<void> {
   });
 }
 
-/** Up to the step in which it becomes the leader. */
-async function elect(made: Rig, remainingMs = 0): Promise<void> {
-  const { runner, clock, trace } = made;
+/** Runs an election up to the step in which the node becomes the Raft leader. */
+async function elect(fixture: Fixture, remainingMs = 0): Promise<void> {
+  const { runner, clock, trace } = fixture;
   const from = memberAt(1);
   const granted = { term: term(1), granted: true };
   clock.nowMs = 3_000;
@@ -116,7 +116,7 @@ async function elect(made: Rig, remainingMs = 0): Promise<void> {
   await turn();
   runner.offer({ kind: "message", from, message: { kind: "preVoteReply", ...granted } });
   await turn();
-  made.finishSync();
+  fixture.finishSync();
   await turn();
   trace.length = 0;
   runner.offer({
@@ -127,103 +127,103 @@ async function elect(made: Rig, remainingMs = 0): Promise<void> {
   await turn();
 }
 
-describe("the runner", () => {
-  it("sends a leader's first entries while it writes them, and a change of members only afterwards", async () => {
-    const made = rig(3, 1_000);
-    await elect(made);
-    expect(made.trace).toEqual(["send m1 appendRequest", "send m2 appendRequest", "sync - 2"]);
-    made.finishSync();
+describe("CoreRunner", () => {
+  it("replicates a leader's entries in parallel with its write, but a membership change only afterwards", async () => {
+    const fixture = createFixture(3, 1_000);
+    await elect(fixture);
+    expect(fixture.trace).toEqual(["send m1 appendRequest", "send m2 appendRequest", "sync - 2"]);
+    fixture.finishSync();
     await turn();
-    made.runner.offer({ kind: "message", from: memberAt(1), message: appendReply(1, { matchIndex: 2 }) });
+    fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendReply(1, { matchIndex: 2 }) });
     await turn();
-    expect(made.trace.slice(-4)).toEqual(["holds", "send m1 appendRequest", "send m2 appendRequest", "done 1"]);
-    made.runner.offer({ kind: "change", change: { kind: "addLearner", member: memberAt(3) } });
+    expect(fixture.trace.slice(-4)).toEqual(["holds", "send m1 appendRequest", "send m2 appendRequest", "done 1"]);
+    fixture.runner.offer({ kind: "change", change: { kind: "addLearner", member: memberAt(3) } });
     await turn();
-    expect(made.trace.slice(-2)).toEqual(["done 1", "sync - 1"]);
+    expect(fixture.trace.slice(-2)).toEqual(["done 1", "sync - 1"]);
   });
 
-  it("sends nothing early to the only other voter", async () => {
-    const made = rig(2, 1_000);
-    await elect(made);
-    expect(made.trace).toEqual(["sync - 2"]);
+  it("does not send entries early with two voters", async () => {
+    const fixture = createFixture(2, 1_000);
+    await elect(fixture);
+    expect(fixture.trace).toEqual(["sync - 2"]);
   });
 
   it("sends a vote only once it is durable", async () => {
-    const made = rig();
-    made.runner.offer(voteRequest(1, 1));
+    const fixture = createFixture();
+    fixture.runner.offer(voteRequest(1, 1));
     await turn();
-    expect(made.trace, "the disk has not answered").toEqual(["sync 1 0"]);
-    made.finishSync();
+    expect(fixture.trace, "the sync has not completed").toEqual(["sync 1 0"]);
+    fixture.finishSync();
     await turn();
-    expect(made.trace).toEqual(["sync 1 0", "send m1 voteReply", "done 1"]);
+    expect(fixture.trace).toEqual(["sync 1 0", "send m1 voteReply", "done 1"]);
   });
 
-  it("tells as a message leaves what is left by then, and when it was said", async () => {
-    const made = rig(3, 1_000);
-    made.runner.offer(voteRequest(1, 1));
-    made.runner.offer({ kind: "message", from: memberAt(1), message: appendRequest(1) });
+  it("updates the remaining promise and the origin timestamp at send time", async () => {
+    const fixture = createFixture(3, 1_000);
+    fixture.runner.offer(voteRequest(1, 1));
+    fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendRequest(1) });
     await turn();
-    made.clock.nowMs += 400;
-    made.finishSync();
+    fixture.clock.nowMs += 400;
+    fixture.finishSync();
     await turn();
-    made.clock.nowMs += 50;
-    made.finishSync();
+    fixture.clock.nowMs += 50;
+    fixture.finishSync();
     await turn();
-    expect(made.sent).toMatchObject([{ remainingMs: 600 }, { word: { at: made.clock.nowMs } }]);
+    expect(fixture.sent).toMatchObject([{ remainingMs: 600 }, { word: { at: fixture.clock.nowMs } }]);
   });
 
-  it("steps what waited for the disk together, and syncs it once", async () => {
-    const made = rig();
-    made.runner.offer(voteRequest(1, 1));
+  it("batches the inputs that arrive during a sync, and syncs once for them", async () => {
+    const fixture = createFixture();
+    fixture.runner.offer(voteRequest(1, 1));
     await turn();
-    made.runner.offer(voteRequest(2, 2));
-    made.runner.offer(voteRequest(1, 3));
-    made.finishSync();
+    fixture.runner.offer(voteRequest(2, 2));
+    fixture.runner.offer(voteRequest(1, 3));
+    fixture.finishSync();
     await turn();
-    expect(made.trace).toEqual(["sync 1 0", "send m1 voteReply", "done 1", "sync 3 0"]);
-    made.finishSync();
+    expect(fixture.trace).toEqual(["sync 1 0", "send m1 voteReply", "done 1", "sync 3 0"]);
+    fixture.finishSync();
     await turn();
-    expect(made.trace.slice(4)).toEqual(["send m2 voteReply", "send m1 voteReply", "done 2"]);
+    expect(fixture.trace.slice(4)).toEqual(["send m2 voteReply", "send m1 voteReply", "done 2"]);
   });
 
-  it("ends, and sends nothing, when the disk fails", async () => {
-    const made = rig();
-    made.runner.offer(voteRequest(1, 1));
+  it("stops without sending anything when the disk fails", async () => {
+    const fixture = createFixture();
+    fixture.runner.offer(voteRequest(1, 1));
     await turn();
     const error = new Error("EIO");
-    made.finishSync(error);
+    fixture.finishSync(error);
     await turn();
-    made.runner.offer(voteRequest(2, 2));
+    fixture.runner.offer(voteRequest(2, 2));
     await turn();
-    expect(made.failures).toEqual([error]);
-    expect(made.trace).toEqual(["sync 1 0"]);
+    expect(fixture.failures).toEqual([error]);
+    expect(fixture.trace).toEqual(["sync 1 0"]);
   });
 
-  it("says how long the disk has been busy", async () => {
-    const made = rig();
-    made.runner.offer(voteRequest(1, 1));
+  it("reports the duration of the current sync", async () => {
+    const fixture = createFixture();
+    fixture.runner.offer(voteRequest(1, 1));
     await turn();
-    made.clock.nowMs = 700;
-    expect(made.runner.syncingMs(made.clock.monotonic())).toBe(700);
-    made.finishSync();
+    fixture.clock.nowMs = 700;
+    expect(fixture.runner.syncingMs(fixture.clock.monotonic())).toBe(700);
+    fixture.finishSync();
     await turn();
-    expect(made.runner.syncingMs(made.clock.monotonic())).toBe(0);
+    expect(fixture.runner.syncingMs(fixture.clock.monotonic())).toBe(0);
   });
 
-  it("keeps one timer, at the core's next instant", async () => {
-    const made = rig();
-    made.runner.start();
-    expect(made.clock.wakes).toHaveLength(1);
-    made.runner.offer(voteRequest(1, 1));
+  it("keeps a single timer armed", async () => {
+    const fixture = createFixture();
+    fixture.runner.start();
+    expect(fixture.clock.wakes).toHaveLength(1);
+    fixture.runner.offer(voteRequest(1, 1));
     await turn();
-    made.finishSync();
+    fixture.finishSync();
     await turn();
-    expect(made.clock.wakes).toHaveLength(1);
+    expect(fixture.clock.wakes).toHaveLength(1);
   });
 
-  it("never sleeps for long, so that a stall shows, and takes no step when it wakes for nothing", async () => {
-    // It has promised somebody a lease, and is no candidate before that has run out.
-    const { runner, clock, trace } = rig(3, 1_000);
+  it("wakes every MAX_SLEEP_MS to expose stalls, without stepping the core", async () => {
+    // The node has an outstanding promise, and does not campaign before it expires.
+    const { runner, clock, trace } = createFixture(3, 1_000);
     const wake = async (): Promise<number> => {
       const [next] = clock.wakes.splice(0);
       clock.nowMs = next?.at ?? Number.NaN;
@@ -238,24 +238,24 @@ describe("the runner", () => {
     expect(trace).toContain("done 1");
   });
 
-  it("asks for a timer without error once nothing but time is missing for the lock", async () => {
-    const made = rig();
-    await elect(made, 50);
-    made.finishSync();
+  it("requests a precise timer once only the wait for the previous lease remains", async () => {
+    const fixture = createFixture();
+    await elect(fixture, 50);
+    fixture.finishSync();
     await turn();
-    expect(made.clock.wakes).toMatchObject([{ at: 3_050, isAwaited: false }]);
-    made.runner.offer({ kind: "message", from: memberAt(1), message: appendReply(1, { matchIndex: 2 }) });
+    expect(fixture.clock.wakes).toMatchObject([{ at: 3_050, isAwaited: false }]);
+    fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendReply(1, { matchIndex: 2 }) });
     await turn();
-    expect(made.clock.wakes).toMatchObject([{ at: 3_050, isAwaited: true }]);
+    expect(fixture.clock.wakes).toMatchObject([{ at: 3_050, isAwaited: true }]);
   });
 });
 
-describe("an input that is offered from within", () => {
-  it("waits for its turn: two writes never overlap", async () => {
+describe("CoreRunner with an input offered from a callback", () => {
+  it("queues the input, so that writes never overlap", async () => {
     const clock = new ManualClock();
     let writing = 0;
-    let most = 0;
-    // Every other step has something to write.
+    let maxConcurrentWrites = 0;
+    // Every second step produces a write.
     let steps = 0;
     const core = {
       step: (): Effects => {
@@ -272,15 +272,15 @@ describe("an input that is offered from within", () => {
       storage: {
         append: async () => {
           writing += 1;
-          most = Math.max(most, writing);
+          maxConcurrentWrites = Math.max(maxConcurrentWrites, writing);
           await turn();
           writing -= 1;
         },
       },
       saveSnapshot: async () => undefined,
       send: () => undefined,
-      holds: () => undefined,
-      done: () => {
+      onAcquired: () => undefined,
+      afterBatch: () => {
         if (steps < 10) runner.offer({ kind: "tick" });
       },
       fail: (error) => {
@@ -290,6 +290,6 @@ describe("an input that is offered from within", () => {
     await Promise.all([runner.perform({ kind: "tick" }), runner.perform({ kind: "tick" })]);
     for (let turns = 0; turns < 100; turns += 1) await turn();
     expect(steps).toBe(10);
-    expect(most).toBe(1);
+    expect(maxConcurrentWrites).toBe(1);
   });
 });

@@ -1,59 +1,59 @@
-/** What the keeper of the group lease asks of the API server. */
+/** The requests that the group-lease manager sends to its store. */
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { holderMs, monotonicMs } from "../../../../src/base/types.ts";
 import { GroupLeaseManager } from "../../../../src/node/group-lease/manager.ts";
-import type { OwnGroup } from "../../../../src/node/group-lease/policy.ts";
+import type { LocalGroup } from "../../../../src/node/group-lease/policy.ts";
 import { MemoryGroupLease } from "../../../simulation/ports/memory-group-lease.ts";
 
-const OWN: OwnGroup = {
+const GROUP: LocalGroup = {
   groupId: "a".repeat(32),
   tokenBase: 5_000,
   wantedTokenCeiling: 6_000,
   isShortOfTokens: false,
-  standing: "leads",
-  end: null,
+  role: "leader",
+  expiresAt: null,
   leader: "10.0.0.1:7400",
   holder: null,
   pair: null,
   isVacant: false,
 };
 
-/** Of a leader, whose group the object names. Time stands still. */
-function keeperOf(object: MemoryGroupLease): GroupLeaseManager {
+/** The manager of a Raft leader whose group the Lease names. Time does not advance. */
+function managerFor(store: MemoryGroupLease): GroupLeaseManager {
   const now = { monotonicMs: monotonicMs(1_000), holderMs: holderMs(1_000) };
   const clock = { now: () => now, monotonic: () => now.monotonicMs, wakeAt: () => () => undefined };
-  object.put({ ...OWN, pair: null, isReleased: false, durationMs: 60_000 });
+  store.put({ ...GROUP, pair: null, isReleased: false, durationMs: 60_000 });
   return new GroupLeaseManager({
-    store: object.connect(),
+    store: store.connect(),
     clock: { ...clock, toMonotonicNs: () => 0n, wallSeconds: () => 0 },
     clockDrift: 0.1,
     random: () => 0,
-    situation: () => ({
-      own: OWN,
+    localState: () => ({
+      group: GROUP,
       durationMs: 60_000,
-      isNobodyElse: false,
-      othersMayHold: false,
+      foundNoGroup: false,
+      incompatiblePeerMayHold: false,
       isLeaving: false,
       isBusy: false,
     }),
-    newGroup: () => expect.fail("it has a group"),
+    newGroup: () => expect.fail("a member must not bootstrap"),
     onOutcome: () => undefined,
     fail: (error) => expect.fail(String(error)),
   });
 }
 
-it("writes once, however long the disk of a leader takes to hear of it", async () => {
-  const object = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
-  const keeper = keeperOf(object);
-  keeper.start();
+it("renews only once, even if the core has not yet processed the new expiry", async () => {
+  const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
+  const manager = managerFor(store);
+  manager.start();
   for (let turns = 0; turns < 100; turns += 1) await turn();
-  expect(object.object?.version).toBe("2");
-  void keeper.stop();
+  expect(store.object?.version).toBe("2");
+  void manager.stop();
 });
 
-it("releases its group also where it has not seen the object yet", async () => {
-  const object = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
-  await keeperOf(object).release(OWN.groupId, 2_000);
-  expect(object.object?.record?.isReleased).toBe(true);
+it("releases its group even if it has not read the Lease yet", async () => {
+  const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
+  await managerFor(store).release(GROUP.groupId, 2_000);
+  expect(store.object?.record?.isReleased).toBe(true);
 });

@@ -1,10 +1,10 @@
-/** What a pod does about the group lease, rule by rule (docs/internals/group-lease.md). */
+/** The group-lease policy, rule by rule (docs/internals/group-lease.md). */
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
 import { usableLeaseMs } from "../../../../src/lease/timing.ts";
 import {
   decide,
-  type OwnGroup,
+  type LocalGroup,
   type PolicyInput,
   type GroupLeaseAction,
 } from "../../../../src/node/group-lease/policy.ts";
@@ -13,7 +13,7 @@ import type { GroupRecord } from "../../../../src/ports/group-lease.ts";
 const T = 15_000;
 const CLOCK_DRIFT = 0.1;
 const U = usableLeaseMs(T, CLOCK_DRIFT);
-const MINE: GroupRecord = {
+const CURRENT: GroupRecord = {
   groupId: "a".repeat(32),
   tokenBase: 5_000,
   tokenCeiling: 6_000,
@@ -22,227 +22,239 @@ const MINE: GroupRecord = {
   leader: "10.0.0.1:7400",
   holder: { name: "app-0", token: 5_002 },
 };
-const LATER: GroupRecord = { ...MINE, groupId: "b".repeat(32), tokenBase: 9_000 };
-const EARLIER: GroupRecord = { ...MINE, groupId: "c".repeat(32), tokenBase: 1_000 };
+const LATER: GroupRecord = { ...CURRENT, groupId: "b".repeat(32), tokenBase: 9_000 };
+const EARLIER: GroupRecord = { ...CURRENT, groupId: "c".repeat(32), tokenBase: 1_000 };
 
-const LEADER: OwnGroup = {
-  groupId: MINE.groupId,
-  tokenBase: MINE.tokenBase,
+const LEADER: LocalGroup = {
+  groupId: CURRENT.groupId,
+  tokenBase: CURRENT.tokenBase,
   wantedTokenCeiling: 6_000,
   isShortOfTokens: false,
-  standing: "leads",
-  end: holderMs(1_000_000),
-  leader: MINE.leader,
-  holder: MINE.holder,
+  role: "leader",
+  expiresAt: holderMs(1_000_000),
+  leader: CURRENT.leader,
+  holder: CURRENT.holder,
   pair: null,
   isVacant: false,
 };
-const FOLLOWER: OwnGroup = { ...LEADER, standing: "follows" };
-const ALONE: OwnGroup = { ...LEADER, standing: "alone" };
+const FOLLOWER: LocalGroup = { ...LEADER, role: "follower" };
+const LEADERLESS: LocalGroup = { ...LEADER, role: "leaderless" };
 
-const AROUND = {
+const DEFAULTS = {
   durationMs: T,
-  isNobodyElse: false,
-  othersMayHold: false,
+  foundNoGroup: false,
+  incompatiblePeerMayHold: false,
   isLeaving: false,
   isBusy: false,
   retryAt: null,
   random: 0,
-  shownEnd: null,
+  observedExpiry: null,
   clockDrift: CLOCK_DRIFT,
 };
 
-/** The object has been like this for so long, and was just looked at; null: there is none, "empty": nobody's. */
-function step(
-  own: OwnGroup | null,
+/**
+ * The action for a Lease that was just read and has been unchanged for `ageMs`. A null record means that the Lease is
+ * missing, and "empty" that it names no group.
+ */
+function action(
+  group: LocalGroup | null,
   record: GroupRecord | "empty" | null,
   ageMs: number,
-  more: Partial<PolicyInput> = {},
+  overrides: Partial<PolicyInput> = {},
 ): GroupLeaseAction {
   const now: Now = { monotonicMs: monotonicMs(ageMs), holderMs: holderMs(ageMs) };
   const known = record === "empty" ? null : record;
   const object = record === null ? null : { version: "1", record: known };
-  const [since, firstSeenAt] = [monotonicMs(0), holderMs(0)];
-  const sight = { object, newest: known, since, firstSeenAt, answeredAt: now.monotonicMs, askedAt: now.holderMs };
-  return decide({ ...AROUND, sight, own, ...more }, now).step;
+  const [unchangedSince, firstSeenAt] = [monotonicMs(0), holderMs(0)];
+  const observed = {
+    object,
+    newest: known,
+    unchangedSince,
+    firstSeenAt,
+    lastResponseAt: now.monotonicMs,
+    lastRequestAt: now.holderMs,
+  };
+  return decide({ ...DEFAULTS, observed, group, ...overrides }, now).action;
 }
 
-function kindOf(...args: Parameters<typeof step>): GroupLeaseAction["kind"] {
-  return step(...args).kind;
+function kindOf(...args: Parameters<typeof action>): GroupLeaseAction["kind"] {
+  return action(...args).kind;
 }
 
-describe("G1 look", () => {
-  const sight = {
-    object: { version: "1", record: MINE },
-    newest: MINE,
-    since: monotonicMs(0),
+describe("decide: reading (G1)", () => {
+  const observed = {
+    object: { version: "1", record: CURRENT },
+    newest: CURRENT,
+    unchangedSince: monotonicMs(0),
     firstSeenAt: holderMs(0),
-    answeredAt: monotonicMs(0),
-    askedAt: holderMs(0),
+    lastResponseAt: monotonicMs(0),
+    lastRequestAt: holderMs(0),
   };
   const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });
 
-  it("is due every T/10, earlier by chance, and every second where the pod has no group", () => {
-    const lookAt = (more: Partial<PolicyInput>): number =>
-      decide({ ...AROUND, sight, own: LEADER, ...more }, at(0)).againAt;
-    expect(lookAt({ random: 0 })).toBe((0.75 * T) / 10);
-    expect(lookAt({ random: 1 })).toBe(T / 10);
-    expect(lookAt({ own: null, random: 1 })).toBe(1_000);
-    expect(lookAt({ sight: null })).toBe(0);
+  it("reads ten times per duration with jitter, and every second without a group", () => {
+    const readAt = (overrides: Partial<PolicyInput>): number =>
+      decide({ ...DEFAULTS, observed, group: LEADER, ...overrides }, at(0)).nextDecisionAt;
+    expect(readAt({ random: 0 })).toBe((0.75 * T) / 10);
+    expect(readAt({ random: 1 })).toBe(T / 10);
+    expect(readAt({ group: null, random: 1 })).toBe(1_000);
+    expect(readAt({ observed: null })).toBe(0);
   });
 
-  it("goes before all but a renewal", () => {
-    const kindAt = (own: OwnGroup, ms: number): string => decide({ ...AROUND, sight, own }, at(ms)).step.kind;
-    expect(kindAt(ALONE, T / 10)).toBe("look");
-    expect(kindAt(ALONE, 800), "it hears no leader").toBe("look");
+  it("reads before any other action except a renewal", () => {
+    const kindAt = (group: LocalGroup, ms: number): string =>
+      decide({ ...DEFAULTS, observed, group }, at(ms)).action.kind;
+    expect(kindAt(LEADERLESS, T / 10)).toBe("read");
+    expect(kindAt(LEADERLESS, 800), "a leaderless pod reads more often").toBe("read");
     expect(kindAt(LEADER, U / 4)).toBe("renew");
   });
 
-  it("comes before anything else after a failure, when its time has come", () => {
-    const more = { ...AROUND, sight, own: LEADER, retryAt: monotonicMs(T) };
-    expect(decide(more, at(T - 1))).toEqual({ step: { kind: "nothing" }, againAt: T });
-    expect(decide(more, at(T))).toEqual({ step: { kind: "look" }, againAt: T });
+  it("only reads after a failure, once the backoff has elapsed", () => {
+    const overrides = { ...DEFAULTS, observed, group: LEADER, retryAt: monotonicMs(T) };
+    expect(decide(overrides, at(T - 1))).toEqual({ action: { kind: "wait" }, nextDecisionAt: T });
+    expect(decide(overrides, at(T))).toEqual({ action: { kind: "read" }, nextDecisionAt: T });
   });
 });
 
-describe("G3 renew", () => {
-  it("is the leader's duty when the version is U/4 old, and a member's when it is U/2 old", () => {
-    expect(kindOf(LEADER, MINE, U / 4 - 1)).toBe("nothing");
-    expect(kindOf(LEADER, MINE, U / 4)).toBe("renew");
-    expect(kindOf(FOLLOWER, MINE, U / 2 - 1)).toBe("nothing");
-    expect(kindOf(FOLLOWER, MINE, U / 2)).toBe("renew");
+describe("decide: renewal (G3)", () => {
+  it("renews after a quarter of the usable duration on the leader, and after half on a follower", () => {
+    expect(kindOf(LEADER, CURRENT, U / 4 - 1)).toBe("wait");
+    expect(kindOf(LEADER, CURRENT, U / 4)).toBe("renew");
+    expect(kindOf(FOLLOWER, CURRENT, U / 2 - 1)).toBe("wait");
+    expect(kindOf(FOLLOWER, CURRENT, U / 2)).toBe("renew");
   });
 
-  it("goes by when the version was first seen, also where others wait again after an outage", () => {
-    const [object, at] = [{ version: "1", record: MINE }, U / 4];
-    const looked = { since: monotonicMs(at), answeredAt: monotonicMs(at), askedAt: holderMs(at) };
-    const sight = { object, newest: MINE, firstSeenAt: holderMs(0), ...looked };
-    expect(kindOf(LEADER, MINE, at, { sight })).toBe("renew");
+  it("measures the age from the first observation, even if an outage restarted the bootstrap wait", () => {
+    const [object, at] = [{ version: "1", record: CURRENT }, U / 4];
+    const times = { unchangedSince: monotonicMs(at), lastResponseAt: monotonicMs(at), lastRequestAt: holderMs(at) };
+    const observed = { object, newest: CURRENT, firstSeenAt: holderMs(0), ...times };
+    expect(kindOf(LEADER, CURRENT, at, { observed })).toBe("renew");
   });
 
-  it("is due by what is left, too: who has restarted sees an old version for the first time", () => {
-    expect(kindOf({ ...LEADER, end: holderMs(U / 2 + 1) }, MINE, 0)).toBe("nothing");
-    expect(kindOf({ ...LEADER, end: holderMs(U / 2) }, MINE, 0)).toBe("renew");
-    expect(kindOf({ ...FOLLOWER, end: holderMs(U / 4 + 1) }, MINE, 0)).toBe("nothing");
-    expect(kindOf({ ...FOLLOWER, end: holderMs(U / 4) }, MINE, 0)).toBe("renew");
+  it("also renews by the remaining time, because a restarted pod cannot tell the age of a version", () => {
+    expect(kindOf({ ...LEADER, expiresAt: holderMs(U / 2 + 1) }, CURRENT, 0)).toBe("wait");
+    expect(kindOf({ ...LEADER, expiresAt: holderMs(U / 2) }, CURRENT, 0)).toBe("renew");
+    expect(kindOf({ ...FOLLOWER, expiresAt: holderMs(U / 4 + 1) }, CURRENT, 0)).toBe("wait");
+    expect(kindOf({ ...FOLLOWER, expiresAt: holderMs(U / 4) }, CURRENT, 0)).toBe("renew");
   });
 
-  it("is in time however much clocks may be off", () => {
+  it("renews in time even with a large drift bound", () => {
     const clockDrift = 0.49;
-    expect(kindOf(FOLLOWER, MINE, usableLeaseMs(T, clockDrift) / 2, { clockDrift })).toBe("renew");
+    expect(kindOf(FOLLOWER, CURRENT, usableLeaseMs(T, clockDrift) / 2, { clockDrift })).toBe("renew");
   });
 
-  it("is done at once by a newly elected leader, and by a member without an end: it could not take over", () => {
-    expect(kindOf({ ...LEADER, leader: "10.0.0.2:7400" }, MINE, 0)).toBe("renew");
-    expect(kindOf({ ...LEADER, end: null }, MINE, 0)).toBe("renew");
-    expect(kindOf({ ...FOLLOWER, end: null }, MINE, 0)).toBe("renew");
+  it("renews immediately on a new leader, and on a member without an expiry", () => {
+    expect(kindOf({ ...LEADER, leader: "10.0.0.2:7400" }, CURRENT, 0)).toBe("renew");
+    expect(kindOf({ ...LEADER, expiresAt: null }, CURRENT, 0)).toBe("renew");
+    expect(kindOf({ ...FOLLOWER, expiresAt: null }, CURRENT, 0)).toBe("renew");
   });
 
-  it("is not for a pod that hears no leader: the group must be able to end", () => {
-    for (const ageMs of [0, T / 5, T - 1]) expect(kindOf(ALONE, MINE, ageMs)).toBe("nothing");
+  it("does not renew without a Raft leader, so that the group can expire", () => {
+    for (const ageMs of [0, T / 5, T - 1]) expect(kindOf(LEADERLESS, CURRENT, ageMs)).toBe("wait");
   });
 
-  it("writes a new holder into the object, at most once a second", () => {
+  it("records a new holder at most once per second", () => {
     const holder = { name: "app-0", token: 5_009 };
-    expect(kindOf({ ...LEADER, holder }, MINE, 999)).toBe("nothing");
-    expect(step({ ...LEADER, holder }, MINE, 1_000)).toMatchObject({ kind: "renew", record: { holder } });
+    expect(kindOf({ ...LEADER, holder }, CURRENT, 999)).toBe("wait");
+    expect(action({ ...LEADER, holder }, CURRENT, 1_000)).toMatchObject({ kind: "renew", record: { holder } });
   });
 
-  it("names the last holder until nobody has held for a while, and then nobody", () => {
+  it("keeps the last holder until the lock has been vacant for a while", () => {
     const between = { ...LEADER, holder: null };
-    expect(kindOf(between, MINE, 1_000)).toBe("nothing");
-    expect(step(between, MINE, T)).toMatchObject({ kind: "renew", record: { holder: MINE.holder } });
+    expect(kindOf(between, CURRENT, 1_000)).toBe("wait");
+    expect(action(between, CURRENT, T)).toMatchObject({ kind: "renew", record: { holder: CURRENT.holder } });
     const vacant = { ...between, isVacant: true };
-    expect(step(vacant, MINE, 1_000)).toMatchObject({ kind: "renew", record: { holder: null } });
-    expect(kindOf(vacant, { ...MINE, holder: null }, 1_000)).toBe("nothing");
+    expect(action(vacant, CURRENT, 1_000)).toMatchObject({ kind: "renew", record: { holder: null } });
+    expect(kindOf(vacant, { ...CURRENT, holder: null }, 1_000)).toBe("wait");
   });
 
-  it("never shortens a wait that is under way, and rounds up to whole seconds", () => {
-    const long = { ...MINE, durationMs: 300_000 };
-    expect(step(LEADER, long, 61_500)).toMatchObject({ record: { durationMs: 239_000 } });
-    expect(step(LEADER, long, 299_999)).toMatchObject({ record: { durationMs: T } });
+  it("never shortens a running bootstrap wait, and rounds up to whole seconds", () => {
+    const long = { ...CURRENT, durationMs: 300_000 };
+    expect(action(LEADER, long, 61_500)).toMatchObject({ record: { durationMs: 239_000 } });
+    expect(action(LEADER, long, 299_999)).toMatchObject({ record: { durationMs: T } });
   });
 });
 
-describe("G5 over", () => {
-  it("is a group when a later one has the object, or it was released, with a leader or without", () => {
-    for (const own of [LEADER, FOLLOWER, ALONE]) {
-      expect(kindOf(own, LATER, 0)).toBe("over");
-      expect(kindOf(own, { ...LATER, isReleased: true }, 0)).toBe("over");
-      expect(kindOf(own, { ...MINE, isReleased: true }, 0)).toBe("over");
+describe("decide: end of a group (G5)", () => {
+  it("ends the group in any role if the Lease names a later group or is released", () => {
+    for (const group of [LEADER, FOLLOWER, LEADERLESS]) {
+      expect(kindOf(group, LATER, 0)).toBe("groupEnded");
+      expect(kindOf(group, { ...LATER, isReleased: true }, 0)).toBe("groupEnded");
+      expect(kindOf(group, { ...CURRENT, isReleased: true }, 0)).toBe("groupEnded");
     }
   });
 
   it.each([
     ["missing", null],
     ["empty", "empty"],
-    ["of before its time", EARLIER],
-    ["released before its time", { ...EARLIER, isReleased: true }],
-  ] as const)("is no group whose object is %s: it takes it again, while its end runs", (_, record) => {
+    ["from an older group", EARLIER],
+    ["released by an older group", { ...EARLIER, isReleased: true }],
+  ] as const)("overwrites a Lease that is %s, but only before its own expiry", (_, record) => {
     expect(kindOf(LEADER, record, 0)).toBe("renew");
     expect(kindOf(FOLLOWER, record, 0)).toBe("renew");
-    expect(kindOf({ ...FOLLOWER, end: holderMs(0) }, record, 0)).toBe("nothing");
+    expect(kindOf({ ...FOLLOWER, expiresAt: holderMs(0) }, record, 0)).toBe("wait");
   });
 
-  it("is a group without an end when another one lives by the object, whatever its tokens", () => {
-    const lives = { shownEnd: holderMs(T) };
-    expect(kindOf({ ...LEADER, end: holderMs(0) }, EARLIER, 0, lives)).toBe("over");
-    expect(kindOf({ ...FOLLOWER, end: null }, EARLIER, 0, lives)).toBe("over");
-    expect(kindOf(LEADER, EARLIER, 0, lives)).toBe("renew");
-    expect(kindOf({ ...LEADER, end: holderMs(0) }, MINE, 0, lives)).not.toBe("over");
+  it("ends an expired group if another group renews the Lease, even with lower tokens", () => {
+    const renewedByOther = { observedExpiry: holderMs(T) };
+    expect(kindOf({ ...LEADER, expiresAt: holderMs(0) }, EARLIER, 0, renewedByOther)).toBe("groupEnded");
+    expect(kindOf({ ...FOLLOWER, expiresAt: null }, EARLIER, 0, renewedByOther)).toBe("groupEnded");
+    expect(kindOf(LEADER, EARLIER, 0, renewedByOther)).toBe("renew");
+    expect(kindOf({ ...LEADER, expiresAt: holderMs(0) }, CURRENT, 0, renewedByOther)).not.toBe("groupEnded");
   });
 
-  it("is not acted on by a pod that leaves or enters a group", () => {
-    for (const more of [{ isLeaving: true }, { isBusy: true }])
-      expect(kindOf(FOLLOWER, LATER, 0, more)).toBe("nothing");
+  it("does nothing while the pod is shutting down or changing groups", () => {
+    for (const overrides of [{ isLeaving: true }, { isBusy: true }])
+      expect(kindOf(FOLLOWER, LATER, 0, overrides)).toBe("wait");
   });
 
-  it("has a leader without a right to the object found a group by the same waits as everybody", () => {
-    const late = { ...LEADER, end: holderMs(0) };
-    expect(kindOf(late, EARLIER, T - 1)).toBe("nothing");
-    expect(kindOf(late, EARLIER, T)).toBe("found");
-    expect(kindOf({ ...FOLLOWER, end: null }, EARLIER, T)).toBe("nothing");
+  it("makes a leader that may not overwrite the Lease wait the full duration before it bootstraps", () => {
+    const expired = { ...LEADER, expiresAt: holderMs(0) };
+    expect(kindOf(expired, EARLIER, T - 1)).toBe("wait");
+    expect(kindOf(expired, EARLIER, T)).toBe("bootstrap");
+    expect(kindOf({ ...FOLLOWER, expiresAt: null }, EARLIER, T)).toBe("wait");
   });
 });
 
-describe("G6 found", () => {
-  it("waits until the version has not changed for the object's T, member or not", () => {
-    const long = { ...MINE, durationMs: 300_000 };
-    for (const own of [null, ALONE]) {
-      expect(kindOf(own, long, 299_999)).toBe("nothing");
-      expect(kindOf(own, long, 300_000)).toBe("found");
+describe("decide: bootstrap (G6)", () => {
+  it("waits until the version has been unchanged for the recorded duration, member or not", () => {
+    const long = { ...CURRENT, durationMs: 300_000 };
+    for (const group of [null, LEADERLESS]) {
+      expect(kindOf(group, long, 299_999)).toBe("wait");
+      expect(kindOf(group, long, 300_000)).toBe("bootstrap");
     }
   });
 
-  it("is not done beside pods of another protocol, whatever the object says", () => {
-    for (const record of [{ ...MINE, isReleased: true }, MINE, "empty", null] as const) {
-      expect(kindOf(null, record, T, { isNobodyElse: true })).toBe("found");
-      expect(kindOf(null, record, T, { isNobodyElse: true, othersMayHold: true })).toBe("nothing");
+  it("never bootstraps next to an incompatible pod, whatever the Lease shows", () => {
+    for (const record of [{ ...CURRENT, isReleased: true }, CURRENT, "empty", null] as const) {
+      expect(kindOf(null, record, T, { foundNoGroup: true })).toBe("bootstrap");
+      expect(kindOf(null, record, T, { foundNoGroup: true, incompatiblePeerMayHold: true })).toBe("wait");
     }
   });
 
-  it("is done at once after a release, but not by a pod that leaves or enters a group", () => {
-    const released = { ...MINE, isReleased: true };
-    expect(kindOf(null, released, 0)).toBe("found");
-    for (const more of [{ isLeaving: true }, { isBusy: true }]) expect(kindOf(null, released, 0, more)).toBe("nothing");
+  it("bootstraps immediately after a release, unless the pod is shutting down or changing groups", () => {
+    const released = { ...CURRENT, isReleased: true };
+    expect(kindOf(null, released, 0)).toBe("bootstrap");
+    for (const overrides of [{ isLeaving: true }, { isBusy: true }])
+      expect(kindOf(null, released, 0, overrides)).toBe("wait");
   });
 
-  it("goes by the tokens of an object that was deleted", () => {
-    const looked = {
-      since: monotonicMs(0),
+  it("uses the last record of a deleted Lease as the predecessor", () => {
+    const times = {
+      unchangedSince: monotonicMs(0),
       firstSeenAt: holderMs(0),
-      answeredAt: monotonicMs(T),
-      askedAt: holderMs(T),
+      lastResponseAt: monotonicMs(T),
+      lastRequestAt: holderMs(T),
     };
-    const sight = { object: null, newest: MINE, ...looked };
-    expect(step(null, null, T, { sight })).toEqual({ kind: "found", after: MINE });
+    const observed = { object: null, newest: CURRENT, ...times };
+    expect(action(null, null, T, { observed })).toEqual({ kind: "bootstrap", predecessor: CURRENT });
   });
 
-  it("is done at once where there is no object and nobody else has a group; an empty object is waited for", () => {
-    expect(kindOf(null, null, 0)).toBe("nothing");
-    expect(kindOf(null, null, 0, { isNobodyElse: true })).toBe("found");
-    expect(kindOf(null, null, T)).toBe("found");
-    expect(kindOf(null, "empty", T - 1, { isNobodyElse: true })).toBe("nothing");
-    expect(kindOf(ALONE, null, 0, { isNobodyElse: true })).toBe("nothing");
+  it("bootstraps immediately if there is neither a Lease nor a group, but waits if the Lease is empty", () => {
+    expect(kindOf(null, null, 0)).toBe("wait");
+    expect(kindOf(null, null, 0, { foundNoGroup: true })).toBe("bootstrap");
+    expect(kindOf(null, null, T)).toBe("bootstrap");
+    expect(kindOf(null, "empty", T - 1, { foundNoGroup: true })).toBe("wait");
+    expect(kindOf(LEADERLESS, null, 0, { foundNoGroup: true })).toBe("wait");
   });
 });

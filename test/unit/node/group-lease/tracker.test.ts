@@ -1,10 +1,10 @@
-/** Until when a pod may rely on its group, and for how long the object has been as it is (G2, G6). */
+/** The expiry of the group lease (G2) and the start of the bootstrap wait (G6). */
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
 import { GroupLeaseTracker } from "../../../../src/node/group-lease/tracker.ts";
 import type { GroupObject, GroupRecord } from "../../../../src/ports/group-lease.ts";
 
-/** U is 9 s at a drift of 10 %. */
+/** The usable duration is 9 s with a drift bound of 10%. */
 const T = 11_000;
 const GAP = 2_000;
 const RECORD: GroupRecord = {
@@ -16,7 +16,7 @@ const RECORD: GroupRecord = {
   holder: null,
 };
 
-/** The two clocks differ, so that none is taken for the other. */
+/** The two clocks are offset, so that confusing them fails a test. */
 function at(ms: number): Now {
   return { monotonicMs: monotonicMs(ms), holderMs: holderMs(ms + 100_000) };
 }
@@ -25,81 +25,81 @@ function object(version: string, record: GroupRecord | null = RECORD): GroupObje
   return { version, record };
 }
 
-function endOf(lease: GroupLeaseTracker, groupId = RECORD.groupId): number | null {
-  const end = lease.endOf(groupId);
-  return end === null ? null : end - 100_000;
+function expiryOf(tracker: GroupLeaseTracker, groupId = RECORD.groupId): number | null {
+  const expiry = tracker.expiryOf(groupId);
+  return expiry === null ? null : expiry - 100_000;
 }
 
-describe("the end", () => {
-  it("is U after the sending of a write that succeeded", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onWrite("1", RECORD, at(1_000), at(1_900));
-    expect(endOf(lease)).toBeCloseTo(10_000);
-    expect(endOf(lease, "b".repeat(32))).toBeNull();
+describe("GroupLeaseTracker: expiry", () => {
+  it("is the usable duration after a successful write was sent", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onWrite("1", RECORD, at(1_000), at(1_900));
+    expect(expiryOf(tracker)).toBeCloseTo(10_000);
+    expect(expiryOf(tracker, "b".repeat(32))).toBeNull();
   });
 
-  it("is unknown after one look, and U after the sending of the last look that showed an older version", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(object("1"), at(0), at(100), GAP);
-    expect(endOf(lease)).toBeNull();
-    lease.onRead(object("1"), at(1_000), at(1_100), GAP);
-    lease.onRead(object("2"), at(2_000), at(2_100), GAP);
-    expect(endOf(lease)).toBeCloseTo(10_000);
-    lease.onRead(object("2"), at(3_000), at(3_100), GAP);
-    expect(endOf(lease)).toBeCloseTo(10_000);
+  it("is unknown after one read, and then counts from the last read that returned an older version", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(100), GAP);
+    expect(expiryOf(tracker)).toBeNull();
+    tracker.onRead(object("1"), at(1_000), at(1_100), GAP);
+    tracker.onRead(object("2"), at(2_000), at(2_100), GAP);
+    expect(expiryOf(tracker)).toBeCloseTo(10_000);
+    tracker.onRead(object("2"), at(3_000), at(3_100), GAP);
+    expect(expiryOf(tracker)).toBeCloseTo(10_000);
   });
 
-  it("goes by the T that the object names, and never back", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onWrite("1", RECORD, at(0), at(1));
-    lease.onWrite("2", { ...RECORD, durationMs: 1_100 }, at(1_000), at(1_001));
-    expect(endOf(lease)).toBeCloseTo(9_000);
+  it("never moves backwards when the recorded duration shrinks", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onWrite("1", RECORD, at(0), at(1));
+    tracker.onWrite("2", { ...RECORD, durationMs: 1_100 }, at(1_000), at(1_001));
+    expect(expiryOf(tracker)).toBeCloseTo(9_000);
   });
 
-  it("comes from no release", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(object("1"), at(0), at(1), GAP);
-    lease.onRead(object("2", { ...RECORD, isReleased: true }), at(2), at(3), GAP);
-    expect(endOf(lease)).toBeNull();
-  });
-});
-
-describe("the wait", () => {
-  it("begins with the arrival of the first answer that shows a version, or that there is none", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(null, at(0), at(100), GAP);
-    lease.onRead(null, at(1_000), at(1_100), GAP);
-    expect(lease.observed?.since).toBe(100);
-    lease.onRead(object("1"), at(2_000), at(2_100), GAP);
-    expect(lease.observed?.since).toBe(2_100);
-    lease.onRead(null, at(3_000), at(3_100), GAP);
-    expect(lease.observed?.since).toBe(3_100);
-  });
-
-  it("begins again after a gap between answers: the group may have been unable to renew", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(object("1"), at(0), at(100), GAP);
-    lease.onRead(object("1"), at(2_000), at(2_100), GAP);
-    expect(lease.observed?.since).toBe(100);
-    lease.onRead(object("1"), at(4_101), at(4_200), GAP);
-    expect(lease.observed?.since).toBe(4_200);
-  });
-
-  it("does not say how old the version is: a renewal is due by when it was first seen, also after a gap", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(object("1"), at(0), at(100), GAP);
-    lease.onRead(object("1"), at(50_000), at(50_100), GAP);
-    expect(lease.observed?.firstSeenAt).toBe(at(100).holderMs);
+  it("is not derived from a released Lease", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(1), GAP);
+    tracker.onRead(object("2", { ...RECORD, isReleased: true }), at(2), at(3), GAP);
+    expect(expiryOf(tracker)).toBeNull();
   });
 });
 
-describe("what the newest group wrote", () => {
-  it("is remembered when the object is gone, empty, or an older one again", () => {
-    const lease = new GroupLeaseTracker(0.1);
-    lease.onRead(object("1"), at(0), at(1), GAP);
-    for (const now of [null, object("2", null), object("3", { ...RECORD, tokenBase: 1 })]) {
-      lease.onRead(now, at(2), at(3), GAP);
-      expect(lease.observed?.newest).toEqual(RECORD);
+describe("GroupLeaseTracker: bootstrap wait", () => {
+  it("starts at the first response that shows a version or a missing Lease", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(null, at(0), at(100), GAP);
+    tracker.onRead(null, at(1_000), at(1_100), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(100);
+    tracker.onRead(object("1"), at(2_000), at(2_100), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(2_100);
+    tracker.onRead(null, at(3_000), at(3_100), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(3_100);
+  });
+
+  it("restarts after a gap between responses, because the group may have been unable to renew", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(100), GAP);
+    tracker.onRead(object("1"), at(2_000), at(2_100), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(100);
+    tracker.onRead(object("1"), at(4_101), at(4_200), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(4_200);
+  });
+
+  it("does not reset the first observation, which schedules renewals, when it restarts", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(100), GAP);
+    tracker.onRead(object("1"), at(50_000), at(50_100), GAP);
+    expect(tracker.observed?.firstSeenAt).toBe(at(100).holderMs);
+  });
+});
+
+describe("GroupLeaseTracker: newest record", () => {
+  it("is retained when the Lease is deleted, emptied or restored to an older group", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(1), GAP);
+    for (const replacement of [null, object("2", null), object("3", { ...RECORD, tokenBase: 1 })]) {
+      tracker.onRead(replacement, at(2), at(3), GAP);
+      expect(tracker.observed?.newest).toEqual(RECORD);
     }
   });
 });

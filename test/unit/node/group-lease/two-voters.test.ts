@@ -1,8 +1,12 @@
-/** What one of two voters does about the group's object (docs/internals/group-lease.md#two-voters). */
+/** The group-lease policy for two voters (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it } from "vitest";
 import { holderMs, memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { decide, type OwnGroup, type GroupLeaseAction } from "../../../../src/node/group-lease/policy.ts";
-import type { OwnPair } from "../../../../src/node/group-lease/policy.ts";
+import {
+  decide,
+  type LocalGroup,
+  type GroupLeaseAction,
+  type LocalPair,
+} from "../../../../src/node/group-lease/policy.ts";
 import type { GroupRecord, Pair } from "../../../../src/ports/group-lease.ts";
 
 const [A, B, C] = [memberId("a".repeat(32)), memberId("b".repeat(32)), memberId("c".repeat(32))];
@@ -16,7 +20,7 @@ const RECORD: GroupRecord = {
   holder: null,
 };
 /** This node is A. */
-const PAIR: OwnPair = {
+const PAIR: LocalPair = {
   voters: [A, B],
   other: B,
   self: A,
@@ -24,73 +28,103 @@ const PAIR: OwnPair = {
   isMutual: true,
   leadership: null,
   isNamedAlone: false,
-  wantsToBeAlone: false,
+  wantsTiebreaker: false,
   heardAt: monotonicMs(8_000),
   lostAt: monotonicMs(9_700),
 };
 const either: Pair = { voters: [B, A], only: null };
 const only = (id: string): Pair => ({ voters: [A, B], only: id });
 
-function step(standing: OwnGroup["standing"], pair: Partial<OwnPair>, named: Pair | null): GroupLeaseAction {
+function action(role: LocalGroup["role"], pair: Partial<LocalPair>, recorded: Pair | null): GroupLeaseAction {
   const { groupId, tokenBase, leader, holder } = RECORD;
-  const about = { groupId, tokenBase, leader, holder, isVacant: false, end: holderMs(90_000) };
-  const own: OwnGroup = {
-    ...about,
+  const base = { groupId, tokenBase, leader, holder, isVacant: false, expiresAt: holderMs(90_000) };
+  const group: LocalGroup = {
+    ...base,
     wantedTokenCeiling: 0,
     isShortOfTokens: false,
-    standing,
+    role,
     pair: { ...PAIR, ...pair },
   };
-  const record = { ...RECORD, pair: named };
-  const seen = { object: { version: "1", record }, newest: record, firstSeenAt: NOW.holderMs, since: NOW.monotonicMs };
-  const sight = { ...seen, answeredAt: NOW.monotonicMs, askedAt: NOW.holderMs };
-  const around = { isNobodyElse: false, othersMayHold: false, isLeaving: false, isBusy: false, durationMs: 110_000 };
-  return decide({ ...around, own, sight, retryAt: null, random: 0, shownEnd: null, clockDrift: 0.1 }, NOW).step;
+  const record = { ...RECORD, pair: recorded };
+  const seen = {
+    object: { version: "1", record },
+    newest: record,
+    firstSeenAt: NOW.holderMs,
+    unchangedSince: NOW.monotonicMs,
+  };
+  const observed = { ...seen, lastResponseAt: NOW.monotonicMs, lastRequestAt: NOW.holderMs };
+  const defaults = {
+    foundNoGroup: false,
+    incompatiblePeerMayHold: false,
+    isLeaving: false,
+    isBusy: false,
+    durationMs: 110_000,
+  };
+  return decide({ ...defaults, group, observed, retryAt: null, random: 0, observedExpiry: null, clockDrift: 0.1 }, NOW)
+    .action;
 }
 
-describe("P1: one of two voters that has lost the other one", () => {
+describe("decide on a voter that has lost contact with the other (P1)", () => {
   it.each([
-    { what: "either may go on", named: either, pair: {}, kind: "found" },
-    { what: "only it may", named: only(A), pair: {}, kind: "found" },
-    { what: "only it may, by voters that may be lost", named: only(A), pair: { isCommitted: false }, kind: "nothing" },
-    { what: "only the other one may", named: only(B), pair: {}, kind: "nothing" },
-    { what: "the object names others", named: { voters: [A, C], only: null }, pair: {}, kind: "nothing" },
-    { what: "the object names nobody", named: null, pair: {}, kind: "nothing" },
+    { condition: "either voter may continue", recorded: either, pair: {}, kind: "bootstrap" },
+    { condition: "it holds the tiebreaker", recorded: only(A), pair: {}, kind: "bootstrap" },
     {
-      what: "the other one may be about to speak",
-      named: either,
-      pair: { lostAt: monotonicMs(10_001) },
-      kind: "nothing",
+      condition: "it holds the tiebreaker, but the configuration is uncommitted",
+      recorded: only(A),
+      pair: { isCommitted: false },
+      kind: "wait",
     },
-    { what: "the other one may not know the rules", named: either, pair: { isMutual: false }, kind: "nothing" },
-  ])("$what: $kind", ({ named, pair, kind }) => {
-    expect(step("alone", pair, named).kind).toBe(kind);
+    { condition: "the other voter holds the tiebreaker", recorded: only(B), pair: {}, kind: "wait" },
+    { condition: "the Lease names other voters", recorded: { voters: [A, C], only: null }, pair: {}, kind: "wait" },
+    { condition: "the Lease names no voters", recorded: null, pair: {}, kind: "wait" },
+    {
+      condition: "the other voter has not timed out yet",
+      recorded: either,
+      pair: { lostAt: monotonicMs(10_001) },
+      kind: "wait",
+    },
+    {
+      condition: "the other voter may not implement the rules",
+      recorded: either,
+      pair: { isMutual: false },
+      kind: "wait",
+    },
+  ])("returns $kind if $condition", ({ recorded, pair, kind }) => {
+    expect(action("leaderless", pair, recorded).kind).toBe(kind);
   });
 
-  it("changes the voters no more before it founds", () => {
-    expect(step("alone", { isNamedAlone: true }, only(A)).kind).toBe("giveBack");
+  it("stops relying on the tiebreaker before it bootstraps", () => {
+    expect(action("leaderless", { isNamedAlone: true }, only(A)).kind).toBe("releaseTiebreaker");
   });
 });
 
-describe("a leader of two voters", () => {
-  const leads = { leadership: 3, lostAt: null };
+describe("decide on the Raft leader of two voters", () => {
+  const leading = { leadership: 3, lostAt: null };
 
-  it("P4: names both once the voters are committed, and the other one knows the rules", () => {
-    expect(step("leads", leads, null)).toMatchObject({ kind: "renew", record: { pair: { only: null } }, alone: null });
-    expect(step("leads", { ...leads, isCommitted: false }, null).kind).toBe("nothing");
-    expect(step("leads", { ...leads, isMutual: false }, null).kind).toBe("nothing");
-    expect(step("leads", leads, either).kind).toBe("nothing");
+  it("records both voters once the configuration is committed and both implement the rules (P4)", () => {
+    expect(action("leader", leading, null)).toMatchObject({
+      kind: "renew",
+      record: { pair: { only: null } },
+      tiebreaker: null,
+    });
+    expect(action("leader", { ...leading, isCommitted: false }, null).kind).toBe("wait");
+    expect(action("leader", { ...leading, isMutual: false }, null).kind).toBe("wait");
+    expect(action("leader", leading, either).kind).toBe("wait");
   });
 
-  it("P3: has itself named alone, by a write of its own, whatever the object says", () => {
-    const wants = { ...leads, wantsToBeAlone: true };
-    for (const named of [either, only(A), only(B)]) {
-      expect(step("leads", wants, named)).toMatchObject({ kind: "renew", record: { pair: { only: A } }, alone: 3 });
+  it("takes the tiebreaker with a write of its own, whatever the Lease shows (P3)", () => {
+    const wants = { ...leading, wantsTiebreaker: true };
+    for (const recorded of [either, only(A), only(B)]) {
+      expect(action("leader", wants, recorded)).toMatchObject({
+        kind: "renew",
+        record: { pair: { only: A } },
+        tiebreaker: 3,
+      });
     }
-    expect(step("leads", { ...wants, isNamedAlone: true }, only(A)).kind).toBe("nothing");
+    expect(action("leader", { ...wants, isNamedAlone: true }, only(A)).kind).toBe("wait");
   });
 
-  it("P3: gives that up before it names both", () => {
-    expect(step("leads", { ...leads, isNamedAlone: true }, only(A)).kind).toBe("giveBack");
+  it("stops relying on the tiebreaker before it shares it again (P3)", () => {
+    expect(action("leader", { ...leading, isNamedAlone: true }, only(A)).kind).toBe("releaseTiebreaker");
   });
 });

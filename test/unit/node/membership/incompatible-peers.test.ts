@@ -1,106 +1,110 @@
-/** Beside pods of another protocol no group is founded (docs/internals/group-lease.md#g6). */
+/** Pods with an incompatible peer protocol block a bootstrap (docs/internals/group-lease.md#g6). */
 import { beforeEach, describe, expect, it } from "vitest";
 import { memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { IncompatiblePeers } from "../../../../src/node/membership/incompatible-peers.ts";
 import type { ProbeResult } from "../../../../src/ports/transport.ts";
 
 const LEASE_MS = 2_000;
-/** With some rounds of questions. */
-const QUIET_MS = 5_000;
-const ROUNDS_MS = 3_000;
-const OLD: ProbeResult = { kind: "otherProtocol", name: "app-0" };
+/** One lease duration plus the probe window. */
+const FULL_WAIT_MS = 5_000;
+const PROBE_WINDOW_MS = 3_000;
+const INCOMPATIBLE: ProbeResult = { kind: "otherProtocol", name: "app-0" };
 const UNCLEAR: ProbeResult = { kind: "unclear" };
-const NEW: ProbeResult = { kind: "peer", member: { id: memberId("1".repeat(32)), name: "app-0" }, groupId: null };
+const COMPATIBLE: ProbeResult = {
+  kind: "peer",
+  member: { id: memberId("1".repeat(32)), name: "app-0" },
+  groupId: null,
+};
 
-let others: IncompatiblePeers;
+let peers: IncompatiblePeers;
 beforeEach(() => {
-  others = new IncompatiblePeers(LEASE_MS);
-  others.begin(monotonicMs(0));
+  peers = new IncompatiblePeers(LEASE_MS);
+  peers.startSearch(monotonicMs(0));
 });
 
-/** What was heard at the two addresses of the service, `null` where nothing listens. */
-function hear(atMs: number, ...answers: readonly (ProbeResult | null)[]): void {
-  others.answered(new Map(answers.map((answer, index) => [`10.0.0.${index}:7400`, answer])), monotonicMs(atMs));
+/** Applies the probe result of each listed address. Null means that nothing listens there. */
+function probe(atMs: number, ...results: readonly (ProbeResult | null)[]): void {
+  peers.onProbeResults(new Map(results.map((result, index) => [`10.0.0.${index}:7400`, result])), monotonicMs(atMs));
 }
-const mayHold = (atMs: number): boolean => others.mayHold(monotonicMs(atMs));
-const isNear = (atMs: number): boolean => others.isNear(monotonicMs(atMs));
+const mayHold = (atMs: number): boolean => peers.mayHold(monotonicMs(atMs));
+const isAnyKnown = (atMs: number): boolean => peers.isAnyKnown(monotonicMs(atMs));
 
-describe("a pod of another protocol", () => {
-  it("may hold until its lease and some rounds of questions are over, also when nothing listens there any more", () => {
-    hear(100, OLD, null);
-    hear(1_100, null, null);
-    expect(others.pods).toEqual([]);
-    expect([mayHold(100 + QUIET_MS - 1), isNear(100 + QUIET_MS - 1)]).toEqual([true, true]);
-    expect([mayHold(100 + QUIET_MS), isNear(100 + QUIET_MS)]).toEqual([false, false]);
+describe("IncompatiblePeers with an incompatible pod", () => {
+  it("waits for one lease plus the probe window, even after the pod has stopped listening", () => {
+    probe(100, INCOMPATIBLE, null);
+    probe(1_100, null, null);
+    expect(peers.pods).toEqual([]);
+    expect([mayHold(100 + FULL_WAIT_MS - 1), isAnyKnown(100 + FULL_WAIT_MS - 1)]).toEqual([true, true]);
+    expect([mayHold(100 + FULL_WAIT_MS), isAnyKnown(100 + FULL_WAIT_MS)]).toEqual([false, false]);
   });
 
-  it("may hold for as long as it is listed and silent: it may be behind a cut cable", () => {
-    hear(100, OLD, null);
-    hear(600_000, UNCLEAR, null);
-    expect(others.pods).toEqual(["app-0"]);
+  it("waits for as long as the pod is listed but unreachable, because it may be partitioned", () => {
+    probe(100, INCOMPATIBLE, null);
+    probe(600_000, UNCLEAR, null);
+    expect(peers.pods).toEqual(["app-0"]);
     expect(mayHold(600_000)).toBe(true);
-    hear(601_000);
+    probe(601_000);
     expect(mayHold(601_000)).toBe(false);
   });
 
-  it("is over when its address or its name speaks this protocol", () => {
-    hear(100, OLD, null);
-    hear(10_000, NEW, null);
+  it("stops waiting once a compatible pod has the same address or name", () => {
+    probe(100, INCOMPATIBLE, null);
+    probe(10_000, COMPATIBLE, null);
     expect(mayHold(10_000)).toBe(false);
-    hear(20_000, OLD, null);
-    hear(30_000, UNCLEAR, null);
-    others.replaced("app-1");
+    probe(20_000, INCOMPATIBLE, null);
+    probe(30_000, UNCLEAR, null);
+    peers.onCompatiblePeer("app-1");
     expect(mayHold(30_000)).toBe(true);
-    others.replaced("app-0");
+    peers.onCompatiblePeer("app-0");
     expect(mayHold(30_000)).toBe(false);
   });
 
-  it("cannot hold while it says that it is in no group", () => {
-    hear(100, OLD, null);
-    others.ruleOut("app-0", monotonicMs(200));
-    hear(3_100, OLD, null);
+  it("does not extend the wait while the pod reports being in no group", () => {
+    probe(100, INCOMPATIBLE, null);
+    peers.onNonMember("app-0", monotonicMs(200));
+    probe(3_100, INCOMPATIBLE, null);
     expect([mayHold(5_099), mayHold(5_100)]).toEqual([true, false]);
-    hear(3_200, OLD, null);
+    probe(3_200, INCOMPATIBLE, null);
     expect(mayHold(5_100)).toBe(true);
   });
 
-  it("is known from others, which do not hear it back", () => {
-    hear(100, { ...NEW, waitMs: 3_000 }, null);
-    expect([mayHold(3_099), isNear(3_099), others.waitMs(monotonicMs(3_099))]).toEqual([true, true, 0]);
+  it("adopts the wait that another pod advertises, without advertising it in turn", () => {
+    probe(100, { ...COMPATIBLE, waitMs: 3_000 }, null);
+    expect([mayHold(3_099), isAnyKnown(3_099), peers.waitMs(monotonicMs(3_099))]).toEqual([true, true, 0]);
     expect(mayHold(3_100)).toBe(false);
-    hear(4_000, OLD, null);
-    expect(others.waitMs(monotonicMs(5_000))).toBe(QUIET_MS);
-    hear(5_000, null, null);
-    expect(others.waitMs(monotonicMs(5_000))).toBe(QUIET_MS - 1_000);
+    probe(4_000, INCOMPATIBLE, null);
+    expect(peers.waitMs(monotonicMs(5_000))).toBe(FULL_WAIT_MS);
+    probe(5_000, null, null);
+    expect(peers.waitMs(monotonicMs(5_000))).toBe(FULL_WAIT_MS - 1_000);
   });
 
-  it("that ran in this very pod may have left an application that acts", () => {
-    others = new IncompatiblePeers(LEASE_MS);
-    others.ranHere(30_000, monotonicMs(1_000));
-    others.begin(monotonicMs(1_000));
-    hear(1_100, null);
-    expect([mayHold(30_999), isNear(1_100)]).toEqual([true, false]);
+  it("waits for the promise of an incompatible sidecar that ran in this pod", () => {
+    peers = new IncompatiblePeers(LEASE_MS);
+    peers.recordLocalPredecessor(30_000, monotonicMs(1_000));
+    peers.startSearch(monotonicMs(1_000));
+    probe(1_100, null);
+    expect([mayHold(30_999), isAnyKnown(1_100)]).toEqual([true, false]);
     expect(mayHold(31_000)).toBe(false);
   });
 });
 
-describe("a doubt", () => {
-  it("is there before anybody was asked, but not for ever: DNS may be away", () => {
-    expect([mayHold(ROUNDS_MS - 1), isNear(0)]).toEqual([true, false]);
-    expect(mayHold(ROUNDS_MS)).toBe(false);
-    others.begin(monotonicMs(10_000));
+describe("IncompatiblePeers without conclusive probes", () => {
+  it("waits for the first probe round, but only for the probe window, because DNS may be down", () => {
+    expect([mayHold(PROBE_WINDOW_MS - 1), isAnyKnown(0)]).toEqual([true, false]);
+    expect(mayHold(PROBE_WINDOW_MS)).toBe(false);
+    peers.startSearch(monotonicMs(10_000));
     expect(mayHold(10_000)).toBe(true);
-    hear(10_100, null, null);
+    probe(10_100, null, null);
     expect(mayHold(10_100)).toBe(false);
   });
 
-  it("is an address that has given no answer to several questions, and none to any before", () => {
-    hear(100, UNCLEAR, null);
-    hear(2_000, UNCLEAR, null);
-    expect(mayHold(100 + ROUNDS_MS - 1)).toBe(true);
-    expect(mayHold(100 + ROUNDS_MS)).toBe(false);
-    hear(10_000, NEW, null);
-    hear(11_000, UNCLEAR, null);
+  it("waits for the probe window only for an address that has never responded", () => {
+    probe(100, UNCLEAR, null);
+    probe(2_000, UNCLEAR, null);
+    expect(mayHold(100 + PROBE_WINDOW_MS - 1)).toBe(true);
+    expect(mayHold(100 + PROBE_WINDOW_MS)).toBe(false);
+    probe(10_000, COMPATIBLE, null);
+    probe(11_000, UNCLEAR, null);
     expect(mayHold(11_000)).toBe(false);
   });
 });

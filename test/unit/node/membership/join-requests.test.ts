@@ -1,4 +1,4 @@
-/** The answers to a pod that asks to join, and the change that the leader proposes. */
+/** The responses to join requests, and the membership changes that the Raft leader proposes. */
 import { describe, expect, it } from "vitest";
 import { MAX_MEMBERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import type { Member } from "../../../../src/base/types.ts";
@@ -12,52 +12,52 @@ import { positionOf, Solo, type SoloOptions } from "../../../support/solo.ts";
 import { H, TIMING, U } from "../../../support/timing.ts";
 
 const GROUP_ID = "b".repeat(32);
-/** Requests older than this count no more, in ms. */
-const FRESH_MS = 1_500;
+/** The time after which a join request expires. */
+const REQUEST_TTL_MS = 1_500;
 
-interface Front {
+interface Fixture {
   readonly node: Solo;
   readonly requests: JoinRequests;
-  readonly said: { readonly to: string; readonly message: MembershipMessage }[];
-  ask(from: Member, atMs?: number): void;
-  next(atMs?: number): MemberChange | null;
+  readonly sent: { readonly to: string; readonly message: MembershipMessage }[];
+  request(from: Member, atMs?: number): void;
+  reconcile(atMs?: number): MemberChange | null;
 }
 
-function frontOf(node: Solo): Front {
-  const said: Front["said"] = [];
+function fixtureOf(node: Solo): Fixture {
+  const sent: Fixture["sent"] = [];
   const requests = new JoinRequests({
     core: node.core,
     self: memberAt(node.self),
     timing: TIMING,
     groupId: GROUP_ID,
-    welcome: (snapshot) => ({ kind: "joinAccepted", snapshot: { ...snapshot, groupId: GROUP_ID, tokenBase: 7 } }),
-    sendTo: (to, message) => void said.push({ to, message }),
+    acceptanceOf: (snapshot) => ({ kind: "joinAccepted", snapshot: { ...snapshot, groupId: GROUP_ID, tokenBase: 7 } }),
+    sendTo: (to, message) => void sent.push({ to, message }),
   });
   return {
     node,
     requests,
-    said,
-    ask: (from, atMs = node.nowMs) => requests.asked(from, nowOf(atMs)),
-    next: (atMs = node.nowMs) => requests.next(nowOf(atMs)),
+    sent,
+    request: (from, atMs = node.nowMs) => requests.onRequest(from, nowOf(atMs)),
+    reconcile: (atMs = node.nowMs) => requests.reconcile(nowOf(atMs)),
   };
 }
 
-/** m0 leads m0 and m1; m2 is out. */
+/** m0 and m1 are voters, and m2 has been removed. */
 const GROUP: SoloOptions = { base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] };
-/** m0 alone: it need not hear anybody. */
+/** m0 is the only voter, so it needs no acknowledgements. */
 const ALONE: SoloOptions = { base: baseOf(configurationOf([0])) };
 
-function leading(options = GROUP): Front {
-  return frontOf(new Solo(options).hold());
+function leading(options = GROUP): Fixture {
+  return fixtureOf(new Solo(options).hold());
 }
 
-function following(): Front {
+function following(): Fixture {
   const node = new Solo({ ...GROUP, self: 1 });
   node.receive(0, appendRequest(1));
-  return frontOf(node);
+  return fixtureOf(node);
 }
 
-function commit({ node }: Front, change: MemberChange): void {
+function commit({ node }: Fixture, change: MemberChange): void {
   node.change(change);
   node.persisted();
   node.ackAll();
@@ -65,186 +65,213 @@ function commit({ node }: Front, change: MemberChange): void {
 
 const addM3: MemberChange = { kind: "addLearner", member: memberAt(3) };
 
-describe("an asker", () => {
+describe("JoinRequests.onRequest", () => {
   it.each([
-    { asks: "a leader", who: "a member", at: leading, from: 1, told: ["joinAccepted"], proposed: null },
-    { asks: "a leader", who: "a stranger", at: leading, from: 3, told: [], proposed: addM3 },
-    { asks: "a leader", who: "one that is out", at: leading, from: 2, told: ["removed"], proposed: null },
-    { asks: "a follower", who: "a member", at: following, from: 0, told: ["joinElsewhere"], proposed: null },
-    { asks: "a follower", who: "a stranger", at: following, from: 3, told: ["joinElsewhere"], proposed: null },
-    { asks: "a follower", who: "one that is out", at: following, from: 2, told: ["removed"], proposed: null },
-  ])("that is $who is told $told by $asks", ({ at, from, told, proposed }) => {
-    const front = at();
-    front.ask(memberAt(from));
-    expect(front.said.map(({ to, message }) => [to, message.kind])).toEqual(told.map((kind) => [`m${from}`, kind]));
-    expect(front.next()).toEqual(proposed);
+    { receiver: "a leader", sender: "a member", at: leading, from: 1, responses: ["joinAccepted"], proposed: null },
+    { receiver: "a leader", sender: "a new pod", at: leading, from: 3, responses: [], proposed: addM3 },
+    { receiver: "a leader", sender: "a removed member", at: leading, from: 2, responses: ["removed"], proposed: null },
+    {
+      receiver: "a follower",
+      sender: "a member",
+      at: following,
+      from: 0,
+      responses: ["joinElsewhere"],
+      proposed: null,
+    },
+    {
+      receiver: "a follower",
+      sender: "a new pod",
+      at: following,
+      from: 3,
+      responses: ["joinElsewhere"],
+      proposed: null,
+    },
+    {
+      receiver: "a follower",
+      sender: "a removed member",
+      at: following,
+      from: 2,
+      responses: ["removed"],
+      proposed: null,
+    },
+  ])("on $receiver, responds to $sender with $responses", ({ at, from, responses, proposed }) => {
+    const fixture = at();
+    fixture.request(memberAt(from));
+    expect(fixture.sent.map(({ to, message }) => [to, message.kind])).toEqual(
+      responses.map((kind) => [`m${from}`, kind]),
+    );
+    expect(fixture.reconcile()).toEqual(proposed);
   });
 
-  it("learns the leader, if the member that it asks knows it", () => {
-    const front = following();
-    front.ask(memberAt(3));
-    expect(front.said).toEqual([{ to: "m3", message: { kind: "joinElsewhere", leader: memberAt(0) } }]);
-    const leaderless = frontOf(new Solo({ ...GROUP, self: 1 }));
-    leaderless.ask(memberAt(3));
-    expect(leaderless.said).toEqual([]);
+  it("redirects to the Raft leader if it is known", () => {
+    const fixture = following();
+    fixture.request(memberAt(3));
+    expect(fixture.sent).toEqual([{ to: "m3", message: { kind: "joinElsewhere", leader: memberAt(0) } }]);
+    const leaderless = fixtureOf(new Solo({ ...GROUP, self: 1 }));
+    leaderless.request(memberAt(3));
+    expect(leaderless.sent).toEqual([]);
   });
 
-  it("hears for which incarnation it is out, and of which group", () => {
-    const front = leading();
-    front.requests.rejectRemoved(memberAt(2));
-    expect(front.said).toEqual([{ to: "m2", message: { kind: "removed", groupId: GROUP_ID, member: memberAt(2).id } }]);
+  it("names the group and the incarnation when it rejects a removed member", () => {
+    const fixture = leading();
+    fixture.requests.rejectRemoved(memberAt(2));
+    expect(fixture.sent).toEqual([
+      { to: "m2", message: { kind: "removed", groupId: GROUP_ID, member: memberAt(2).id } },
+    ]);
   });
 
-  it("is accepted once, when its entry is committed, with the committed state", () => {
-    const front = leading();
-    front.ask(memberAt(3));
-    front.node.change(addM3);
-    front.ask(memberAt(3));
-    expect([front.next(), front.said], "appended is not committed").toEqual([null, []]);
-    front.node.persisted();
-    front.node.ackAll();
-    front.next();
-    front.next();
+  it("accepts a pod once, after its entry has committed, with the committed snapshot", () => {
+    const fixture = leading();
+    fixture.request(memberAt(3));
+    fixture.node.change(addM3);
+    fixture.request(memberAt(3));
+    expect([fixture.reconcile(), fixture.sent], "the entry is not committed yet").toEqual([null, []]);
+    fixture.node.persisted();
+    fixture.node.ackAll();
+    fixture.reconcile();
+    fixture.reconcile();
     const snapshot = { configuration: configurationOf([0, 1], [3]), groupId: GROUP_ID, tokenBase: 7 };
-    expect(front.said).toMatchObject([{ to: "m3", message: { kind: "joinAccepted", snapshot } }]);
+    expect(fixture.sent).toMatchObject([{ to: "m3", message: { kind: "joinAccepted", snapshot } }]);
   });
 
   it.each([
-    { silentMs: FRESH_MS, proposed: addM3 },
-    { silentMs: FRESH_MS + 0.1, proposed: null },
-  ])("that was not heard for $silentMs ms is proposed: $proposed", ({ silentMs, proposed }) => {
-    const front = leading(ALONE);
-    front.ask(memberAt(3));
-    expect(front.next(front.node.nowMs + silentMs)).toEqual(proposed);
+    { ageMs: REQUEST_TTL_MS, proposed: addM3 },
+    { ageMs: REQUEST_TTL_MS + 0.1, proposed: null },
+  ])("proposes $proposed for a request that is $ageMs ms old", ({ ageMs, proposed }) => {
+    const fixture = leading(ALONE);
+    fixture.request(memberAt(3));
+    expect(fixture.reconcile(fixture.node.nowMs + ageMs)).toEqual(proposed);
   });
 
-  it("takes the place of an earlier one of its name: of two pods only the last is in the running", () => {
-    const front = leading();
+  it("keeps only the latest request for each pod name", () => {
+    const fixture = leading();
     const [older, newer] = [4, 5].map((position) => ({ ...memberAt(position), name: "m3" }));
-    for (const pod of [older, newer]) if (pod !== undefined) front.ask(pod);
-    expect(front.next()).toEqual({ kind: "addLearner", member: newer });
+    for (const pod of [older, newer]) if (pod !== undefined) fixture.request(pod);
+    expect(fixture.reconcile()).toEqual({ kind: "addLearner", member: newer });
   });
 
-  it("is not kept beside MAX_MEMBERS others, and one of theirs can still ask again", () => {
-    const front = leading(ALONE);
-    const start = front.node.nowMs;
-    for (let position = 10; position < 10 + MAX_MEMBERS; position += 1) front.ask(memberAt(position), start);
-    front.ask(memberAt(3), start + 1_000);
-    expect(front.next(start + FRESH_MS + 1), "those before it are forgotten by now").toBeNull();
-    for (let position = 10; position < 10 + MAX_MEMBERS; position += 1) front.ask(memberAt(position), start + 2_000);
-    front.ask(memberAt(20), start + 3_000);
-    expect(front.next(start + 2_000 + FRESH_MS + 1)).toEqual({ kind: "addLearner", member: memberAt(20) });
+  it("drops new requests beyond MAX_MEMBERS, but refreshes pending ones", () => {
+    const fixture = leading(ALONE);
+    const start = fixture.node.nowMs;
+    for (let position = 10; position < 10 + MAX_MEMBERS; position += 1) fixture.request(memberAt(position), start);
+    fixture.request(memberAt(3), start + 1_000);
+    expect(fixture.reconcile(start + REQUEST_TTL_MS + 1), "the earlier requests have expired").toBeNull();
+    for (let position = 10; position < 10 + MAX_MEMBERS; position += 1)
+      fixture.request(memberAt(position), start + 2_000);
+    fixture.request(memberAt(20), start + 3_000);
+    expect(fixture.reconcile(start + 2_000 + REQUEST_TTL_MS + 1)).toEqual({ kind: "addLearner", member: memberAt(20) });
   });
 });
 
-describe("the next change", () => {
-  it("is proposed once for each state of the log: one that led to no entry would lead to none again", () => {
-    const front = leading();
-    front.ask(memberAt(3));
-    expect([front.next(), front.next(), front.next()]).toEqual([addM3, null, null]);
-    commit(front, { kind: "addLearner", member: memberAt(4) });
-    expect(front.next()).toEqual(addM3);
+describe("JoinRequests.reconcile", () => {
+  it("does not repeat a rejected change until the log has changed", () => {
+    const fixture = leading();
+    fixture.request(memberAt(3));
+    expect([fixture.reconcile(), fixture.reconcile(), fixture.reconcile()]).toEqual([addM3, null, null]);
+    commit(fixture, { kind: "addLearner", member: memberAt(4) });
+    expect(fixture.reconcile()).toEqual(addM3);
   });
 
-  it("promotes nobody by a late answer, which would end the lease", () => {
-    const front = frontOf(new Solo({ base: baseOf(configurationOf([0], [1, 2])) }).hold());
-    const { node } = front;
+  it("does not promote on a late reply, which would end the lease", () => {
+    const fixture = fixtureOf(new Solo({ base: baseOf(configurationOf([0], [1, 2])) }).hold());
+    const { node } = fixture;
     node.after(H).tick();
     const { round, prevIndex, entries } = node.asked(1);
     for (let ms = 0; ms < U; ms += H) node.after(H).tick();
     for (const late of [1, 2]) {
       node.receive(late, appendReply(1, { round, matchIndex: prevIndex + entries.length }));
-      expect(front.next()).toBeNull();
+      expect(fixture.reconcile()).toBeNull();
     }
     node.ack(1);
     node.ack(2);
-    expect(front.next()).toEqual({ kind: "promote", id: memberAt(1).id });
+    expect(fixture.reconcile()).toEqual({ kind: "promote", id: memberAt(1).id });
     node.change({ kind: "promote", id: memberAt(1).id });
     expect(node.view.held).not.toBeNull();
   });
 
-  it("waits for a change of voters before it, and for a leader that may change", () => {
-    const front = leading();
-    commit(front, { kind: "addLearner", member: memberAt(4) });
-    front.node.change({ kind: "promote", id: memberAt(4).id });
-    front.ask(memberAt(3));
-    expect(front.next()).toBeNull();
-    front.node.persisted();
-    front.node.ackAll();
-    expect(front.next()).toEqual(addM3);
-    front.node.resign(1);
-    front.ask(memberAt(5));
-    expect(front.next()).toBeNull();
+  it("proposes nothing while a change of voters is uncommitted, or after resigning", () => {
+    const fixture = leading();
+    commit(fixture, { kind: "addLearner", member: memberAt(4) });
+    fixture.node.change({ kind: "promote", id: memberAt(4).id });
+    fixture.request(memberAt(3));
+    expect(fixture.reconcile()).toBeNull();
+    fixture.node.persisted();
+    fixture.node.ackAll();
+    expect(fixture.reconcile()).toEqual(addM3);
+    fixture.node.resign(1);
+    fixture.request(memberAt(5));
+    expect(fixture.reconcile()).toBeNull();
   });
 
   it.each([
     { members: 10, afterMs: 0 },
     { members: 11, afterMs: H / 8 },
-  ])("is looked for in a group of $members again after $afterMs ms", ({ members, afterMs }) => {
+  ])("evaluates the policy again after $afterMs ms in a group of $members", ({ members, afterMs }) => {
     const learners = Array.from({ length: members - 5 }, (_, at) => 5 + at);
-    const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4], learners)) });
-    expect(front.next()).toBeNull();
-    front.node.receive(5, appendReply(1, { round: 0, leaving: true }));
-    const gone = { kind: "remove", id: memberAt(5).id };
-    if (afterMs > 0) expect(front.next(front.node.nowMs + afterMs - 0.1)).toBeNull();
-    expect(front.next(front.node.nowMs + afterMs)).toEqual(gone);
+    const fixture = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4], learners)) });
+    expect(fixture.reconcile()).toBeNull();
+    fixture.node.receive(5, appendReply(1, { round: 0, leaving: true }));
+    const removal = { kind: "remove", id: memberAt(5).id };
+    if (afterMs > 0) expect(fixture.reconcile(fixture.node.nowMs + afterMs - 0.1)).toBeNull();
+    expect(fixture.reconcile(fixture.node.nowMs + afterMs)).toEqual(removal);
   });
 
-  it("is looked for at once when somebody asks, however large the group is", () => {
-    const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4], [5, 6, 7, 8, 9, 10])) });
-    expect(front.next()).toBeNull();
-    front.ask(memberAt(20));
-    expect(front.next()).toEqual({ kind: "addLearner", member: memberAt(20) });
+  it("evaluates the policy immediately after a join request, even in a large group", () => {
+    const fixture = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4], [5, 6, 7, 8, 9, 10])) });
+    expect(fixture.reconcile()).toBeNull();
+    fixture.request(memberAt(20));
+    expect(fixture.reconcile()).toEqual({ kind: "addLearner", member: memberAt(20) });
   });
 
-  /** Everybody acknowledges every round for this long. */
-  function pass(front: Front, ms: number): void {
+  /** Advances time while all voters acknowledge every round, and expects no change. */
+  function advance(fixture: Fixture, ms: number): void {
     for (let passed = 0; passed < ms; passed += H) {
-      front.node.after(H).tick();
-      for (const other of front.node.view.configuration.voters.map(positionOf)) if (other !== 0) front.node.ack(other);
-      expect(front.next()).toBeNull();
+      fixture.node.after(H).tick();
+      for (const other of fixture.node.view.configuration.voters.map(positionOf))
+        if (other !== 0) fixture.node.ack(other);
+      expect(fixture.reconcile()).toBeNull();
     }
   }
 
-  it("does not remove a member for its silence that this leader has only just added", () => {
-    const front = leading(ALONE);
-    pass(front, MEMBER_EVICTION_TIMEOUT_MS + 1_000);
-    front.ask(memberAt(3));
-    expect(front.next()).toEqual(addM3);
-    commit(front, addM3);
-    expect(front.next()).toBeNull();
-    expect(front.next(front.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS)).toBeNull();
-    expect(front.next(front.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS + 1)).toEqual({
+  it("starts the eviction timeout of a new member when it is added", () => {
+    const fixture = leading(ALONE);
+    advance(fixture, MEMBER_EVICTION_TIMEOUT_MS + 1_000);
+    fixture.request(memberAt(3));
+    expect(fixture.reconcile()).toEqual(addM3);
+    commit(fixture, addM3);
+    expect(fixture.reconcile()).toBeNull();
+    expect(fixture.reconcile(fixture.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS)).toBeNull();
+    expect(fixture.reconcile(fixture.node.nowMs + MEMBER_EVICTION_TIMEOUT_MS + 1)).toEqual({
       kind: "remove",
       id: memberAt(3).id,
     });
   });
 
-  it("comes from silence alone, too, where everybody votes", () => {
-    const front = leading({ base: baseOf(configurationOf([0, 1])) });
-    pass(front, 5 * H);
-    expect(front.next(front.node.nowMs + 3 * H)).toBeNull();
-    expect(front.requests.wantsTiebreaker).toBe(true);
-    expect(front.next(front.node.nowMs + 4 * H), "the object has to name it alone first").toBeNull();
-    front.node.step({ kind: "namedAlone", leadership: front.node.core.pair?.leadership ?? null });
-    expect(front.next(front.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
+  it("demotes an unresponsive voter even if the group is otherwise settled", () => {
+    const fixture = leading({ base: baseOf(configurationOf([0, 1])) });
+    advance(fixture, 5 * H);
+    expect(fixture.reconcile(fixture.node.nowMs + 3 * H)).toBeNull();
+    expect(fixture.requests.wantsTiebreaker).toBe(true);
+    expect(fixture.reconcile(fixture.node.nowMs + 4 * H), "the leader needs the tiebreaker first").toBeNull();
+    fixture.node.step({ kind: "namedAlone", leadership: fixture.node.core.pair?.leadership ?? null });
+    expect(fixture.reconcile(fixture.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
   });
 
-  it("leaves four voters alone for a minute, from the last change of their number on", () => {
-    const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4])) });
-    pass(front, 2 * MEMBER_EVICTION_TIMEOUT_MS);
-    commit(front, { kind: "remove", id: memberAt(4).id });
-    pass(front, MEMBER_EVICTION_TIMEOUT_MS);
-    front.node.after(2 * H).tick();
-    front.node.ackAll();
-    expect(front.next()).toEqual({ kind: "demote", id: memberAt(3).id });
+  it("keeps four voters for a minute after their number last changed", () => {
+    const fixture = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4])) });
+    advance(fixture, 2 * MEMBER_EVICTION_TIMEOUT_MS);
+    commit(fixture, { kind: "remove", id: memberAt(4).id });
+    advance(fixture, MEMBER_EVICTION_TIMEOUT_MS);
+    fixture.node.after(2 * H).tick();
+    fixture.node.ackAll();
+    expect(fixture.reconcile()).toEqual({ kind: "demote", id: memberAt(3).id });
   });
 
-  it("leaves them alone for a minute after an election as well", () => {
-    const front = leading({ base: baseOf(configurationOf([0, 1, 2, 3])) });
-    pass(front, H);
-    front.node.receive(1, appendRequest(2));
-    front.node.after(2 * MEMBER_EVICTION_TIMEOUT_MS).hold();
-    pass(front, MEMBER_EVICTION_TIMEOUT_MS - H);
+  it("keeps four voters for a minute after an election", () => {
+    const fixture = leading({ base: baseOf(configurationOf([0, 1, 2, 3])) });
+    advance(fixture, H);
+    fixture.node.receive(1, appendRequest(2));
+    fixture.node.after(2 * MEMBER_EVICTION_TIMEOUT_MS).hold();
+    advance(fixture, MEMBER_EVICTION_TIMEOUT_MS - H);
   });
 });

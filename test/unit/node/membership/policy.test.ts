@@ -1,288 +1,416 @@
-/** Whom a leader adds, promotes, demotes and removes: situations, and the steps until nothing is left to do. */
+/**
+ * The membership policy: for each scenario, the sequence of changes that the Raft leader makes until the group is
+ * stable.
+ */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_MEMBERS, MAX_VOTERS } from "../../../../src/base/limits.ts";
 import { majoritySize } from "../../../../src/lease/majority.ts";
 import { nextChange } from "../../../../src/node/membership/policy.ts";
-import { ago, HEARD, MINUTE, type Peer, pod, type Row, situationOf, stepsOf } from "../support/membership-steps.ts";
+import {
+  ago,
+  RESPONSE_TIMEOUT_MS,
+  MINUTE,
+  type Peer,
+  pod,
+  type Scenario,
+  inputOf,
+  stepsOf,
+} from "../support/membership-steps.ts";
 import { D, H } from "../../../support/timing.ts";
 
-const silent = (silentMs: number): Peer => ({ silentMs });
-const dead = silent(MINUTE + 1);
-const lost = silent(HEARD + 1);
+const noContactFor = (sinceContactMs: number): Peer => ({ sinceContactMs });
+const dead = noContactFor(MINUTE + 1);
+const unresponsive = noContactFor(RESPONSE_TIMEOUT_MS + 1);
 const leaving: Peer = { leaving: true, eligible: false };
-const unable: Peer = { eligible: false };
-const earlier: Peer = { isEarlier: true };
+const ineligible: Peer = { eligible: false };
+const legacy: Peer = { isEarlier: true };
 
-/** No steps: there is nothing to do. */
-type Situations = readonly (readonly [name: string, row: Row, steps?: string])[];
+/** A case without steps expects no change. */
+type Cases = readonly (readonly [name: string, scenario: Scenario, steps?: string])[];
 
-function check(situations: Situations): void {
-  it.each(situations.map(([name, row, steps = ""]) => ({ name, row, steps })))("$name", ({ row, steps }) => {
+function check(cases: Cases): void {
+  it.each(cases.map(([name, scenario, steps = ""]) => ({ name, scenario, steps })))("$name", ({ scenario, steps }) => {
     expect(
-      stepsOf(row)
-        .map(({ said }) => said)
+      stepsOf(scenario)
+        .map(({ label }) => label)
         .join(", "),
     ).toBe(steps);
   });
 }
 
-describe("how many vote", () => {
+describe("nextChange: number of voters", () => {
   check([
-    ["one pod", { voters: "a" }],
-    ["two pods", { voters: "a", learners: "b" }, "promote b"],
-    ["two pods, one of an earlier release: it stands by", { voters: "a", learners: "b", peers: { b: earlier } }],
-    ["the third pod makes three voters", { voters: "a", learners: "b c" }, "promote b, promote c"],
-    ["the fourth stands by", { voters: "a b c", learners: "d" }],
-    ["the fifth makes five", { voters: "a b c", learners: "d e" }, "promote d, promote e"],
-    ["further ones stand by", { voters: "a b c d e", learners: "f g" }],
-    ["three pods join", { voters: "a", joiners: "b c" }, "add b, promote b, add c, promote c"],
-    ["one is missing for an odd number", { voters: "a b", learners: "c d" }, "promote c"],
-    ["two for long", { voters: "a b", votersMs: 1e6 }],
+    ["leaves a single pod unchanged", { voters: "a" }],
+    ["makes both of two pods voters", { voters: "a", learners: "b" }, "promote b"],
     [
-      "two for a minute, one of an earlier release: a rolling update is under way",
-      { voters: "a b", votersMs: MINUTE, peers: { b: earlier } },
+      "keeps the second pod a learner if it runs a legacy version",
+      { voters: "a", learners: "b", peers: { b: legacy } },
     ],
-    ["two such for longer", { voters: "a b", votersMs: MINUTE + 1, peers: { b: earlier } }, "demote b"],
-    ["two for longer, and a third is there", { voters: "a b", learners: "c", votersMs: MINUTE + 1 }, "promote c"],
-    ["four for longer", { voters: "a b c d", votersMs: MINUTE + 1 }, "demote d"],
-    ["three for longer", { voters: "a b c", votersMs: MINUTE + 1 }],
+    ["makes three pods voters", { voters: "a", learners: "b c" }, "promote b, promote c"],
+    ["keeps the fourth pod a learner", { voters: "a b c", learners: "d" }],
+    ["makes five pods voters", { voters: "a b c", learners: "d e" }, "promote d, promote e"],
+    ["keeps pods beyond the fifth as learners", { voters: "a b c d e", learners: "f g" }],
+    [
+      "adds and promotes joining pods one at a time",
+      { voters: "a", joiners: "b c" },
+      "add b, promote b, add c, promote c",
+    ],
+    ["promotes one learner to reach an odd number", { voters: "a b", learners: "c d" }, "promote c"],
+    ["keeps two voters indefinitely", { voters: "a b", votersStableMs: 1e6 }],
+    [
+      "keeps two voters for a minute if one runs a legacy version, as in a rolling update",
+      { voters: "a b", votersStableMs: MINUTE, peers: { b: legacy } },
+    ],
+    [
+      "demotes the legacy one of two voters after a minute",
+      { voters: "a b", votersStableMs: MINUTE + 1, peers: { b: legacy } },
+      "demote b",
+    ],
+    [
+      "promotes a third pod when there have long been two voters",
+      { voters: "a b", learners: "c", votersStableMs: MINUTE + 1 },
+      "promote c",
+    ],
+    ["demotes one of four voters after a minute", { voters: "a b c d", votersStableMs: MINUTE + 1 }, "demote d"],
+    ["keeps three voters after a minute", { voters: "a b c", votersStableMs: MINUTE + 1 }],
   ]);
 });
 
-describe("a standby votes once", () => {
+describe("nextChange: conditions for promotion", () => {
   check([
-    ["it has all entries", { voters: "a b", learners: "c", peers: { c: { behind: 1 } } }],
-    ["it is heard", { voters: "a b", learners: "c", peers: { c: lost } }],
-    ["it was heard three heartbeats ago", { voters: "a b", learners: "c", peers: { c: silent(HEARD) } }, "promote c"],
+    ["does not promote a learner that is behind", { voters: "a b", learners: "c", peers: { c: { behind: 1 } } }],
+    ["does not promote an unresponsive learner", { voters: "a b", learners: "c", peers: { c: unresponsive } }],
     [
-      "two can vote, and not only one, of an earlier release",
-      { voters: "a", learners: "b c", peers: { b: earlier, c: { behind: 1 } } },
+      "promotes a learner that responded three heartbeats ago",
+      { voters: "a b", learners: "c", peers: { c: noContactFor(RESPONSE_TIMEOUT_MS) } },
+      "promote c",
     ],
-    ["no voter has its name", { voters: "a b", learners: "b1 a1" }],
+    [
+      "does not promote a legacy learner until a second learner has caught up",
+      { voters: "a", learners: "b c", peers: { b: legacy, c: { behind: 1 } } },
+    ],
+    ["does not promote a learner that has the name of a voter", { voters: "a b", learners: "b1 a1" }],
   ]);
 });
 
-describe("who is preferred", () => {
+describe("nextChange: order of preference", () => {
   const [high, higher] = [{ priority: 1 }, { priority: 2 }];
   check([
     [
-      "higher priorities",
+      "promotes higher priorities first",
       { voters: "a b", learners: "c d e", peers: { d: higher, e: high } },
       "promote d, promote e, promote c",
     ],
-    ["who may hold", { voters: "a b", learners: "c d", peers: { c: { ...unable, ...high } } }, "promote d"],
-    ["low priorities vote no more", { voters: "a b c d", votersMs: 1e6, peers: { b: high, d: high } }, "demote c"],
-    ["nor who may not hold", { voters: "a b c d", votersMs: 1e6, peers: { b: { ...unable, ...high } } }, "demote b"],
-    ["nor who is silent", { voters: "a b c d", votersMs: 1e6, peers: { c: { ...lost, ...high } } }, "demote c"],
+    [
+      "promotes an eligible learner first",
+      { voters: "a b", learners: "c d", peers: { c: { ...ineligible, ...high } } },
+      "promote d",
+    ],
+    [
+      "demotes the lowest priority",
+      { voters: "a b c d", votersStableMs: 1e6, peers: { b: high, d: high } },
+      "demote c",
+    ],
+    [
+      "demotes an ineligible voter regardless of priority",
+      { voters: "a b c d", votersStableMs: 1e6, peers: { b: { ...ineligible, ...high } } },
+      "demote b",
+    ],
+    [
+      "demotes an unresponsive voter regardless of priority",
+      { voters: "a b c d", votersStableMs: 1e6, peers: { c: { ...unresponsive, ...high } } },
+      "demote c",
+    ],
   ]);
 });
 
-describe("a pod asks to be taken in", () => {
+describe("nextChange: join requests", () => {
   const many = Array.from({ length: MAX_MEMBERS - 6 }, (_, at) => String.fromCodePoint(0x4e00 + at)).join(" ");
   check([
-    ["it stands by", { voters: "a b c", joiners: "d" }, "add d"],
-    ["it has the leader's name", { voters: "a b c", joiners: "a1" }],
-    ["one of its name was heard two heartbeats ago", { voters: "a b c", joiners: "b1", peers: { b: silent(2 * H) } }],
-    ["it was silent for longer", { voters: "a b c", joiners: "b1", peers: { b: silent(2 * H + 1) } }, "add b1"],
-    ["the second one may come in", { voters: "a b c", joiners: "b1 d" }, "add d"],
-    ["there is room for one", { voters: "a b c d e", learners: many, joiners: "y z" }, "add y"],
+    ["adds a new pod as a learner", { voters: "a b c", joiners: "d" }, "add d"],
+    ["ignores a pod with the leader's name", { voters: "a b c", joiners: "a1" }],
+    [
+      "ignores a pod whose namesake responded two heartbeats ago",
+      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(2 * H) } },
+    ],
+    [
+      "adds a pod whose namesake has not responded for longer",
+      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(2 * H + 1) } },
+      "add b1",
+    ],
+    ["skips a blocked pod and adds the next", { voters: "a b c", joiners: "b1 d" }, "add d"],
+    ["adds pods only up to the member limit", { voters: "a b c d e", learners: many, joiners: "y z" }, "add y"],
   ]);
 });
 
-describe("a pod is gone", () => {
+describe("nextChange: lost members", () => {
   check([
-    ["a voter is silent for a minute", { voters: "a b c", peers: { c: silent(MINUTE) } }],
-    ["for longer", { voters: "a b c", peers: { c: dead } }, "remove c"],
-    ["a standby takes its place", { voters: "a b c", learners: "d", peers: { c: dead } }, "remove c, promote d"],
+    ["keeps a voter that has been unresponsive for a minute", { voters: "a b c", peers: { c: noContactFor(MINUTE) } }],
+    ["removes a voter that has been unresponsive for longer", { voters: "a b c", peers: { c: dead } }, "remove c"],
     [
-      "two of five, one step at a time",
+      "replaces a removed voter with a learner",
+      { voters: "a b c", learners: "d", peers: { c: dead } },
+      "remove c, promote d",
+    ],
+    [
+      "replaces two of five voters one change at a time",
       { voters: "a b c d e", learners: "f g", peers: { b: dead, c: dead } },
       "remove b, remove c, promote f, promote g",
     ],
     [
-      "three voters remain with the leader, the rest and all standbys are behind a partition",
+      "removes all members behind a network partition if a quorum remains",
       { voters: "a b c d e", learners: "f g", peers: { d: dead, e: dead, f: dead, g: dead } },
       "remove d, remove e, remove f, remove g",
     ],
-    ["no majority is left", { voters: "a b c", learners: "d", peers: { b: dead, c: dead } }],
-    ["a standby is silent for a minute", { voters: "a", learners: "b", peers: { b: silent(MINUTE) } }],
-    ["for longer", { voters: "a", learners: "b", peers: { b: dead } }, "remove b"],
+    ["changes nothing without a quorum", { voters: "a b c", learners: "d", peers: { b: dead, c: dead } }],
     [
-      "it is back under its name, and has caught up",
-      { voters: "a b c", learners: "c1", peers: { c: silent(D + 1) } },
+      "keeps a learner that has been unresponsive for a minute",
+      { voters: "a", learners: "b", peers: { b: noContactFor(MINUTE) } },
+    ],
+    [
+      "removes a learner that has been unresponsive for longer",
+      { voters: "a", learners: "b", peers: { b: dead } },
+      "remove b",
+    ],
+    [
+      "replaces a voter whose new incarnation has caught up",
+      { voters: "a b c", learners: "c1", peers: { c: noContactFor(D + 1) } },
       "remove c, promote c1",
     ],
-    ["the old one was silent for D only", { voters: "a b c", learners: "c1", peers: { c: silent(D) } }],
     [
-      "the new one has not caught up",
-      { voters: "a b c", learners: "c1", peers: { c: silent(D + 1), c1: { behind: 1 } } },
+      "keeps the old incarnation for one lease duration",
+      { voters: "a b c", learners: "c1", peers: { c: noContactFor(D) } },
     ],
-    ["a standby is back", { voters: "a", learners: "b b1", peers: { b: silent(D + 1) } }, "remove b, promote b1"],
-    ["the newer one is silent", { voters: "a", learners: "b b1", peers: { b1: silent(D + 1) } }],
-    ["two of one name are alive: only the newer one may vote", { voters: "a b", learners: "c c1" }, "promote c1"],
+    [
+      "keeps the old incarnation until the new one has caught up",
+      { voters: "a b c", learners: "c1", peers: { c: noContactFor(D + 1), c1: { behind: 1 } } },
+    ],
+    [
+      "replaces a learner with its new incarnation",
+      { voters: "a", learners: "b b1", peers: { b: noContactFor(D + 1) } },
+      "remove b, promote b1",
+    ],
+    [
+      "changes nothing if the newer incarnation is the unresponsive one",
+      { voters: "a", learners: "b b1", peers: { b1: noContactFor(D + 1) } },
+    ],
+    ["promotes only the newer of two live incarnations", { voters: "a b", learners: "c c1" }, "promote c1"],
   ]);
 
-  it("counts the silence of one that was never heard from its election on, or from when it was added", () => {
-    const row: Row = { voters: "a b c", peers: { c: { silentMs: null } }, leadsMs: MINUTE };
-    expect(stepsOf(row)).toEqual([]);
-    const longer = situationOf({ ...row, leadsMs: MINUTE + 1 });
+  it("times a member that never responded from the election, or from its addition if that is later", () => {
+    const scenario: Scenario = { voters: "a b c", peers: { c: { sinceContactMs: null } }, leaderForMs: MINUTE };
+    expect(stepsOf(scenario)).toEqual([]);
+    const longer = inputOf({ ...scenario, leaderForMs: MINUTE + 1 });
     expect(nextChange(longer)).toEqual({ kind: "remove", id: pod("c").id });
     expect(nextChange({ ...longer, addedAt: new Map([[pod("c").id, ago(MINUTE)]]) })).toBeNull();
   });
 
-  it("has more patience where leases are longer", () => {
-    const longer = situationOf({ voters: "a b c", peers: { c: dead } });
+  it("uses a longer eviction timeout with longer leases", () => {
+    const longer = inputOf({ voters: "a b c", peers: { c: dead } });
     const timing = { leaseDurationMs: MINUTE, clockDrift: 0.1, heartbeatIntervalMs: MINUTE / 8 };
     expect(nextChange({ ...longer, timing })).toBeNull();
   });
 });
 
-describe("of an even number half is silent", () => {
+describe("nextChange: half of the voters are unresponsive", () => {
   check([
-    ["the leader goes on alone", { voters: "a b", peers: { b: lost } }, "demote b"],
-    ["not after three heartbeats", { voters: "a b", peers: { b: silent(HEARD) } }],
-    ["not right after its election", { voters: "a b", peers: { b: { silentMs: null } }, leadsMs: HEARD }],
+    ["demotes the other of two voters", { voters: "a b", peers: { b: unresponsive } }, "demote b"],
+    ["waits for more than three heartbeats", { voters: "a b", peers: { b: noContactFor(RESPONSE_TIMEOUT_MS) } }],
     [
-      "who is silent for longer goes first",
-      { voters: "a b c d", peers: { c: lost, d: silent(2 * HEARD) } },
+      "waits equally long after an election",
+      { voters: "a b", peers: { b: { sinceContactMs: null } }, leaderForMs: RESPONSE_TIMEOUT_MS },
+    ],
+    [
+      "demotes the voter that has been unresponsive the longest",
+      { voters: "a b c d", peers: { c: unresponsive, d: noContactFor(2 * RESPONSE_TIMEOUT_MS) } },
       "demote d",
     ],
-    ["nothing else comes first", { voters: "a b", joiners: "c", peers: { b: lost } }, "demote b, add c, promote c"],
-    ["of an odd number nobody can step in", { voters: "a b c", joiners: "d", peers: { b: lost, c: lost } }],
+    [
+      "demotes before any other change",
+      { voters: "a b", joiners: "c", peers: { b: unresponsive } },
+      "demote b, add c, promote c",
+    ],
+    [
+      "changes nothing if two of three voters are unresponsive",
+      { voters: "a b c", joiners: "d", peers: { b: unresponsive, c: unresponsive } },
+    ],
   ]);
 });
 
-describe("a pod leaves", () => {
+describe("nextChange: leaving members", () => {
   const all = { b: leaving, c: leaving, d: leaving, e: leaving };
   check([
-    ["a standby", { voters: "a", learners: "b", peers: all }, "remove b"],
-    ["a voter", { voters: "a b c", peers: { b: leaving } }, "remove b"],
-    ["the last but one", { voters: "a b", peers: all }, "remove b"],
-    ["all but one", { voters: "a b c d e", peers: all }, "remove b, remove c, remove d, remove e"],
+    ["removes a leaving learner", { voters: "a", learners: "b", peers: all }, "remove b"],
+    ["removes a leaving voter", { voters: "a b c", peers: { b: leaving } }, "remove b"],
+    ["removes the other of two voters", { voters: "a b", peers: all }, "remove b"],
     [
-      "somebody comes: room is made first",
+      "removes all voters except the leader",
+      { voters: "a b c d e", peers: all },
+      "remove b, remove c, remove d, remove e",
+    ],
+    [
+      "removes a leaving voter before it adds a new pod",
       { voters: "a b c", joiners: "d", peers: { b: leaving } },
       "remove b, add d, promote d",
     ],
     [
-      "a standby takes its place before it goes",
+      "promotes a learner before it removes a leaving voter",
       { voters: "a b c", learners: "d", peers: { b: leaving } },
       "promote d, remove b",
     ],
     [
-      "it does not take a leaver's place if it leaves",
+      "does not promote a learner that is leaving too",
       { voters: "a b c", learners: "d", peers: { ...all, c: {} } },
       "remove b, remove d",
     ],
     [
-      "those who stay could not commit it: the silent one is passed over",
-      { voters: "a b c", peers: { b: leaving, c: lost } },
+      "first demotes an unresponsive voter if the removal could not commit otherwise",
+      { voters: "a b c", peers: { b: leaving, c: unresponsive } },
       "demote c, remove b",
     ],
     [
-      "the others may be heard any moment",
-      { voters: "a b c", peers: { b: leaving, c: { silentMs: null } }, leadsMs: 0 },
+      "waits for a voter that has not responded since a recent election",
+      { voters: "a b c", peers: { b: leaving, c: { sinceContactMs: null } }, leaderForMs: 0 },
     ],
   ]);
 });
 
-describe("a leader that stops", () => {
+describe("nextChange on a leader that is shutting down", () => {
   const stops = { eligible: false, leaving: true };
   check([
     [
-      "waits for nobody who is silent",
-      { voters: "a", learners: "b", ...stops, peers: { b: silent(D + 1) } },
+      "removes an unresponsive learner after one lease duration",
+      { voters: "a", learners: "b", ...stops, peers: { b: noContactFor(D + 1) } },
       "remove b",
     ],
-    ["unless it is for a moment", { voters: "a", learners: "b", ...stops, peers: { b: silent(D) } }],
-    ["nor for a voter", { voters: "a b c", ...stops, peers: { b: unable, c: silent(D + 1) } }, "remove c"],
+    [
+      "keeps an unresponsive learner until then",
+      { voters: "a", learners: "b", ...stops, peers: { b: noContactFor(D) } },
+    ],
+    [
+      "removes an unresponsive voter after one lease duration",
+      { voters: "a b c", ...stops, peers: { b: ineligible, c: noContactFor(D + 1) } },
+      "remove c",
+    ],
   ]);
 });
 
-describe("a leader that may not hold", () => {
+describe("nextChange on a leader that may not hold the lock", () => {
   check([
-    ["has a voter to hand over to", { voters: "a b c", learners: "d", eligible: false, peers: { b: unable } }],
-    ["makes its standby a voter", { voters: "a", learners: "b", eligible: false }, "promote b"],
     [
-      "has a standby that may not hold either",
-      { voters: "a", learners: "b", eligible: false, peers: { b: { ...unable, ...earlier } } },
+      "changes nothing if an eligible voter can take over",
+      { voters: "a b c", learners: "d", eligible: false, peers: { b: ineligible } },
     ],
-    ["has one that has not caught up", { voters: "a", learners: "b", eligible: false, peers: { b: { behind: 1 } } }],
+    ["promotes a learner as its successor", { voters: "a", learners: "b", eligible: false }, "promote b"],
     [
-      "has a voter that is not heard",
-      { voters: "a b c", learners: "d", eligible: false, peers: { b: lost, c: unable } },
+      "does not promote an ineligible learner as its successor",
+      { voters: "a", learners: "b", eligible: false, peers: { b: { ...ineligible, ...legacy } } },
+    ],
+    [
+      "does not promote a successor that is behind",
+      { voters: "a", learners: "b", eligible: false, peers: { b: { behind: 1 } } },
+    ],
+    [
+      "promotes a learner if the only eligible voter is unresponsive",
+      { voters: "a b c", learners: "d", eligible: false, peers: { b: unresponsive, c: ineligible } },
       "promote d",
     ],
     [
-      "has five voters of whom none may hold: one makes room",
-      { voters: "a b c d e", learners: "f", eligible: false, peers: { b: unable, c: unable, d: unable, e: unable } },
+      "demotes one of five ineligible voters to promote a successor",
+      {
+        voters: "a b c d e",
+        learners: "f",
+        eligible: false,
+        peers: { b: ineligible, c: ineligible, d: ineligible, e: ineligible },
+      },
       "demote e, promote f",
     ],
-    ["keeps an even number until it has handed over", { voters: "a b", eligible: false, votersMs: MINUTE + 1 }],
     [
-      "has resigned, and no other voter may hold",
-      { voters: "a b c", learners: "d", revoked: true, peers: { b: unable, c: unable } },
+      "keeps an even number of voters until it has handed over",
+      { voters: "a b", eligible: false, votersStableMs: MINUTE + 1 },
+    ],
+    [
+      "promotes a successor after resigning if no other voter is eligible",
+      { voters: "a b c", learners: "d", revoked: true, peers: { b: ineligible, c: ineligible } },
       "promote d",
     ],
   ]);
 });
 
-describe("a rolling update", () => {
+describe("nextChange during a rolling update", () => {
   const old: Readonly<Record<string, Peer>> = { a: leaving, b: leaving, c: leaving };
   check([
-    ["maxSurge 25 %: one more pod", { voters: "a b c", learners: "d" }],
-    ["one old pod stops", { voters: "a b c", learners: "d", peers: { c: leaving } }, "promote d, remove c"],
-    ["maxSurge 100 %: as many new pods", { voters: "a b c", learners: "d e f" }, "promote d, promote e"],
+    ["keeps the extra pod of maxSurge 25% a learner", { voters: "a b c", learners: "d" }],
     [
-      "all old pods stop, and a new one leads",
+      "promotes the new pod when an old pod stops",
+      { voters: "a b c", learners: "d", peers: { c: leaving } },
+      "promote d, remove c",
+    ],
+    [
+      "promotes two of the three extra pods of maxSurge 100%",
+      { voters: "a b c", learners: "d e f" },
+      "promote d, promote e",
+    ],
+    [
+      "removes all old pods once a new pod leads",
       { voters: "d a b c e", learners: "f", peers: old },
       "remove a, promote f, remove b, remove c",
     ],
-    ["one replica: the new pod is there before the old one stops", { voters: "a", learners: "b" }, "promote b"],
-    ["the old one stops", { voters: "a", learners: "b", eligible: false }, "promote b"],
+    ["with one replica, promotes the new pod before the old one stops", { voters: "a", learners: "b" }, "promote b"],
     [
-      "and the new one has not answered since",
-      { voters: "a", learners: "b", eligible: false, peers: { b: silent(H) } },
+      "with one replica, promotes the new pod when the old one stops",
+      { voters: "a", learners: "b", eligible: false },
+      "promote b",
     ],
-    ["the new one leads", { voters: "b a", peers: old }, "remove a"],
+    [
+      "with one replica, waits until the new pod has acknowledged the latest round",
+      { voters: "a", learners: "b", eligible: false, peers: { b: noContactFor(H) } },
+    ],
+    ["with one replica, removes the old pod once the new one leads", { voters: "b a", peers: old }, "remove a"],
   ]);
 });
 
 const PODS = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
-describe("whatever happened", () => {
+describe("nextChange in random scenarios", () => {
   const peer = fc.record({
-    silentMs: fc.constantFrom(0, 0, 0, HEARD + 1, D + 1, MINUTE + 1),
+    sinceContactMs: fc.constantFrom(0, 0, 0, RESPONSE_TIMEOUT_MS + 1, D + 1, MINUTE + 1),
     behind: fc.constantFrom(0, 0, 0, 1),
     leaving: fc.constantFrom(false, false, true),
     eligible: fc.boolean(),
     priority: fc.nat(2),
   });
   const names = fc.shuffledSubarray([...PODS], { minLength: 1 });
-  const rows = fc
+  const scenarios = fc
     .tuple(names, fc.integer({ min: 1, max: MAX_VOTERS }), fc.array(peer, { minLength: 8, maxLength: 8 }), fc.boolean())
-    .map(([ids, votes, peers, eligible]): Row => {
-      const [voters, learners] = [ids.slice(0, votes), ids.slice(votes)];
+    .map(([ids, voterCount, peers, eligible]): Scenario => {
+      const [voters, learners] = [ids.slice(0, voterCount), ids.slice(voterCount)];
       const named = Object.fromEntries(PODS.map((name, at) => [name, peers[at] ?? {}]));
-      return { voters: voters.join(" "), learners: learners.join(" "), peers: named, eligible, votersMs: MINUTE + 1 };
+      return {
+        voters: voters.join(" "),
+        learners: learners.join(" "),
+        peers: named,
+        eligible,
+        votersStableMs: MINUTE + 1,
+      };
     });
 
-  const heardOf = ({ voters, peers = {} }: Row): readonly string[] =>
-    voters.split(" ").filter((id, at) => at === 0 || (peers[id]?.silentMs ?? 0) <= HEARD);
+  const responsiveVoters = ({ voters, peers = {} }: Scenario): readonly string[] =>
+    voters.split(" ").filter((id, at) => at === 0 || (peers[id]?.sinceContactMs ?? 0) <= RESPONSE_TIMEOUT_MS);
 
-  it("the steps end, each can be committed, and no more than five vote", () => {
+  it("converges, proposes only changes that can commit, and never exceeds five voters", () => {
     fc.assert(
-      fc.property(rows, (row) => {
-        const steps = stepsOf(row);
-        const later = stepsOf({ ...(steps.at(-1)?.row ?? row), votersMs: MINUTE + 1 });
-        const muchLater = stepsOf({ ...(later.at(-1)?.row ?? row), votersMs: MINUTE + 1 });
-        if (later.length > 0) expect(muchLater, "nobody takes turns").toEqual([]);
-        for (const { said, row: after } of [...steps, ...later]) {
+      fc.property(scenarios, (scenario) => {
+        const steps = stepsOf(scenario);
+        const later = stepsOf({ ...(steps.at(-1)?.scenario ?? scenario), votersStableMs: MINUTE + 1 });
+        const muchLater = stepsOf({ ...(later.at(-1)?.scenario ?? scenario), votersStableMs: MINUTE + 1 });
+        if (later.length > 0) expect(muchLater, "the policy does not oscillate").toEqual([]);
+        for (const { label, scenario: after } of [...steps, ...later]) {
           const count = after.voters.split(" ").length;
-          expect(heardOf(after).length, said).toBeGreaterThanOrEqual(majoritySize(count));
-          expect(count, said).toBeLessThanOrEqual(MAX_VOTERS);
-          expect(after.voters.split(" ")[0], "the leader stays").toBe(row.voters.split(" ")[0]);
+          expect(responsiveVoters(after).length, label).toBeGreaterThanOrEqual(majoritySize(count));
+          expect(count, label).toBeLessThanOrEqual(MAX_VOTERS);
+          expect(after.voters.split(" ")[0], "the leader remains a voter").toBe(scenario.voters.split(" ")[0]);
         }
       }),
       { numRuns: 5_000 },

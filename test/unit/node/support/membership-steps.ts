@@ -1,4 +1,7 @@
-/** Situations of a leader in short form, and the changes of members that follow until nothing is left to do. */
+/**
+ * A compact notation for a Raft leader's view of its group, and a driver that applies the membership policy until it is
+ * stable.
+ */
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import {
   holderMs,
@@ -19,56 +22,56 @@ import { D, H, TIMING } from "../../../support/timing.ts";
 const NOW = 1_000_000;
 const COMMIT = 40;
 export const MINUTE = MEMBER_EVICTION_TIMEOUT_MS;
-/** A voter that was silent for longer counts as lost. */
-export const HEARD = 3 * H;
+/** A voter without contact for longer than this is unresponsive. */
+export const RESPONSE_TIMEOUT_MS = 3 * H;
 
-/** A pod with this letter for a name; of two with one name the one with a number is the newer incarnation. */
+/** The letter is the pod name. An optional digit marks a newer incarnation of the same pod, as in "b1". */
 export function pod(id: string): Member {
-  const [name = "", life = "0"] = id;
-  return { id: memberId(name.charCodeAt(0).toString(16).padStart(31, "0") + life), name };
+  const [name = "", incarnation = "0"] = id;
+  return { id: memberId(name.charCodeAt(0).toString(16).padStart(31, "0") + incarnation), name };
 }
 
 const idOf = ({ name, id }: Pick<Member, "name" | "id">): string => (id.endsWith("0") ? name : `${name}${id.at(-1)}`);
 
 export interface Peer {
-  /** Since when the leader has heard nothing of it; null: it never has. */
-  readonly silentMs?: number | null;
+  /** The time since the leader's last contact with the peer, or null if there was none. */
+  readonly sinceContactMs?: number | null;
   readonly behind?: number;
   readonly leaving?: boolean;
   readonly eligible?: boolean;
   readonly priority?: number;
-  /** Of a release that does not know the rule of two voters. */
+  /** The peer runs a version without the rules for two voters. */
   readonly isEarlier?: boolean;
 }
 
-export interface Row {
-  /** The first is the leader. */
+export interface Scenario {
+  /** Space-separated pods, the first of which is the leader. */
   readonly voters: string;
   readonly learners?: string;
   readonly joiners?: string;
-  /** What differs from "heard just now, with everything". */
+  /** Overrides for peers, which by default are responsive and caught up. */
   readonly peers?: Readonly<Record<string, Peer>>;
-  /** The leader's own application may hold. */
+  /** Whether the leader is eligible. */
   readonly eligible?: boolean;
-  /** The leader has given up the lock, and is to hand over. */
+  /** The leader has resigned and is waiting to hand over. */
   readonly revoked?: boolean;
-  /** The leader stops. */
+  /** The leader is shutting down. */
   readonly leaving?: boolean;
-  /** For how long there have been as many voters. */
-  readonly votersMs?: number;
-  /** For how long it has led. */
-  readonly leadsMs?: number;
+  /** The time since the number of voters last changed. */
+  readonly votersStableMs?: number;
+  /** The time since the leader was elected. */
+  readonly leaderForMs?: number;
 }
 
 const podsOf = (ids: string): readonly Member[] => ids.split(" ").flatMap((id) => (id === "" ? [] : [pod(id)]));
 export const ago = (ms: number): MonotonicMs => monotonicMs(NOW - ms);
 
-export function situationOf(row: Row): MembershipInput {
-  const { voters, learners = "", joiners = "", peers = {}, votersMs = 0, leadsMs = 1e6 } = row;
-  const { eligible = true, revoked = false, leaving = false } = row;
+export function inputOf(scenario: Scenario): MembershipInput {
+  const { voters, learners = "", joiners = "", peers = {}, votersStableMs = 0, leaderForMs = 1e6 } = scenario;
+  const { eligible = true, revoked = false, leaving = false } = scenario;
   const configuration = { voters: podsOf(voters), learners: podsOf(learners) };
   const [self, ...others] = allMembers(configuration);
-  if (self === undefined) throw new Error("there is a leader");
+  if (self === undefined) throw new Error("a scenario needs at least one voter");
   const view: CoreView = {
     role: "leader",
     term: term(3),
@@ -79,7 +82,7 @@ export function situationOf(row: Row): MembershipInput {
     groupLeaseEnd: null,
     leaseRuns: true,
     revoked,
-    leaderSeenAt: ago(leadsMs),
+    leaderSeenAt: ago(leaderForMs),
     leaderLeaseMs: D,
     eligible,
     leaving,
@@ -87,17 +90,17 @@ export function situationOf(row: Row): MembershipInput {
     lastIndex: logIndex(COMMIT),
     configuration,
     ineligible: null,
-    // The core lists them in another order than the configuration does.
+    // The core's order of peers can differ from that of the configuration.
     peers: others.toReversed().map((member): PeerView => {
-      const { silentMs = 0, behind = 0, ...rest } = peers[idOf(member)] ?? {};
-      const heardAt = silentMs === null ? null : ago(silentMs);
+      const { sinceContactMs = 0, behind = 0, ...rest } = peers[idOf(member)] ?? {};
+      const heardAt = sinceContactMs === null ? null : ago(sinceContactMs);
       const matchIndex = logIndex(COMMIT - behind);
       return {
         member,
         matchIndex,
         heardAt,
         answeredAt: heardAt === null ? null : holderMs(heardAt),
-        isUpToNow: silentMs !== null && silentMs < H,
+        isUpToNow: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
         asking: true,
         named: false,
@@ -115,13 +118,13 @@ export function situationOf(row: Row): MembershipInput {
     timing: TIMING,
     joiners: podsOf(joiners),
     addedAt: new Map(),
-    votersSince: ago(votersMs),
+    votersSince: ago(votersStableMs),
     now: nowOf(NOW),
   };
 }
 
-/** What src/raft/change.ts makes of it. */
-function applied({ voters, learners }: Configuration, change: MemberChange): Configuration {
+/** Applies a change as src/raft/change.ts does. */
+function applyChange({ voters, learners }: Configuration, change: MemberChange): Configuration {
   if (change.kind === "addLearner") return { voters, learners: [...learners, change.member] };
   const isOther = ({ id }: Member): boolean => id !== change.id;
   const moved = allMembers({ voters, learners }).filter((member) => !isOther(member));
@@ -132,30 +135,30 @@ function applied({ voters, learners }: Configuration, change: MemberChange): Con
 }
 
 export interface Step {
-  readonly said: string;
-  readonly row: Row;
+  readonly label: string;
+  readonly scenario: Scenario;
 }
 
-/** Each step committed at once, until there is none; nothing else changes meanwhile. */
-export function stepsOf(row: Row): readonly Step[] {
+/** Commits each proposed change immediately until the policy proposes none. No time passes. */
+export function stepsOf(scenario: Scenario): readonly Step[] {
   const steps: Step[] = [];
-  for (let now = row; steps.length < 30;) {
-    const before = situationOf(now);
+  for (let current = scenario; steps.length < 30;) {
+    const before = inputOf(current);
     const change = nextChange(before);
     if (change === null) return steps;
-    const { voters, learners } = applied(before.view.configuration, change);
+    const { voters, learners } = applyChange(before.view.configuration, change);
     const { id } = change.kind === "addLearner" ? change.member : change;
     const member = [...allMembers(before.view.configuration), ...before.joiners].find((known) => known.id === id);
-    if (member === undefined) throw new Error("a change names somebody who is there");
+    if (member === undefined) throw new Error("the change refers to an unknown member");
     const joiners = before.joiners.filter((joiner) => joiner.id !== id);
-    now = {
-      ...now,
+    current = {
+      ...current,
       voters: voters.map(idOf).join(" "),
       learners: learners.map(idOf).join(" "),
       joiners: joiners.map(idOf).join(" "),
-      votersMs: voters.length === before.view.configuration.voters.length ? (now.votersMs ?? 0) : 0,
+      votersStableMs: voters.length === before.view.configuration.voters.length ? (current.votersStableMs ?? 0) : 0,
     };
-    steps.push({ said: `${change.kind === "addLearner" ? "add" : change.kind} ${idOf(member)}`, row: now });
+    steps.push({ label: `${change.kind === "addLearner" ? "add" : change.kind} ${idOf(member)}`, scenario: current });
   }
-  throw new Error(`it never ends: ${steps.map(({ said }) => said).join(", ")}`);
+  throw new Error(`the policy does not converge: ${steps.map(({ label }) => label).join(", ")}`);
 }

@@ -1,4 +1,4 @@
-/** One `Life` of m0 without a node around it: what it says and saves is kept in order, and time stands still. */
+/** A `Replica` of m0 without a node around it. Its messages and snapshots are recorded, and its timers never fire. */
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { PodState } from "../../../../src/node/pod-state.ts";
 import { Replica } from "../../../../src/node/replica.ts";
@@ -11,9 +11,9 @@ import { MemoryGroupLease } from "../../../simulation/ports/memory-group-lease.t
 import { FOREVER, TIMING } from "../../../support/timing.ts";
 
 export const GROUP_ID = "b".repeat(32);
-export const BENCH_TOKEN_BASE = 7_000_000;
+export const TOKEN_BASE = 7_000_000;
 
-export function lifeOf(position: number): Member {
+export function memberOf(position: number): Member {
   return { id: memberId(String(position).padStart(32, "0")), name: `m${position}` };
 }
 
@@ -21,24 +21,24 @@ function raise(error: unknown): never {
   throw error;
 }
 
-export interface LifeBench {
-  readonly life: Replica;
-  readonly said: { readonly to: string; readonly message: PeerMessage }[];
+export interface ReplicaFixture {
+  readonly replica: Replica;
+  readonly sent: { readonly to: string; readonly message: PeerMessage }[];
   readonly saved: Snapshot[];
   readonly clock: Clock & { nowMs: number };
 }
 
-export interface LifeBenchOptions {
+export interface ReplicaFixtureOptions {
   readonly snapshot?: Partial<Snapshot>;
   readonly state?: Partial<Pick<StoredState, "hardState" | "entries">>;
 }
 
-/** m0 of three, unless the snapshot says otherwise; not started. */
-export function lifeBench({ snapshot = {}, state = {} }: LifeBenchOptions = {}): LifeBench {
-  const said: LifeBench["said"] = [];
+/** Creates m0 as one of three voters, unless the snapshot overrides that. The replica is not started. */
+export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOptions = {}): ReplicaFixture {
+  const sent: ReplicaFixture["sent"] = [];
   const saved: Snapshot[] = [];
-  const clock = stillClock();
-  const formed = { ...baseOf(configurationOf([0, 1, 2])), lock: [], removed: [], groupId: GROUP_ID };
+  const clock = manualClock();
+  const defaults = { ...baseOf(configurationOf([0, 1, 2])), lock: [], removed: [], groupId: GROUP_ID };
   const node: NodeOptions = {
     group: "app",
     name: "m0",
@@ -50,19 +50,19 @@ export function lifeBench({ snapshot = {}, state = {} }: LifeBenchOptions = {}):
     applicationTimeoutMs: 0,
     version: "test",
     clock,
-    storage: diskThatNotes(saved),
-    transport: mute(said),
+    storage: recordingStorage(saved),
+    transport: recordingTransport(sent),
     groupLease: new MemoryGroupLease().connect(),
     addresses: () => Promise.resolve([]),
-    entropy: { id: () => lifeOf(0).id, seed: () => 1 },
+    entropy: { id: () => memberOf(0).id, seed: () => 1 },
     observer: { observe: () => undefined },
     fatal: raise,
   };
-  const life = new Replica({
+  const replica = new Replica({
     node,
     pod: new PodState(clock, 0, 1_000),
-    self: lifeOf(0),
-    snapshot: { ...formed, tokenBase: BENCH_TOKEN_BASE, ...snapshot },
+    self: memberOf(0),
+    snapshot: { ...defaults, tokenBase: TOKEN_BASE, ...snapshot },
     state: { hardState: hardStateOf(0), entries: [], ...state },
     groupLeaseEnd: FOREVER,
     promisedUntil: null,
@@ -71,10 +71,10 @@ export function lifeBench({ snapshot = {}, state = {} }: LifeBenchOptions = {}):
     changed: () => undefined,
     fail: raise,
   });
-  return { life, said, saved, clock };
+  return { replica, sent, saved, clock };
 }
 
-function stillClock(): Clock & { nowMs: number } {
+function manualClock(): Clock & { nowMs: number } {
   return {
     nowMs: 1_000,
     now() {
@@ -89,11 +89,11 @@ function stillClock(): Clock & { nowMs: number } {
   };
 }
 
-function diskThatNotes(saved: Snapshot[]): Storage {
+function recordingStorage(saved: Snapshot[]): Storage {
   const done = (): Promise<void> => Promise.resolve();
-  const nothing: StoredState = { identity: null, snapshot: null, hardState: hardStateOf(0), entries: [] };
+  const empty: StoredState = { identity: null, snapshot: null, hardState: hardStateOf(0), entries: [] };
   return {
-    load: () => Promise.resolve(nothing),
+    load: () => Promise.resolve(empty),
     saveIdentity: done,
     saveSnapshot: (snapshot) => Promise.resolve(void saved.push(snapshot)),
     append: done,
@@ -102,16 +102,16 @@ function diskThatNotes(saved: Snapshot[]): Storage {
   };
 }
 
-function mute(said: LifeBench["said"]): Transport {
-  const note = (to: string, message: PeerMessage): boolean => said.push({ to, message }) > 0;
+function recordingTransport(sent: ReplicaFixture["sent"]): Transport {
+  const record = (to: string, message: PeerMessage): boolean => sent.push({ to, message }) > 0;
   return {
     address: "10.0.0.1:7400",
     start: () => Promise.resolve(),
     ask: () => Promise.resolve(null),
     setLocal: () => undefined,
     setPeers: () => undefined,
-    sendTo: note,
-    send: ({ name }, message) => note(name, message),
+    sendTo: record,
+    send: ({ name }, message) => record(name, message),
     connectedId: () => null,
     close: () => Promise.resolve(),
   };
