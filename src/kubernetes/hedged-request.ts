@@ -6,7 +6,6 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { KUBERNETES_REPEAT_MS } from "../base/limits.ts";
-import { clockMs } from "../net/clock-ms.ts";
 import type { HttpResponse } from "../net/exchange.ts";
 
 const TOO_MANY_REQUESTS = 429;
@@ -17,12 +16,12 @@ export type Send = (signal: AbortSignal, isHedge: boolean) => Promise<HttpRespon
 /** Retries after a 429 response if its Retry-After delay ends before the timeout. */
 export async function sendHedged(send: Send, timeoutMs: number): Promise<HttpResponse> {
   const timeout = AbortSignal.timeout(timeoutMs);
-  const deadlineMs = clockMs() + timeoutMs;
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const response = await firstResponse(send, timeout);
     const retryAfterMs = 1_000 * Number(response.status === TOO_MANY_REQUESTS ? response.headers["retry-after"] : 0);
     // The delay is NaN if the header is missing or contains a date.
-    if (!(retryAfterMs > 0 && clockMs() + retryAfterMs < deadlineMs)) return response;
+    if (!(retryAfterMs > 0 && performance.now() + retryAfterMs < deadlineMs)) return response;
     await delay(retryAfterMs);
   }
 }

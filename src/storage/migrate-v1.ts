@@ -3,10 +3,10 @@
  * preserved. The group itself cannot continue, because it used an incompatible peer protocol. The migration is
  * idempotent: after a crash at any point, the next start completes it.
  */
+import { crc32 } from "node:zlib";
 import * as v from "valibot";
 import type { LegacyGroup } from "../ports/storage.ts";
 import { memberId, nameSchema } from "../schemas/state.ts";
-import { crc32 } from "./crc32.ts";
 import { corrupt, unknownVersion } from "./failures.ts";
 import { type Files, replaceFile } from "./files.ts";
 import { StoredLog } from "./log.ts";

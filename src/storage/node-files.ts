@@ -5,24 +5,12 @@
  * A failed sync is never retried. The kernel may mark the unwritten pages as clean, in which case a second sync would
  * succeed without writing them.
  */
-import * as fs from "node:fs";
+import { fstatSync, writeSync } from "node:fs";
+import { type FileHandle, mkdir, open, readdir, readFile, rename, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { promisify } from "node:util";
 import { systemCodeOf } from "../base/errors.ts";
-import { clockMs } from "../net/clock-ms.ts";
 import { syncFailed, unreadable } from "./failures.ts";
 import type { Files, OpenFile } from "./files.ts";
-
-// Node's own promises for files would take 1 MiB in every pod.
-const close = promisify(fs.close);
-const fdatasync = promisify(fs.fdatasync);
-const fsync = promisify(fs.fsync);
-const mkdir = promisify(fs.mkdir);
-const open = promisify(fs.open);
-const readdir = promisify(fs.readdir);
-const readFile = promisify(fs.readFile);
-const rename = promisify(fs.rename);
-const unlink = promisify(fs.unlink);
 
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
@@ -76,26 +64,26 @@ export function createNodeFiles(directory: string, onSync: (durationMs: number) 
   };
 }
 
-function openFile(file: number, path: string, onSync: (durationMs: number) => void): OpenFile {
+function openFile(file: FileHandle, path: string, onSync: (durationMs: number) => void): OpenFile {
   return {
     write(bytes) {
       try {
-        for (let written = 0; written < bytes.length;) written += fs.writeSync(file, bytes, written);
+        for (let written = 0; written < bytes.length;) written += writeSync(file.fd, bytes, written);
       } catch (error) {
         throw unreadable("write", path, error);
       }
     },
-    sync: async () => timedSync(async () => fsync(file), path, onSync),
-    dataSync: async () => timedSync(async () => fdatasync(file), path, onSync),
+    sync: async () => timedSync(async () => file.sync(), path, onSync),
+    dataSync: async () => timedSync(async () => file.datasync(), path, onSync),
     isLinked() {
       try {
-        return fs.fstatSync(file).nlink > 0;
+        return fstatSync(file.fd).nlink > 0;
       } catch (error) {
         throw unreadable("stat", path, error);
       }
     },
     async close() {
-      await wrapErrors("close", path, async () => close(file));
+      await wrapErrors("close", path, async () => file.close());
     },
   };
 }
@@ -103,20 +91,20 @@ function openFile(file: number, path: string, onSync: (durationMs: number) => vo
 async function syncPath(directory: string, onSync: (durationMs: number) => void): Promise<void> {
   const file = await wrapErrors("open", directory, async () => open(directory, "r"));
   try {
-    await timedSync(async () => fsync(file), directory, onSync);
+    await timedSync(async () => file.sync(), directory, onSync);
   } finally {
-    await close(file);
+    await file.close();
   }
 }
 
 async function timedSync(sync: () => Promise<void>, path: string, onSync: (durationMs: number) => void): Promise<void> {
-  const startedAt = clockMs();
+  const startedAt = performance.now();
   try {
     await sync();
   } catch (error) {
     throw syncFailed(path, error);
   }
-  onSync(clockMs() - startedAt);
+  onSync(performance.now() - startedAt);
 }
 
 async function wrapErrors<T>(action: string, path: string, call: () => Promise<T>): Promise<T> {

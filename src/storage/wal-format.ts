@@ -8,10 +8,10 @@
  * detected, rather than mistaken for a torn record that extends past the end of the file. `sealed` is the number of
  * bytes that were synced before the file was renamed into place, so an error below that offset is never a torn write.
  */
+import { crc32 } from "node:zlib";
 import { assert } from "../base/assert.ts";
 import { MAX_APPEND_ENTRIES, MAX_WAL_RECORD_BYTES } from "../base/limits.ts";
 import type { Append } from "../ports/storage.ts";
-import { crc32 } from "./crc32.ts";
 import { corrupt, unknownVersion } from "./failures.ts";
 import type { StoredLog } from "./log.ts";
 

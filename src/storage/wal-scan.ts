@@ -9,8 +9,8 @@
  *
  * Anything else is corruption of data that may have been acknowledged. Any single flipped bit makes the scan throw.
  */
+import { crc32 } from "node:zlib";
 import { MAX_WAL_RECORD_BYTES } from "../base/limits.ts";
-import { crc32 } from "./crc32.ts";
 import { corrupt } from "./failures.ts";
 import { StoredLog } from "./log.ts";
 import { appendSchema, parseOrThrow, logStartSchema } from "./schemas.ts";

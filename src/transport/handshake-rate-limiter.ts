@@ -12,7 +12,6 @@ import {
   PEER_HANDSHAKE_SHARE,
   PEER_HANDSHAKE_STEP_MS,
 } from "../base/limits.ts";
-import { clockMs } from "../net/clock-ms.ts";
 
 export interface HandshakeStep {
   /** The remote address to charge. */
@@ -57,17 +56,17 @@ export class HandshakeRateLimiter {
     );
     this.#queue.delete(next);
     this.#scheduleNext();
-    const startMs = clockMs();
+    const startMs = performance.now();
     next.work();
     // Charge elapsed time rather than CPU time, because a throttled process has less to spare. The cap keeps a process
     // pause from counting as one very long step.
-    this.#charge(next.address, Math.min(clockMs() - startMs, PEER_HANDSHAKE_STEP_MS));
+    this.#charge(next.address, Math.min(performance.now() - startMs, PEER_HANDSHAKE_STEP_MS));
     this.#scheduleNext();
   }
 
   #scheduleNext(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    const debtMs = this.#emptyAtMs - clockMs() - PEER_HANDSHAKE_BURST_MS / PEER_HANDSHAKE_SHARE;
+    const debtMs = this.#emptyAtMs - performance.now() - PEER_HANDSHAKE_BURST_MS / PEER_HANDSHAKE_SHARE;
     this.#timer = setTimeout(
       () => {
         this.#timer = null;
@@ -83,7 +82,7 @@ export class HandshakeRateLimiter {
     this.#chargedMs.set(address, chargedMs);
     const [oldest] = this.#chargedMs.keys();
     if (this.#chargedMs.size > MAX_RATIONED_ADDRESSES && oldest !== undefined) this.#chargedMs.delete(oldest);
-    this.#emptyAtMs = Math.max(this.#emptyAtMs, clockMs()) + elapsedMs / PEER_HANDSHAKE_SHARE;
+    this.#emptyAtMs = Math.max(this.#emptyAtMs, performance.now()) + elapsedMs / PEER_HANDSHAKE_SHARE;
   }
 
   #chargeOf(address: string): number {

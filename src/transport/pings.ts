@@ -4,7 +4,6 @@
  */
 import { TenureError } from "../base/errors.ts";
 import { PEER_PING_INTERVAL_MS, PEER_SILENCE_MS } from "../base/limits.ts";
-import { clockMs } from "../net/clock-ms.ts";
 import { encode } from "./codec.ts";
 import type { Connection } from "./connection.ts";
 
@@ -33,7 +32,7 @@ export class Pings {
     if (!this.#isDue) return this.#connection.write(frame);
     if (!this.#connection.write(Buffer.concat([frame, PING]))) return false;
     this.#isDue = false;
-    this.#sentAtMs = clockMs();
+    this.#sentAtMs = performance.now();
     return true;
   }
 
@@ -49,7 +48,7 @@ export class Pings {
       return;
     }
     this.#missedTicks += 1;
-    if (this.#missedTicks < MAX_MISSED_TICKS || clockMs() - this.#sentAtMs < PEER_SILENCE_MS) return;
+    if (this.#missedTicks < MAX_MISSED_TICKS || performance.now() - this.#sentAtMs < PEER_SILENCE_MS) return;
     this.#connection.fail(new TenureError("peer_timeout", `no pong received within ${PEER_SILENCE_MS} ms`));
   }
 
@@ -57,7 +56,7 @@ export class Pings {
     if (this.#sentAtMs === null) {
       return this.#connection.endWith(new TenureError("frame_malformed", "received a pong without a ping"), null);
     }
-    const durationMs = clockMs() - this.#sentAtMs;
+    const durationMs = performance.now() - this.#sentAtMs;
     this.#sentAtMs = null;
     this.#onRoundTrip(durationMs);
   }

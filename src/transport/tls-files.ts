@@ -86,7 +86,7 @@ export class TlsFiles {
       socket,
       secureContext: this.#material.context,
       minVersion: "TLSv1.3",
-      rejectUnauthorized: rejectUnauthorized,
+      rejectUnauthorized,
       checkServerIdentity: () => undefined,
     });
   }
