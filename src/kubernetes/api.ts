@@ -53,7 +53,11 @@ export async function connectToKubernetes({
     let response: HttpResponse;
     try {
       const config = readConfig();
-      const options: RequestOptions = { headers: { accept: "application/json", "content-type": type } };
+      const options: RequestOptions = {
+        headers: { accept: "application/json", "content-type": type },
+        // Like client-go, trust every certificate in ca.crt, even an intermediate CA whose root is not in the file.
+        allowPartialTrustChain: true,
+      };
       await config.applyToHTTPSOptions(options);
       const url = new URL(path, config.getCurrentCluster()?.server);
       const send: Send = (signal, isHedge) => {

@@ -1,12 +1,16 @@
 /** Tests requests to the Kubernetes API server, and the errors that callers receive. */
+import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectToKubernetes, type KubernetesApi } from "../../../src/kubernetes/api.ts";
-import { makeCa } from "../../support/ca.ts";
+import { issue, makeCa } from "../../support/ca.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
+const SERVICE_ACCOUNT = "var/run/secrets/kubernetes.io/serviceaccount";
 const SECRETS = "/api/v1/namespaces/test/secrets";
 const SECRET = { apiVersion: "v1", kind: "Secret", metadata: { name: "app", labels: { a: "1" } }, data: {} };
 
@@ -70,11 +74,25 @@ describe("KubernetesApi", () => {
     await api.create(SECRETS, SECRET);
     await server.renewCa();
     await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
-    await writeFile(
-      join(directory.path, "var/run/secrets/kubernetes.io/serviceaccount/ca.crt"),
-      (await makeCa()).certPem,
-    );
+    await writeFile(join(directory.path, SERVICE_ACCOUNT, "ca.crt"), (await makeCa()).certPem);
     await expect(api.get(`${SECRETS}/app`)).rejects.toThrow(/certificate/u);
+  });
+
+  it("trusts an intermediate CA that is alone in ca.crt, but not another CA under the same root", async () => {
+    const root = await makeCa("root");
+    const [cluster, sibling] = [await makeCa("cluster", {}, root), await makeCa("sibling", {}, root)];
+    const { certPem, keyPem: key } = await issue(cluster, { dnsNames: ["localhost"] });
+    const cert = [certPem, cluster.certPem, root.certPem].join("\n");
+    const other = createServer({ cert, key }, (_, response) => response.end("{}")).listen(0, "localhost");
+    onTestFinished(() => other.close().closeAllConnections());
+    await once(other, "listening");
+    vi.stubEnv("KUBERNETES_SERVICE_PORT", String((other.address() as AddressInfo).port));
+    const caFile = join(directory.path, SERVICE_ACCOUNT, "ca.crt");
+
+    await writeFile(caFile, cluster.certPem);
+    await expect(api.get(SECRETS)).resolves.toEqual({});
+    await writeFile(caFile, sibling.certPem);
+    await expect(api.get(SECRETS)).rejects.toThrow(/certificate/u);
   });
 
   it.each([

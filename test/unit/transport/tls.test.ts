@@ -1,5 +1,5 @@
 /** Tests mutual TLS between peers: which certificates are accepted, and which errors each end reports. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions, TlsOptions } from "node:tls";
 import { TLSSocket } from "node:tls";
@@ -84,6 +84,17 @@ describe("intermediate CA", () => {
     await untilBoth(bad.one, "peer_certificate", "peer_certificate");
     for (const { message } of bad.one.faults()) expect(message).toContain("another CA");
     expect([...bad.one.of("connected"), ...bad.two.of("connected")]).toEqual([]);
+  });
+
+  it("is trusted on its own even if the peers send their chain up to the root", async () => {
+    const root = await makeCa("company root");
+    const issuer = await makeCa("peers", {}, root);
+    const directory = await world.tlsDir(issuer);
+    appendFileSync(join(directory, "tls.crt"), `${issuer.certPem}\n${root.certPem}\n`);
+    const { one, two } = await world.two(directory, directory);
+    await one.untilConnected("app-1");
+    await two.untilConnected("app-0");
+    expect([...one.faults(), ...two.faults()]).toEqual([]);
   });
 
   it("may appear anywhere in tls.crt, and is reported as missing otherwise", async () => {
