@@ -48,7 +48,15 @@ const Annotations = v.object({
 });
 
 export async function openKubernetesGroupLease(options: KubernetesGroupLeaseOptions): Promise<GroupLeaseStore> {
-  const api = await connectToKubernetes(options);
+  const api = await connectToKubernetes(options).catch((error: unknown) => {
+    if (!(error instanceof TenureError)) throw error;
+    // A manifest without a token almost certainly lacks the Role too. Name both, so that one edit fixes the pod.
+    const rbac =
+      `Also bind the pod's service account to a Role that allows "get" and "patch" on the Lease ${options.name}, ` +
+      'and "create" on leases (API group coordination.k8s.io) and on events. ' +
+      "docs/operations/upgrading.md has the complete manifests.";
+    throw new TenureError(error.code, `${error.message} ${rbac}`, { cause: error });
+  });
   return new KubernetesGroupLease(api, options.name, options.group);
 }
 

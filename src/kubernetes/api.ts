@@ -2,8 +2,10 @@
  * A minimal JSON client for the Kubernetes API server that authenticates with the pod's service account. Responses are
  * `unknown`, and the caller validates them. Every failure is a `TenureError` whose code starts with `kubernetes_`.
  */
+import { existsSync } from "node:fs";
 import { Agent, request, type RequestOptions } from "node:https";
 import * as v from "valibot";
+import { assert } from "../base/assert.ts";
 import { messageOf, TenureError, type ErrorCode } from "../base/errors.ts";
 import {
   KUBERNETES_IDLE_MS,
@@ -34,11 +36,18 @@ export interface KubernetesOptions {
   readonly root?: string;
 }
 
-/** Loads the client library and the service account. The first request opens the connection. */
+const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_FILES = ["token", "ca.crt", "namespace"];
+
+/**
+ * Loads the client library and the service account. The first request opens the connection. Throws
+ * `kubernetes_unreachable` if the service account is not mounted.
+ */
 export async function connectToKubernetes({
   timeoutMs = KUBERNETES_TIMEOUT_MS,
-  root,
+  root = "",
 }: KubernetesOptions = {}): Promise<KubernetesApi> {
+  requireServiceAccount(`${root}${SERVICE_ACCOUNT_DIRECTORY}`);
   const { KubeConfig } = await import("@kubernetes/client-node/dist/config.js");
   const agent = new Agent({ keepAlive: true, timeout: KUBERNETES_IDLE_MS });
   // Reload for each request: a KubeConfig caches the token for a minute and the CA forever, and both can be rotated.
@@ -73,15 +82,25 @@ export async function connectToKubernetes({
 
   const config = readConfig();
   const namespace = config.getContextObject(config.getCurrentContext())?.namespace;
-  if (namespace === undefined) {
-    throw new TenureError("kubernetes_unreachable", "This is no pod with a service account's token.");
-  }
+  assert(namespace !== undefined, "the service account must have a namespace file");
   return {
     namespace,
     get: (path) => call("GET", path),
     create: (path, body) => call("POST", path, body),
     patch: (path, body) => call("PATCH", path, body, "application/merge-patch+json"),
   };
+}
+
+function requireServiceAccount(directory: string): void {
+  const missing = SERVICE_ACCOUNT_FILES.filter((name) => !existsSync(`${directory}/${name}`));
+  if (missing.length === 0) return;
+  throw new TenureError(
+    "kubernetes_unreachable",
+    `Cannot authenticate to the Kubernetes API server: ${directory} is missing ${missing.join(", ")}. ` +
+      "Set automountServiceAccountToken: true in the pod spec, or mount a projected volume at that path with the " +
+      "sources serviceAccountToken (token), configMap kube-root-ca.crt (ca.crt) and downwardAPI metadata.namespace " +
+      "(namespace).",
+  );
 }
 
 const StatusSchema = v.object({ kind: v.literal("Status"), message: v.string() });

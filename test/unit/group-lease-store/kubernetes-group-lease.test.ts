@@ -1,5 +1,7 @@
 /** Tests how the group lease maps to a Lease object, and how external changes to that object are handled. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { messageOf } from "../../../src/base/errors.ts";
+import { MAX_LOG_TEXT_LENGTH } from "../../../src/base/limits.ts";
 import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../src/ports/group-lease.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
@@ -143,6 +145,15 @@ describe("KubernetesGroupLease", () => {
       code: "group_lease_unavailable",
       message: `GET ${PATH}: 403, app cannot get leases`,
     });
+  });
+
+  it("gives the whole fix in one log line if the pod has no service account token", async () => {
+    const name = "a".repeat(253);
+    const root = `${directory.path}/none`;
+    const message = await openKubernetesGroupLease({ name, group: "app", root }).then(() => "opened", messageOf);
+    expect(message).toContain("automountServiceAccountToken: true");
+    expect(message).toContain(`"get" and "patch" on the Lease ${name}, and "create" on leases`);
+    expect(message.replace(root, "").length).toBeLessThanOrEqual(MAX_LOG_TEXT_LENGTH);
   });
 
   it("truncates a long group name to a valid label value", async () => {

@@ -1,6 +1,6 @@
 /** Tests requests to the Kubernetes API server, and the errors that callers receive. */
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -158,6 +158,14 @@ describe("KubernetesApi", () => {
       message: `GET ${SECRETS}: 429, The apiserver is shutting down.`,
     });
     expect(requests).toBe(1);
+  });
+
+  it.each(["token", "ca.crt", "namespace"])("explains how to mount a missing service account %s", async (name) => {
+    await rm(join(directory.path, SERVICE_ACCOUNT, name));
+    const failure = connect();
+    await expect(failure).rejects.toMatchObject({ code: "kubernetes_unreachable" });
+    await expect(failure).rejects.toThrow(`is missing ${name}.`);
+    await expect(failure).rejects.toThrow(/automountServiceAccountToken: true.*projected volume/u);
   });
 
   it("fails if the connection is refused, and outside a pod", async () => {
