@@ -86,7 +86,7 @@ function projectOf(name: string, tests: string): (args: readonly string[]) => Te
 
 describe("retry policy", () => {
   it.each([
-    ["only the failed test", "that test and no other", 1],
+    ["process", "only the failed test", 1],
     [
       "the whole suite, because its tests share state",
       "its suite, whose tests go on where the one before has stopped",

@@ -80,7 +80,7 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
     await page.getByRole("button", { name: "1×" }).click();
     await waitFor(page, "acquires the lock");
     await page.getByRole("button", { name: "Start" }).click();
-    await dial.getByText("follows").waitFor();
+    await dial.getByText("follower").waitFor();
   });
 
   it("supports keys to pause, step forward, step back and freeze a pod", async () => {
