@@ -17,16 +17,16 @@ import type { Life } from "./node-process.ts";
 
 const NS_PER_MS = 1e6;
 
-export type Response<Answer> =
+export type Response<Body> =
   /** `deadline` is on the holder clock of the client's machine; null unless the client holds something. */
-  | { readonly kind: "answer"; readonly answer: Answer; readonly deadline: HolderMs | null }
+  | { readonly kind: "ok"; readonly body: Body; readonly deadline: HolderMs | null }
   /** The error `too_many_locks`. Any other error fails the seed. */
   | { readonly kind: "refused" }
   /** The sidecar has exited. */
   | { readonly kind: "reset" };
 
 /** Called from within the sidecar, so it must not send a request synchronously. */
-export type OnResponse<Answer> = (response: Response<Answer>) => void;
+export type OnResponse<Body> = (response: Response<Body>) => void;
 
 interface Server {
   readonly callers: Callers;
@@ -37,13 +37,17 @@ interface Server {
 
 const servers = new WeakMap<Life, Server>();
 
-function serverOf(life: Life): Server {
-  const known = servers.get(life);
+function serverOf(sidecar: Life): Server {
+  const known = servers.get(sidecar);
   if (known !== undefined) return known;
   const resets = new Set<() => void>();
-  const server = { callers: createCallers(life.locks), waiters: createWaiters(life.application, MAX_WAITERS), resets };
-  servers.set(life, server);
-  life.onEnd = () => {
+  const server = {
+    callers: createCallers(sidecar.locks),
+    waiters: createWaiters(sidecar.application, MAX_WAITERS),
+    resets,
+  };
+  servers.set(sidecar, server);
+  sidecar.onEnd = () => {
     for (const reset of resets) reset();
   };
   return server;
@@ -68,35 +72,35 @@ class SimulatedResponse extends EventEmitter {
 }
 
 export class ApiConnection {
-  readonly life: Life;
+  readonly sidecar: Life;
   readonly #client: string;
   readonly #query: URLSearchParams;
   readonly #socket = new SimulatedSocket();
   #isClosed = false;
 
-  constructor(life: Life, client: string) {
-    this.life = life;
+  constructor(sidecar: Life, client: string) {
+    this.sidecar = sidecar;
     this.#client = client;
     this.#query = new URLSearchParams({ client });
   }
 
   /** `PUT /locks/NAME/leader`. */
   acquire(name: string, query: LockQuery, onResponse: OnResponse<LockResponse>): void {
-    const question = { name, client: this.#client, wants: "lock" } as const;
-    this.#request(onResponse, (res, waiters) => handleLockRequest(res, question, query, this.life.locks, waiters));
+    const request = { name, client: this.#client, wants: "lock" } as const;
+    this.#request(onResponse, (res, waiters) => handleLockRequest(res, request, query, this.sidecar.locks, waiters));
   }
 
   /** `PUT /shares/SET`, where `name` comes from `shareName`. */
   share(name: string, poll: LongPollQuery | null, onResponse: OnResponse<ShareResponse>): void {
-    const question = { name, client: this.#client, wants: "lock" } as const;
-    this.#request(onResponse, (res, waiters) => handleShareRequest(res, question, poll, this.life.locks, waiters));
+    const request = { name, client: this.#client, wants: "lock" } as const;
+    this.#request(onResponse, (res, waiters) => handleShareRequest(res, request, poll, this.sidecar.locks, waiters));
   }
 
   /** `POST /locks/NAME/resign`. Returns false if the client had already lost the lock. */
   resign(name: string, token: FencingToken, keepMs: number): boolean {
     this.#identify();
     try {
-      this.life.locks.resign(name, this.#client, token, keepMs);
+      this.sidecar.locks.resign(name, this.#client, token, keepMs);
       return true;
     } catch (error) {
       if (error instanceof TenureError && error.code === "not_holder") return false;
@@ -108,7 +112,7 @@ export class ApiConnection {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.life.machine.whenAwake(this.life, () => {
+    this.sidecar.machine.whenAwake(this.sidecar, () => {
       this.#socket.destroyed = true;
       this.#socket.emit("close");
     });
@@ -116,16 +120,16 @@ export class ApiConnection {
 
   #identify(): void {
     const req = { socket: this.#socket } as unknown as IncomingMessage;
-    serverOf(this.life).callers.nameOf(req, this.#query);
+    serverOf(this.sidecar).callers.nameOf(req, this.#query);
   }
 
-  #request<Answer extends LockResponse | ShareResponse>(
-    onResponse: OnResponse<Answer>,
+  #request<Body extends LockResponse | ShareResponse>(
+    onResponse: OnResponse<Body>,
     handle: (res: ServerResponse, waiters: Waiters) => void,
   ): void {
-    const { life } = this;
-    const { waiters, resets } = serverOf(life);
-    const respond = (response: Response<Answer>): void => {
+    const { sidecar } = this;
+    const { waiters, resets } = serverOf(sidecar);
+    const respond = (response: Response<Body>): void => {
       if (!resets.delete(reset)) return;
       this.#socket.off("close", abort);
       queueMicrotask(() => res.emit("close"));
@@ -141,23 +145,23 @@ export class ApiConnection {
     this.#socket.once("close", abort);
     this.#identify();
     try {
-      runAs(life, () => handle(res as unknown as ServerResponse, waiters));
+      runAs(sidecar, () => handle(res as unknown as ServerResponse, waiters));
     } catch (error) {
       if (!(error instanceof TenureError) || error.code !== "too_many_locks") throw error;
       respond({ kind: "refused" });
     }
   }
 
-  #parse<Answer extends LockResponse | ShareResponse>(body: string): Response<Answer> {
-    const parsed = JSON.parse(body) as Answer | { readonly error: { readonly code: string } };
+  #parse<Body extends LockResponse | ShareResponse>(body: string): Response<Body> {
+    const parsed = JSON.parse(body) as Body | { readonly error: { readonly code: string } };
     if ("error" in parsed) {
       if (parsed.error.code === "too_many_locks") return { kind: "refused" };
       throw new Error(`the lock API responded with an unexpected error: ${body}`);
     }
-    const { clock } = this.life;
+    const { clock } = this.sidecar;
     const { deadlineMonotonicNs: deadlineNs } = parsed;
     const deadline =
       deadlineNs === null ? null : holderMs(clock.holder() + Number(deadlineNs) / NS_PER_MS - clock.monotonic());
-    return { kind: "answer", answer: parsed, deadline };
+    return { kind: "ok", body: parsed, deadline };
   }
 }

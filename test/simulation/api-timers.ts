@@ -5,7 +5,7 @@
  */
 import { present } from "../../src/base/assert.ts";
 import type { Life } from "./node-process.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 /** Far more than one event causes. An endless chain would block a real sidecar, and the simulator with it. */
 const MAX_MICROTASKS = 10_000;
@@ -17,9 +17,9 @@ interface Timer {
 /** The process whose handler is running, and which therefore owns new timers. */
 let current: Life | null = null;
 
-export function runAs(life: Life, handler: () => void): void {
+export function runAs(sidecar: Life, handler: () => void): void {
   const previous = current;
-  current = life;
+  current = sidecar;
   try {
     handler();
   } finally {
@@ -27,17 +27,17 @@ export function runAs(life: Life, handler: () => void): void {
   }
 }
 
-export function withSimulatedTimers<T>({ agenda, broken }: Surroundings, work: () => T): T {
+export function withSimulatedTimers<T>({ scheduler, fail }: Environment, work: () => T): T {
   const { setTimeout, clearTimeout, queueMicrotask } = globalThis;
   let burst = { event: 0, microtasks: 0 };
   Object.assign(globalThis, {
     setTimeout(callback: () => void, delayMs: number): Timer {
-      const life = present(current, "only request handlers set global timers");
-      const { machine } = life;
+      const sidecar = present(current, "only request handlers set global timers");
+      const { machine } = sidecar;
       const timer: Timer = { callback };
-      const fire = (): void => runAs(life, () => timer.callback?.());
-      agenda.after(delayMs / machine.clock.rate, () => {
-        if (timer.callback !== null) machine.whenAwake(life, fire);
+      const fire = (): void => runAs(sidecar, () => timer.callback?.());
+      scheduler.after(delayMs / machine.clock.rate, () => {
+        if (timer.callback !== null) machine.whenAwake(sidecar, fire);
       });
       return timer;
     },
@@ -46,10 +46,10 @@ export function withSimulatedTimers<T>({ agenda, broken }: Surroundings, work: (
     },
     // An exception in a microtask would terminate the simulator instead of failing the seed.
     queueMicrotask(task: () => void): void {
-      if (burst.event !== agenda.events) burst = { event: agenda.events, microtasks: 0 };
+      if (burst.event !== scheduler.events) burst = { event: scheduler.events, microtasks: 0 };
       burst.microtasks += 1;
-      if (burst.microtasks > MAX_MICROTASKS) return broken(new Error("microtasks queue each other without end"));
-      Promise.resolve().then(task).catch(broken);
+      if (burst.microtasks > MAX_MICROTASKS) return fail(new Error("endless chain of microtasks"));
+      Promise.resolve().then(task).catch(fail);
     },
   });
   try {

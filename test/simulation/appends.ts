@@ -1,4 +1,4 @@
-/** The messages that renew a promise: an append, or a snapshot in its place (Raft paper, figure 13; L2). */
+/** The messages that renew a follower's promise (L2): an append, or a snapshot sent instead (Raft paper, figure 13). */
 import type { AppendRequest, InstallSnapshot, Message } from "../../src/raft/message.ts";
 
 export type Append = AppendRequest | InstallSnapshot;

@@ -1,40 +1,40 @@
 /**
- * A process of the application beside a node. It acts until the deadline that it was last given, also when the node has
- * crashed, is paused or has ended, and never asks again in between: exclusion must hold for the laziest user.
+ * An application process that uses the default lock. It keeps working until the last deadline that it received, even if
+ * its sidecar has crashed, paused or exited. Mutual exclusion must hold for a client that never rechecks.
  */
 import type { FencingToken, HolderMs } from "../../src/base/types.ts";
 import type { NodeApplication } from "../../src/node/services/application.ts";
 
 export class Application {
-  /** That it gives itself; null: it gives none, and is the only one of its pod. */
+  /** The client ID. Null for an anonymous process, which is the only process in its pod. */
   readonly name: string | null;
   #node: NodeApplication | null = null;
   #disconnect: (() => void) | null = null;
   #actsUntil: HolderMs | null = null;
   #token: FencingToken | null = null;
-  #before: FencingToken | null = null;
+  #previousToken: FencingToken | null = null;
   #ended = false;
 
   constructor(name: string | null = null) {
     this.name = name;
   }
 
-  /** The last deadline that it was told, unless it has stopped since. */
+  /** The latest deadline received; null once the process has stopped working. */
   get actsUntil(): HolderMs | null {
     return this.#actsUntil;
   }
 
-  /** The last one that it was told. */
+  /** The latest token received. */
   get token(): FencingToken | null {
     return this.#token;
   }
 
-  /** The one before that. */
-  get earlierToken(): FencingToken | null {
-    return this.#before;
+  /** The token of the previous tenure. */
+  get previousToken(): FencingToken | null {
+    return this.#previousToken;
   }
 
-  /** Its process has ended: it neither acts nor asks. */
+  /** Whether the process has exited and sends no more requests. */
   get ended(): boolean {
     return this.#ended;
   }
@@ -43,13 +43,13 @@ export class Application {
     return this.#actsUntil !== null && now < this.#actsUntil;
   }
 
-  told(until: HolderMs, token: FencingToken): void {
+  onGrant(until: HolderMs, token: FencingToken): void {
     if (this.#actsUntil === null || until > this.#actsUntil) this.#actsUntil = until;
-    if (this.#token !== token) this.#before = this.#token;
+    if (this.#token !== token) this.#previousToken = this.#token;
     this.#token = token;
   }
 
-  /** Nothing is under way any more. */
+  /** Stops all work under the lock. */
   stop(): void {
     this.#actsUntil = null;
   }
@@ -59,14 +59,14 @@ export class Application {
     this.kill();
   }
 
-  /** What it has started goes on until the deadline. */
+  /** Kills the process. Work that is already in flight continues until the deadline. */
   kill(): void {
     this.#ended = true;
     this.#disconnect?.();
     this.#disconnect = null;
   }
 
-  /** Keeps a connection to the node that it asks. */
+  /** Opens a connection to the sidecar unless one is already open. Anonymous processes are not tracked. */
   connect(node: NodeApplication): void {
     if (this.name === null || this.#node === node) return;
     this.#node = node;

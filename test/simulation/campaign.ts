@@ -1,14 +1,14 @@
 /**
- * Runs many seeds, one after the other, and sums up their results, failed ones included. To use two cores, start two
- * with different first seeds.
+ * Runs a range of seeds sequentially and aggregates their outcomes, including failures. To use two cores, start two
+ * campaigns with different first seeds.
  */
 import { assert } from "../../src/base/assert.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Outcome, simulate } from "./simulate.ts";
-import { newTally, type Swarm, type Tally } from "./swarm.ts";
+import { newCounters, type Swarm, type Counters } from "./swarm.ts";
 import type { Rule } from "./violation.ts";
 
-export interface Sum {
+export interface Totals {
   seeds: number;
   failures: number;
   simulatedMs: number;
@@ -17,27 +17,27 @@ export interface Sum {
   tenures: number;
   lockMoves: number;
   committed: number;
-  /** The longest wait for a holder after a storm, in units of D, and whose it was. */
+  /** The longest wait for a holder after the fault phase, in lease durations, and the seed that caused it. */
   longestWait: number;
   longestSeed: number;
-  readonly tally: Tally;
-  /** The seeds that broke a rule, by the rule. */
-  readonly broken: Map<Rule, number[]>;
+  readonly counters: Counters;
+  /** The failed seeds, by violated rule. */
+  readonly failedSeeds: Map<Rule, number[]>;
 }
 
-export interface Plan {
+export interface CampaignOptions {
   readonly first: number;
   readonly count: number;
-  /** No seed is begun after this. */
+  /** No seed starts after this value of `performance.now()`. */
   readonly untilMs: number;
   readonly alter: (swarm: Swarm) => Swarm;
-  /** Each seed a second time, which must be the same to the last event. */
+  /** Runs each seed twice and requires identical fingerprints. */
   readonly twice?: boolean;
-  /** After each seed. True ends the campaign. */
-  readonly done: (outcome: Outcome, sum: Sum) => boolean;
+  /** Called after each seed. Returning true ends the campaign. */
+  readonly onOutcome: (outcome: Outcome, totals: Totals) => boolean;
 }
 
-export function newSum(): Sum {
+export function newTotals(): Totals {
   return {
     seeds: 0,
     failures: 0,
@@ -49,42 +49,49 @@ export function newSum(): Sum {
     committed: 0,
     longestWait: 0,
     longestSeed: 0,
-    tally: newTally(),
-    broken: new Map(),
+    counters: newCounters(),
+    failedSeeds: new Map(),
   };
 }
 
-export function add(sum: Sum, outcome: Outcome): void {
-  const { calm, violation, tally } = outcome;
-  sum.seeds += 1;
-  sum.simulatedMs += outcome.simulatedMs;
-  sum.events += outcome.events;
-  sum.elections += outcome.elections;
-  sum.tenures += outcome.tenures;
-  sum.lockMoves += outcome.lockMoves;
-  sum.committed += outcome.committed;
-  for (const fault of Object.keys(sum.tally) as (keyof Tally)[]) sum.tally[fault] += tally[fault];
-  if (calm !== null && calm.waitedLeases > sum.longestWait) {
-    sum.longestWait = calm.waitedLeases;
-    sum.longestSeed = outcome.seed;
+export function addOutcome(totals: Totals, outcome: Outcome): void {
+  const { liveness, violation, counters } = outcome;
+  totals.seeds += 1;
+  totals.simulatedMs += outcome.simulatedMs;
+  totals.events += outcome.events;
+  totals.elections += outcome.elections;
+  totals.tenures += outcome.tenures;
+  totals.lockMoves += outcome.lockMoves;
+  totals.committed += outcome.committed;
+  for (const fault of Object.keys(totals.counters) as (keyof Counters)[]) totals.counters[fault] += counters[fault];
+  if (liveness !== null && liveness.waitedLeases > totals.longestWait) {
+    totals.longestWait = liveness.waitedLeases;
+    totals.longestSeed = outcome.seed;
   }
   if (violation === null) return;
-  sum.failures += 1;
-  const seeds = sum.broken.get(violation.rule) ?? [];
-  sum.broken.set(violation.rule, [...seeds, outcome.seed]);
+  totals.failures += 1;
+  const seeds = totals.failedSeeds.get(violation.rule) ?? [];
+  totals.failedSeeds.set(violation.rule, [...seeds, outcome.seed]);
 }
 
-export async function runCampaign({ first, count, untilMs, alter, done, twice = false }: Plan): Promise<Sum> {
-  const sum = newSum();
+export async function runCampaign({
+  first,
+  count,
+  untilMs,
+  alter,
+  onOutcome,
+  twice = false,
+}: CampaignOptions): Promise<Totals> {
+  const totals = newTotals();
   for (let seed = first; seed < first + count && performance.now() < untilMs; seed += 1) {
     const outcome = await outsideMicrotasks(() => simulate(seed, alter));
     if (twice) {
-      const again = await outsideMicrotasks(() => simulate(seed, alter));
-      const isSame = again.fingerprint === outcome.fingerprint && again.events === outcome.events;
-      assert(isSame, `seed ${seed} is the same twice: ${outcome.fingerprint}, ${again.fingerprint}`);
+      const rerun = await outsideMicrotasks(() => simulate(seed, alter));
+      const isSame = rerun.fingerprint === outcome.fingerprint && rerun.events === outcome.events;
+      assert(isSame, `seed ${seed} must be deterministic: ${outcome.fingerprint} vs ${rerun.fingerprint}`);
     }
-    add(sum, outcome);
-    if (done(outcome, sum)) break;
+    addOutcome(totals, outcome);
+    if (onOutcome(outcome, totals)) break;
   }
-  return sum;
+  return totals;
 }

@@ -1,13 +1,13 @@
 /**
  * The clocks of one machine, as functions of true time.
  *
- * The two measuring clocks never go backwards and run at one rate, within the drift bound. While the machine is
- * suspended, CLOCK_MONOTONIC stands still and the holder clock goes on. The wall clock may be stepped.
+ * CLOCK_MONOTONIC and the holder clock never go backwards and run at the same rate, within the drift bound. While the
+ * machine is suspended, CLOCK_MONOTONIC stops and the holder clock keeps running. The wall clock may be stepped.
  */
 import { assert } from "../../src/base/assert.ts";
 import { type HolderMs, holderMs } from "../../src/base/types.ts";
 
-/** Of the first moment of every world, since 2025-01-01. */
+/** The wall-clock time at which every simulation starts, in ms since 2025-01-01. */
 const WALL_EPOCH_MS = 60_000_000_000;
 
 export class MachineClock {
@@ -16,12 +16,15 @@ export class MachineClock {
   #holderMs: number;
   #rate: number;
   #suspended = false;
-  /** How far the wall clock is off, in ms. */
+  /** The offset of the wall clock from true time. */
   wallErrorMs = 0;
 
-  /** @param offsetMs what both clocks show at `trueMs` @param rate ms of either clock per ms of true time */
+  /**
+   * @param offsetMs the reading of both clocks at `trueMs`
+   * @param rate clock milliseconds per millisecond of true time
+   */
   constructor(trueMs: number, offsetMs: number, rate: number) {
-    assert(rate > 0, "a clock advances");
+    assert(rate > 0, "the clock rate must be positive");
     this.#trueMs = trueMs;
     this.#monotonicMs = offsetMs;
     this.#holderMs = offsetMs;
@@ -37,47 +40,47 @@ export class MachineClock {
   }
 
   monotonic(trueMs: number): number {
-    return this.#suspended ? this.#monotonicMs : this.#monotonicMs + this.#passed(trueMs);
+    return this.#suspended ? this.#monotonicMs : this.#monotonicMs + this.#elapsed(trueMs);
   }
 
   holder(trueMs: number): HolderMs {
-    return holderMs(this.#holderMs + this.#passed(trueMs));
+    return holderMs(this.#holderMs + this.#elapsed(trueMs));
   }
 
   wallSeconds(trueMs: number): number {
     return (WALL_EPOCH_MS + trueMs + this.wallErrorMs) / 1_000;
   }
 
-  /** The true time at which CLOCK_MONOTONIC will show `target` if nothing changes. */
+  /** The true time at which CLOCK_MONOTONIC will reach `target` at the current rate. */
   whenMonotonic(target: number, trueMs: number): number {
     return trueMs + Math.max(0, target - this.monotonic(trueMs)) / this.#rate;
   }
 
-  /** The same for the holder clock. */
+  /** The true time at which the holder clock will reach `target` at the current rate. */
   whenHolder(target: number, trueMs: number): number {
     return trueMs + Math.max(0, target - this.holder(trueMs)) / this.#rate;
   }
 
   setRate(rate: number, trueMs: number): void {
-    assert(rate > 0, "a clock advances");
-    this.#settle(trueMs);
+    assert(rate > 0, "the clock rate must be positive");
+    this.#rebase(trueMs);
     this.#rate = rate;
   }
 
   setSuspended(suspended: boolean, trueMs: number): void {
-    this.#settle(trueMs);
+    this.#rebase(trueMs);
     this.#suspended = suspended;
   }
 
-  #settle(trueMs: number): void {
+  #rebase(trueMs: number): void {
     const [monotonicMs, holder] = [this.monotonic(trueMs), this.holder(trueMs)];
     this.#trueMs = trueMs;
     this.#monotonicMs = monotonicMs;
     this.#holderMs = holder;
   }
 
-  #passed(trueMs: number): number {
-    assert(trueMs >= this.#trueMs, "true time only moves forward");
+  #elapsed(trueMs: number): number {
+    assert(trueMs >= this.#trueMs, "true time must not go backwards");
     return (trueMs - this.#trueMs) * this.#rate;
   }
 }

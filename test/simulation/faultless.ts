@@ -1,9 +1,9 @@
-/** Worlds in which nothing goes wrong by itself: for the playground, and for tests that say what happens and when. */
+/** A configuration without random faults, for the playground and for tests that script their own faults. */
 import type { NodeSettings, Swarm } from "./swarm.ts";
 
 /**
- * @param nodes of which all are there at first, in one group
- * @param latencyMs of each message
+ * @param nodes the settings of each node; all start as voters of one group
+ * @param latencyMs the fixed latency of every message
  */
 export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyMs: number): Swarm {
   const numbers = Object.entries(drawn).filter(([, value]) => typeof value === "number");
@@ -16,7 +16,7 @@ export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyM
     voters: nodes.length,
     replicas: nodes.length,
     nodes,
-    honestDrift: Math.min(...timings.map(({ clockDrift }) => clockDrift)),
+    driftBound: Math.min(...timings.map(({ clockDrift }) => clockDrift)),
     rates: "exact",
     every: {},
     link,

@@ -1,15 +1,15 @@
-/** Inputs, effects and messages as text, one line each, for transcripts. */
+/** Formats inputs, effects and messages as single transcript lines. */
 import { unreachable } from "../../src/base/assert.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 import type { Message } from "../../src/raft/message.ts";
 
-export function wordsOfInput(input: Input): string {
+export function formatInput(input: Input): string {
   switch (input.kind) {
     case "tick":
       return "tick";
     case "message":
-      return `<- ${shortName(input.from.name)} ${wordsOfMessage(input.message)}`;
+      return `<- ${shortName(input.from.name)} ${formatMessage(input.message)}`;
     case "persisted":
       return `persisted ${input.index}/${input.term}`;
     case "resign":
@@ -23,10 +23,10 @@ export function wordsOfInput(input: Input): string {
     case "groupLease":
       return `group lease until ${input.end}`;
     case "setAsking":
-      if (input.named) return "one of its processes asks";
-      return input.asking ? "its application asks" : "its application does not ask";
+      if (input.named) return "an identified client is active";
+      return input.asking ? "application active" : "application idle";
     case "namedAlone":
-      return `named alone: ${input.leadership ?? "no more"}`;
+      return `tiebreaker: ${input.leadership ?? "none"}`;
     case "leave":
       return "leave";
     case "change":
@@ -36,7 +36,7 @@ export function wordsOfInput(input: Input): string {
   }
 }
 
-export function wordsOfEffects(effects: Effects): string {
+export function formatEffects(effects: Effects): string {
   const { persist, snapshot, apply, send, events } = effects;
   const parts = events.map((event) => {
     const { kind, ...rest } = event;
@@ -46,26 +46,27 @@ export function wordsOfEffects(effects: Effects): string {
     const { term, votedFor, largestPromiseMs } = persist.hardState;
     parts.push(`saves t${term} vote ${votedFor?.slice(-1) ?? "-"} D ${largestPromiseMs}`);
   }
-  if (persist?.truncateAfter !== undefined) parts.push(`cuts after ${persist.truncateAfter}`);
+  if (persist?.truncateAfter !== undefined) parts.push(`truncates after ${persist.truncateAfter}`);
   const appended = persist?.entries ?? [];
-  if (appended.length > 0) parts.push(`appends ${appended.map(wordsOfEntry).join(" ")}`);
+  if (appended.length > 0) parts.push(`appends ${appended.map(formatEntry).join(" ")}`);
   if (snapshot !== null) parts.push(`snapshot ${snapshot.index}/${snapshot.term}`);
-  if (apply.length > 0) parts.push(`applies ${apply.map(wordsOfEntry).join(" ")}`);
+  if (apply.length > 0) parts.push(`applies ${apply.map(formatEntry).join(" ")}`);
   if (send.length > 0) parts.push(`sends ${send[0]?.message.kind ?? ""} x${send.length}`);
   return parts.length === 0 ? "" : ` => ${parts.join("; ")}`;
 }
 
-function wordsOfEntry({ kind, index, term }: Entry): string {
+function formatEntry({ kind, index, term }: Entry): string {
   return `${kind}@${index}/${term}`;
 }
 
-export function wordsOfMessage(message: Message): string {
+export function formatMessage(message: Message): string {
   const { kind, term } = message;
   switch (message.kind) {
     case "appendRequest": {
       const { round, prevIndex, prevTerm, entries, commitIndex, holding } = message;
-      const more = entries.map(wordsOfEntry).join(" ");
-      return `append t${term} r${round} prev ${prevIndex}/${prevTerm} commit ${commitIndex} holding ${holding} ${more}`;
+      const entryList = entries.map(formatEntry).join(" ");
+      const previous = `${prevIndex}/${prevTerm}`;
+      return `append t${term} r${round} prev ${previous} commit ${commitIndex} holding ${holding} ${entryList}`;
     }
     case "appendReply":
       return `appendReply t${term} r${message.round} ${message.accepted ? "ok" : "no"} match ${message.matchIndex}`;

@@ -1,75 +1,75 @@
 /**
- * Faults of the links between machines: cuts, one way or both, and links that hold back what is sent. All are undone,
- * at the latest when the calm begins.
+ * Link faults: one-way and two-way cuts, and clogs that delay all traffic. Each is undone by the end of the fault
+ * phase.
  */
 import type { Machine } from "./machine.ts";
-import type { Surroundings } from "./environment.ts";
-import { SILENCE_MS } from "./ports/transport-port.ts";
+import type { Environment } from "./environment.ts";
+import { CONNECTION_TIMEOUT_MS } from "./ports/transport-port.ts";
 
 type Links = readonly (readonly [from: number, to: number])[];
 
 export class LinkFaults {
-  readonly #around: Surroundings;
+  readonly #env: Environment;
 
-  constructor(around: Surroundings) {
-    this.#around = around;
+  constructor(env: Environment) {
+    this.#env = env;
   }
 
   cut(between: Links, meanUnits: number): boolean {
     const links = between.filter(([from, to]) => from !== to);
     if (links.length === 0) return false;
-    const { agenda, network, listening, undoLater } = this.#around;
-    this.#note(`cut ${links.map(([from, to]) => `${from}>${to}`).join(" ")}`);
+    const { scheduler, network, listeners, undoLater } = this.#env;
+    this.#log(`cut ${links.map(([from, to]) => `${from}>${to}`).join(" ")}`);
     for (const [from, to] of links) network.cut(from, to);
-    agenda.after(SILENCE_MS, () => {
+    scheduler.after(CONNECTION_TIMEOUT_MS, () => {
       for (const [from, to] of links) {
-        if (network.openUntilMs(from, to) <= agenda.nowMs - SILENCE_MS) listening[from]?.silence(to);
-        if (network.openUntilMs(from, to) <= agenda.nowMs - SILENCE_MS) listening[to]?.silence(from);
+        if (network.openUntilMs(from, to) <= scheduler.nowMs - CONNECTION_TIMEOUT_MS) listeners[from]?.timeOut(to);
+        if (network.openUntilMs(from, to) <= scheduler.nowMs - CONNECTION_TIMEOUT_MS) listeners[to]?.timeOut(from);
       }
     });
     return undoLater(() => {
-      this.#note(`healed ${links.map(([from, to]) => `${from}>${to}`).join(" ")}`);
+      this.#log(`healed ${links.map(([from, to]) => `${from}>${to}`).join(" ")}`);
       for (const [from, to] of links) network.heal(from, to);
     }, meanUnits);
   }
 
   clog(links: Links): boolean {
-    const { network, undoLater } = this.#around;
+    const { network, undoLater } = this.#env;
     if (links.length === 0) return false;
-    const words = links.map(([from, to]) => `${from}>${to}`).join(" ");
-    this.#note(`clogged ${words}`);
+    const text = links.map(([from, to]) => `${from}>${to}`).join(" ");
+    this.#log(`clogged ${text}`);
     for (const [from, to] of links) network.clog(from, to);
     return undoLater(() => {
-      this.#note(`released ${words}`);
+      this.#log(`released ${text}`);
       for (const [from, to] of links) network.release(from, to);
     }, 0.7);
   }
 
-  /** The target alone, or with about half of the others; now and then in one direction only. */
+  /** Separates the target, alone or with about half of the other machines, from the rest; sometimes one way only. */
   partition(target: Machine): Links {
-    const { chance } = this.#around;
-    const share = chance.pick([0, 0, 0.5]);
-    const oneWay = chance.happens(0.2);
-    const inside = this.#around.machines.map((machine) => machine === target || chance.happens(share));
+    const { prng } = this.#env;
+    const share = prng.pick([0, 0, 0.5]);
+    const oneWay = prng.happens(0.2);
+    const inside = this.#env.machines.map((machine) => machine === target || prng.happens(share));
     const links: [number, number][] = [];
-    for (const from of this.#around.machines.keys()) {
-      for (const to of this.#around.machines.keys()) {
+    for (const from of this.#env.machines.keys()) {
+      for (const to of this.#env.machines.keys()) {
         if (inside[from] !== inside[to] && (inside[from] === true || !oneWay)) links.push([from, to]);
       }
     }
     return links;
   }
 
-  /** The target alone. */
+  /** All links to and from the target. */
   isolation(target: Machine): Links {
-    return [...this.#around.machines.keys()].flatMap((other): Links => [
+    return [...this.#env.machines.keys()].flatMap((other): Links => [
       [target.position, other],
       [other, target.position],
     ]);
   }
 
-  #note(words: string): void {
-    const { agenda, transcript } = this.#around;
-    transcript.add(agenda.nowMs, -1, words.length, () => words);
+  #log(text: string): void {
+    const { scheduler, transcript } = this.#env;
+    transcript.add(scheduler.nowMs, -1, text.length, () => text);
   }
 }

@@ -1,80 +1,84 @@
 /**
- * Liveness: once the storm is over there is a holder within a bound, and it keeps its lease. The bound counts from the
- * moment when the last message of the storm has arrived and all reachable nodes are connected.
+ * Liveness of the default lock: after the fault phase, a holder appears within a bound and keeps its lease. The bound
+ * counts from when the last message of the fault phase has arrived and all reachable nodes are connected.
  */
 import type { Machine } from "./machine.ts";
 import type { MemoryGroupLease } from "./ports/memory-group-lease.ts";
 import { longestGroupLeaseMs } from "./scenario.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 import type { World } from "./world.ts";
 import { check, type Rule } from "./violation.ts";
 
-/** A pod joins within a few rounds, one after the other; a dead namesake is replaced after D. */
+/** Pods join one at a time, each within a few rounds. A dead member with the same name is replaced after a lease. */
 const JOINED_AFTER_LEASES = 50;
-/** To find each other, and to join one by one. */
-const HEALING_MS = 20_000;
-/** The longest pause between two looks at the group lease, and a failed request. */
-const LOOKS_MS = 3_000;
-/** How long all connections may take to be made again. */
+/** Allowance for the pods to discover each other and join one at a time. */
+const REJOIN_MS = 20_000;
+/** The longest interval between two reads of the group lease, plus one failed request. */
+const LEASE_READ_MS = 3_000;
+/** Allowance for all connections to be reestablished. */
 const CONNECT_MS = 10_000;
 
-export interface CalmResult {
-  /** From the end of the storm's last message to the first holder, in units of the longest D. */
+export interface LivenessResult {
+  /** The time from the last message of the fault phase to the first holder, in multiples of the longest lease. */
   readonly waitedLeases: number;
   /** Since when the final holder has held the lock, in true time. */
   readonly stableSinceMs: number;
 }
 
 /**
- * Whatever the storm has left, everybody is in one group again within a bound, and nobody has helped: the group lease
- * runs out once, at most, after the last wait that somebody has made longer.
+ * From any state, all pods must converge on one group within a bound and without operator help. The group lease expires
+ * at most once after the last write that extended the wait.
  */
-export function checkHealing(world: World, { groupLease }: Surroundings): void {
-  const { agenda, swarm, network } = world;
-  world.runUntil(Math.max(agenda.nowMs, network.lastArrivalMs));
-  const fromMs = agenda.nowMs;
-  const boundMs =
-    (2.5 * longestGroupLeaseMs(swarm) + 20 * longestLeaseMs(world)) / (1 - swarm.honestDrift) + HEALING_MS;
-  const isWhole = (): boolean => {
+export function checkRecovery(world: World, { groupLease }: Environment): void {
+  const { agenda: scheduler, swarm, network } = world;
+  world.runUntil(Math.max(scheduler.nowMs, network.lastArrivalMs));
+  const fromMs = scheduler.nowMs;
+  const boundMs = (2.5 * longestGroupLeaseMs(swarm) + 20 * longestLeaseMs(world)) / (1 - swarm.driftBound) + REJOIN_MS;
+  const isRecovered = (): boolean => {
     const groupId = groupLease.object?.record?.groupId;
-    const isMember = ({ life }: Machine): boolean =>
-      life?.node.groupId === groupId && life?.core?.isMember === true && (life.seen?.leader ?? null) !== null;
+    const isMember = ({ life: sidecar }: Machine): boolean =>
+      sidecar?.node.groupId === groupId && sidecar?.core?.isMember === true && (sidecar.seen?.leader ?? null) !== null;
     return groupId !== undefined && world.machines.every(isMember) && holderOf(world) !== null;
   };
   const stepMs = Math.max(swarm.unitMs, swarm.paceMs) / 10;
   checkGroupEnds(world, groupLease, fromMs + boundMs);
-  waitUntil(world, isWhole, { untilMs: fromMs + boundMs, stepMs, rule: "heals", missing: "one group of all" });
+  waitUntil(world, isRecovered, {
+    untilMs: fromMs + boundMs,
+    stepMs,
+    rule: "heals",
+    missing: "a single group with all pods",
+  });
 }
 
 /**
- * Where most pods were lost, nobody holds for one group lease after its last renewal (docs/concepts/failure-modes.md),
- * and then somebody does.
+ * After quorum loss there may be no holder for one group-lease duration from the last renewal
+ * (docs/concepts/failure-modes.md). Then a holder must appear.
  */
 function checkGroupEnds(world: World, groupLease: MemoryGroupLease, untilMs: number): void {
-  const { agenda, swarm } = world;
-  let [version, sinceMs] = [groupLease.object?.version, agenda.nowMs];
-  // A group that is renewed for ever without a holder is found by the longer bound.
-  while (holderOf(world) === null && agenda.nowMs <= untilMs) {
-    if (groupLease.object?.version !== version) [version, sinceMs] = [groupLease.object?.version, agenda.nowMs];
+  const { agenda: scheduler, swarm } = world;
+  let [version, sinceMs] = [groupLease.object?.version, scheduler.nowMs];
+  // The caller's longer bound catches a group that keeps renewing without ever having a holder.
+  while (holderOf(world) === null && scheduler.nowMs <= untilMs) {
+    if (groupLease.object?.version !== version) [version, sinceMs] = [groupLease.object?.version, scheduler.nowMs];
     const durationMs = groupLease.object?.record?.durationMs ?? longestGroupLeaseMs(swarm);
-    const boundMs = (durationMs + 2 * longestLeaseMs(world)) / (1 - swarm.honestDrift) + LOOKS_MS;
-    if (agenda.nowMs - sinceMs > boundMs) {
+    const boundMs = (durationMs + 2 * longestLeaseMs(world)) / (1 - swarm.driftBound) + LEASE_READ_MS;
+    if (scheduler.nowMs - sinceMs > boundMs) {
       check(
         false,
         "heals",
-        () => `nobody holds ${agenda.nowMs - sinceMs} ms after the last renewal; ${describeNodes(world)}`,
+        () => `no holder ${scheduler.nowMs - sinceMs} ms after the last renewal; ${describeNodes(world)}`,
       );
       return;
     }
-    world.runUntil(agenda.nowMs + Math.max(swarm.unitMs, swarm.paceMs) / 10);
+    world.runUntil(scheduler.nowMs + Math.max(swarm.unitMs, swarm.paceMs) / 10);
   }
 }
 
-export function checkCalm(world: World): CalmResult {
-  const { agenda, network } = world;
-  world.runUntil(Math.max(agenda.nowMs, network.lastArrivalMs));
+export function checkLiveness(world: World): LivenessResult {
+  const { agenda: scheduler, network } = world;
+  world.runUntil(Math.max(scheduler.nowMs, network.lastArrivalMs));
   connect(world);
-  const fromMs = agenda.nowMs;
+  const fromMs = scheduler.nowMs;
   const longestMs = Math.max(
     ...world.machines.flatMap(({ disk, settings }) => [
       disk.hardState.largestPromiseMs,
@@ -85,9 +89,9 @@ export function checkCalm(world: World): CalmResult {
   const stepMs = longestMs / 20;
   const isHeld = (): boolean => holderOf(world) !== null;
   waitUntil(world, isHeld, { untilMs: fromMs + boundMs, stepMs, rule: "liveness", missing: "a holder" });
-  const waitedLeases = (agenda.nowMs - fromMs) / longestMs;
-  // A node that was cut off with a newer term makes the leader step down once.
-  world.runUntil(agenda.nowMs + longestMs);
+  const waitedLeases = (scheduler.nowMs - fromMs) / longestMs;
+  // A node that was partitioned and has a newer term may force the leader to step down once.
+  world.runUntil(scheduler.nowMs + longestMs);
   // A late two-voter failover can end the first holder's group while its application still has a deadline.
   const isStillHeld = (): boolean => (holderOf(world)?.life?.node.groupId ?? null) !== null;
   waitUntil(world, isStillHeld, {
@@ -96,17 +100,17 @@ export function checkCalm(world: World): CalmResult {
     rule: "liveness",
     missing: "a second holder",
   });
-  const stableSinceMs = agenda.nowMs;
-  checkQuiet(world, holderOf(world));
-  if (world.swarm.quietLeases >= JOINED_AFTER_LEASES) checkJoined(world);
+  const stableSinceMs = scheduler.nowMs;
+  checkStable(world, holderOf(world));
+  if (world.swarm.stableLeases >= JOINED_AFTER_LEASES) checkJoined(world);
   return { waitedLeases, stableSinceMs };
 }
 
 function connect(world: World): void {
-  const { agenda, machines, swarm } = world;
-  const isSettled = (): boolean => machines.every(({ life }) => life === null || life.transport.settled);
-  const [untilMs, stepMs] = [agenda.nowMs + CONNECT_MS, swarm.unitMs / 20];
-  waitUntil(world, isSettled, { untilMs, stepMs, rule: "connections", missing: "a connection to everyone" });
+  const { agenda: scheduler, machines, swarm } = world;
+  const isSettled = (): boolean => machines.every(({ life: sidecar }) => sidecar === null || sidecar.transport.settled);
+  const [untilMs, stepMs] = [scheduler.nowMs + CONNECT_MS, swarm.unitMs / 20];
+  waitUntil(world, isSettled, { untilMs, stepMs, rule: "connections", missing: "full connectivity" });
 }
 
 interface Wait {
@@ -116,56 +120,63 @@ interface Wait {
   readonly missing: string;
 }
 
-/** Breaks the rule when it takes too long. Where only other rules are looked for, it then goes on. */
-export function waitUntil(world: World, isSo: () => boolean, { untilMs, stepMs, rule, missing }: Wait): void {
-  const { agenda } = world;
-  while (!isSo()) {
-    if (agenda.nowMs > untilMs) {
-      check(false, rule, () => `${missing} is missing long after the storm; ${describeNodes(world)}`);
+/** Runs until the condition holds. On timeout it violates `rule`, or returns if that rule is not being checked. */
+export function waitUntil(world: World, condition: () => boolean, { untilMs, stepMs, rule, missing }: Wait): void {
+  const { agenda: scheduler } = world;
+  while (!condition()) {
+    if (scheduler.nowMs > untilMs) {
+      check(false, rule, () => `timed out waiting for ${missing} after the fault phase; ${describeNodes(world)}`);
       return;
     }
-    world.runUntil(agenda.nowMs + stepMs);
+    world.runUntil(scheduler.nowMs + stepMs);
   }
 }
 
 /**
- * One D, as the documentation says, in which the longest promise runs out too; and one more for tries that collide. An
- * ineligible node with the only complete log may take up to five: that leaves five tries of D / 2 and a bit to others.
- * All of it on the slowest clock.
+ * In lease durations on the slowest clock: one, as documented, during which the longest promise also expires, and one
+ * more for split votes. An ineligible node with the only complete log may take up to five more, because it leaves the
+ * other nodes five election attempts of just over half a lease each.
  */
 const LONGEST_WAIT = 2;
 const LONGEST_WAIT_BESIDE_INELIGIBLE = 7;
 
 function holderBoundMs(longestMs: number, { machines, swarm }: World): number {
-  const isAnyOut = machines.some(({ requests }) => requests.isOut);
-  return ((isAnyOut ? LONGEST_WAIT_BESIDE_INELIGIBLE : LONGEST_WAIT) * longestMs) / (1 - swarm.honestDrift);
+  const isAnyIneligible = machines.some(({ requests }) => requests.isIneligible);
+  return ((isAnyIneligible ? LONGEST_WAIT_BESIDE_INELIGIBLE : LONGEST_WAIT) * longestMs) / (1 - swarm.driftBound);
 }
 
-function checkQuiet(world: World, holder: Machine | null): void {
-  const { agenda, swarm } = world;
+function checkStable(world: World, holder: Machine | null): void {
+  const { agenda: scheduler, swarm } = world;
   if (holder === null) return;
   const { token } = holder.application;
   const { leaseDurationMs } = holder.settings.timing;
-  const untilMs = agenda.nowMs + swarm.quietLeases * leaseDurationMs;
-  while (agenda.nowMs < untilMs) {
-    world.runUntil(agenda.nowMs + leaseDurationMs / 4);
-    holder.look();
-    world.throwIfBroken();
+  const untilMs = scheduler.nowMs + swarm.stableLeases * leaseDurationMs;
+  while (scheduler.nowMs < untilMs) {
+    world.runUntil(scheduler.nowMs + leaseDurationMs / 4);
+    holder.poll();
+    world.throwIfFailed();
     check(
       holder.holds && holder.application.token === token,
       "quiet",
-      () => `n${holder.position} lost ${token} in a calm world; ${describeNodes(world)}`,
+      () => `n${holder.position} lost ${token} without any fault; ${describeNodes(world)}`,
     );
   }
 }
 
-/** Every node that runs and reaches all others is a member by now. */
+/** Every running node that is connected to all others must be a member by now. */
 function checkJoined({ machines, network }: World): void {
   const reaches = (from: number, to: number): boolean => from === to || network.isOpen(from, to);
-  for (const { position, life } of machines) {
-    const whole = [...machines.keys()].every((other) => reaches(position, other) && reaches(other, position));
-    const isMember = life?.node.self !== undefined && life?.core?.members.some(({ id }) => id === life.node.self?.id);
-    check(life === null || !whole || isMember === true, "joins", () => `n${position} is no member after a long calm`);
+  for (const { position, life: sidecar } of machines) {
+    const isFullyConnected = [...machines.keys()].every(
+      (other) => reaches(position, other) && reaches(other, position),
+    );
+    const isMember =
+      sidecar?.node.self !== undefined && sidecar?.core?.members.some(({ id }) => id === sidecar.node.self?.id);
+    check(
+      sidecar === null || !isFullyConnected || isMember === true,
+      "joins",
+      () => `n${position} has not joined long after the fault phase`,
+    );
   }
 }
 
@@ -177,19 +188,19 @@ export function longestLeaseMs({ machines, swarm }: World): number {
 function holderOf(world: World): Machine | null {
   let holder: Machine | null = null;
   for (const machine of world.machines) {
-    machine.look();
+    machine.poll();
     if (machine.life?.seen?.held && machine.holds) holder ??= machine;
   }
-  world.throwIfBroken();
+  world.throwIfFailed();
   return holder;
 }
 
 export function describeNodes({ machines }: World): string {
-  const wordsOf = ({ position, life }: Machine): string => {
-    if (life === null) return `n${position} down`;
-    const { seen } = life;
-    if (seen === null) return `n${position} without a group`;
-    return `n${position} ${seen.role} t${seen.term}${seen.eligible ? "" : " ineligible"}`;
+  const describeNode = ({ position, life: sidecar }: Machine): string => {
+    if (sidecar === null) return `n${position} down`;
+    const { seen: lastView } = sidecar;
+    if (lastView === null) return `n${position} without a group`;
+    return `n${position} ${lastView.role} t${lastView.term}${lastView.eligible ? "" : " ineligible"}`;
   };
-  return machines.map(wordsOf).join(", ");
+  return machines.map(describeNode).join(", ");
 }

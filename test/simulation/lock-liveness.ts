@@ -7,7 +7,7 @@ import { namedLockTtlMs } from "../../src/lease/timing.ts";
 import { shareName } from "../../src/lock-protocol/name.ts";
 import { ApiConnection } from "./api-connection.ts";
 import { describeNodes, longestLeaseMs, waitUntil } from "./liveness.ts";
-import { CALM_WORK_PACES, KEEP_PACES, type LockUser } from "./lock-user.ts";
+import { LIVENESS_WORK_PACES, KEEP_PACES, type LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
 import { PARTITIONS, REVOCATION_PACES, type ShareUser } from "./share-user.ts";
 import { check } from "./violation.ts";
@@ -27,10 +27,10 @@ const OBSERVED_PACES = 12;
 
 /** @param stableSinceMs since when the current leader has been in office, in true time */
 export function checkLockLiveness(world: World, clients: Clients, stableSinceMs: number): void {
-  const { agenda, checks, swarm } = world;
+  const { agenda: scheduler, checks, swarm } = world;
   if (swarm.namedLocks === 0) return;
-  world.runUntil(Math.max(agenda.nowMs, stableSinceMs + recoveryMs(world)));
-  checks.namedLocks.keepsFromMs = agenda.nowMs;
+  world.runUntil(Math.max(scheduler.nowMs, stableSinceMs + recoveryMs(world)));
+  checks.namedLocks.keepsFromMs = scheduler.nowMs;
   checkWaiters(world, clients.lockUsers);
   checkShares(world, clients.shareUsers);
   if (swarm.maxLocks === 0) return;
@@ -44,9 +44,9 @@ export function checkLockLiveness(world: World, clients: Clients, stableSinceMs:
  * clock.
  */
 function recoveryMs(world: World): number {
-  const { paceMs, honestDrift } = world.swarm;
+  const { paceMs, driftBound } = world.swarm;
   const leaseMs = longestLeaseMs(world);
-  return (namedLockTtlMs(leaseMs) + leaseMs + KEEP_PACES * paceMs + WAITER_TIMEOUT_MS) / (1 - honestDrift);
+  return (namedLockTtlMs(leaseMs) + leaseMs + KEEP_PACES * paceMs + WAITER_TIMEOUT_MS) / (1 - driftBound);
 }
 
 /**
@@ -56,12 +56,12 @@ function recoveryMs(world: World): number {
 function responseMs({ machines, swarm }: World): number {
   const heartbeatMs = Math.max(...machines.map(({ settings }) => settings.timing.heartbeatIntervalMs));
   const leaseWriteMs = swarm.tokenHeadroom === 0 ? 0 : LEASE_WRITE_PAUSE_MS + swarm.groupLeaseMs / 10;
-  return (2 * heartbeatMs) / (1 - swarm.honestDrift) + leaseWriteMs + ROUND_TRIPS_MS;
+  return (2 * heartbeatMs) / (1 - swarm.driftBound) + leaseWriteMs + ROUND_TRIPS_MS;
 }
 
 /** Whether the clients of this pod can be served. A minority may remain broken after the fault phase. */
-function isServed({ machines, network }: World, { life, position }: Machine): boolean {
-  if (life?.core?.isMember !== true || !life.application.eligible()) return false;
+function isServed({ machines, network }: World, { life: sidecar, position }: Machine): boolean {
+  if (sidecar?.core?.isMember !== true || !sidecar.application.eligible()) return false;
   return machines.some(({ leads, position: leader }) => {
     return leads && (leader === position || (network.isOpen(position, leader) && network.isOpen(leader, position)));
   });
@@ -72,9 +72,9 @@ function isServed({ machines, network }: World, { life, position }: Machine): bo
  * by every other client at most once, or twice if clock drift distorts the reported waiting times.
  */
 function checkWaiters(world: World, users: readonly LockUser[]): void {
-  const { agenda, checks, swarm } = world;
-  const [fromMs, idleBoundMs] = [agenda.nowMs, responseMs(world)];
-  const turnMs = ((CALM_WORK_PACES + KEEP_PACES) * swarm.paceMs) / (1 - swarm.honestDrift) + idleBoundMs;
+  const { agenda: scheduler, checks, swarm } = world;
+  const [fromMs, idleBoundMs] = [scheduler.nowMs, responseMs(world)];
+  const turnMs = ((LIVENESS_WORK_PACES + KEEP_PACES) * swarm.paceMs) / (1 - swarm.driftBound) + idleBoundMs;
   const waitBoundMs = 2 * users.length * turnMs;
   const untilMs = fromMs + Math.max(OBSERVED_PACES * swarm.paceMs, 3 * idleBoundMs);
   const waiters = (): { readonly machine: Machine; readonly lock: string; readonly sinceMs: number }[] =>
@@ -82,12 +82,12 @@ function checkWaiters(world: World, users: readonly LockUser[]): void {
       waiting !== null && isServed(world, machine) ? { ...waiting, machine } : [],
     );
   const halfwayMs = (fromMs + untilMs) / 2;
-  while (agenda.nowMs < untilMs || waiters().some(({ sinceMs }) => sinceMs < halfwayMs)) {
-    world.runUntil(agenda.nowMs + idleBoundMs / 4);
+  while (scheduler.nowMs < untilMs || waiters().some(({ sinceMs }) => sinceMs < halfwayMs)) {
+    world.runUntil(scheduler.nowMs + idleBoundMs / 4);
     for (const { machine, lock, sinceMs } of waiters()) {
       const busyUntilMs = checks.namedLocks.busyUntilMs(lock);
-      const waitedMs = agenda.nowMs - Math.max(sinceMs, fromMs);
-      const idleMs = Math.min(waitedMs, agenda.nowMs - busyUntilMs);
+      const waitedMs = scheduler.nowMs - Math.max(sinceMs, fromMs);
+      const idleMs = Math.min(waitedMs, scheduler.nowMs - busyUntilMs);
       check(
         idleMs <= idleBoundMs && waitedMs <= waitBoundMs,
         busyUntilMs < fromMs ? "named liveness" : "starvation",
@@ -102,7 +102,7 @@ function checkWaiters(world: World, users: readonly LockUser[]): void {
 }
 
 function checkShares(world: World, users: readonly ShareUser[]): void {
-  const { agenda, swarm } = world;
+  const { agenda: scheduler, swarm } = world;
   const mayBeRefused = swarm.maxLocks > 0 && swarm.maxLocks < PARTITIONS + swarm.namedLocks;
   if (mayBeRefused) return;
   const counts = (): readonly number[] =>
@@ -113,9 +113,9 @@ function checkShares(world: World, users: readonly ShareUser[]): void {
     return each.length === 0 || (total === PARTITIONS && Math.max(...each) - Math.min(...each) <= 1);
   };
   const stepMs = responseMs(world);
-  const boundMs = MAX_REBALANCE_DELAY_MS / (1 - swarm.honestDrift) + 2 * (REVOCATION_PACES * swarm.paceMs + stepMs);
+  const boundMs = MAX_REBALANCE_DELAY_MS / (1 - swarm.driftBound) + 2 * (REVOCATION_PACES * swarm.paceMs + stepMs);
   const missing = `an even assignment of ${PARTITIONS} partitions (it was ${counts().join(", ")})`;
-  waitUntil(world, isEven, { untilMs: agenda.nowMs + boundMs, stepMs, rule: "even shares", missing });
+  waitUntil(world, isEven, { untilMs: scheduler.nowMs + boundMs, stepMs, rule: "even shares", missing });
 }
 
 /**
@@ -123,9 +123,9 @@ function checkShares(world: World, users: readonly ShareUser[]): void {
  * of request. Every request must be granted or refused promptly, and exactly `maxLocks` must be granted.
  */
 function checkLimit(world: World): void {
-  const { agenda, machines, swarm } = world;
+  const { agenda: scheduler, machines, swarm } = world;
   const boundMs = responseMs(world);
-  world.runUntil(agenda.nowMs + (KEEP_PACES * swarm.paceMs + WAITER_TIMEOUT_MS) / (1 - swarm.honestDrift) + boundMs);
+  world.runUntil(scheduler.nowMs + (KEEP_PACES * swarm.paceMs + WAITER_TIMEOUT_MS) / (1 - swarm.driftBound) + boundMs);
   const served = machines.filter((machine) => isServed(world, machine));
   // The leader retains the requests of members that it cannot reach or that are ineligible, and those count as well.
   // That includes a pod that has been replaced, until the leader evicts it.
@@ -144,7 +144,7 @@ function checkLimit(world: World): void {
         `${outcome ?? `neither granted nor refused within ${boundMs.toFixed(0)} ms`}; ${describeNodes(world)}`,
     );
     if (outcome === "granted") granted += 1;
-    if (outcome === "refused") world.tally.limitProbed += 1;
+    if (outcome === "refused") world.counters.limitProbed += 1;
     return outcome === "granted";
   };
   for (let count = 0; count < swarm.maxLocks; count += 1) {
@@ -161,30 +161,30 @@ type ProbeKind = (typeof PROBE_KINDS)[number];
 /** Requests a new lock or set. A granted lock stays held, because its connection stays open. */
 function probe(
   world: World,
-  { life }: Machine,
+  { life: sidecar }: Machine,
   kind: ProbeKind,
   name: string,
   boundMs: number,
 ): "granted" | "refused" | null {
-  const { agenda } = world;
-  if (life === null) return null;
-  const connection = new ApiConnection(life, name);
+  const { agenda: scheduler } = world;
+  if (sidecar === null) return null;
+  const connection = new ApiConnection(sidecar, name);
   const result: { outcome: "granted" | "refused" | null } = { outcome: null };
   const onResponse: Parameters<ApiConnection["share"]>[2] & Parameters<ApiConnection["acquire"]>[2] = (response) => {
     if (response.kind === "refused") result.outcome = "refused";
-    else if (response.kind === "answer" && response.deadline !== null) result.outcome = "granted";
-    // A request without a try timeout returns after LOCK_PATIENCE_MS, which may be less than the bound.
-    else if (agenda.nowMs < untilMs && agenda.nowMs > sentAtMs) agenda.after(0, send);
+    else if (response.kind === "ok" && response.deadline !== null) result.outcome = "granted";
+    // A request without a try timeout returns after WAITER_TIMEOUT_MS, which may be less than the bound.
+    else if (scheduler.nowMs < untilMs && scheduler.nowMs > sentAtMs) scheduler.after(0, send);
   };
-  const untilMs = agenda.nowMs + boundMs;
-  let sentAtMs = agenda.nowMs;
+  const untilMs = scheduler.nowMs + boundMs;
+  let sentAtMs = scheduler.nowMs;
   const send = (): void => {
-    sentAtMs = agenda.nowMs;
+    sentAtMs = scheduler.nowMs;
     if (kind === "share") connection.share(shareName(name, 2), null, onResponse);
     else connection.acquire(name, { tryMs: kind === "try-lock" ? 2 * boundMs : null, poll: null }, onResponse);
   };
-  agenda.after(0, send);
-  while (result.outcome === null && agenda.nowMs < untilMs) world.runUntil(agenda.nowMs + ROUND_TRIPS_MS / 10);
+  scheduler.after(0, send);
+  while (result.outcome === null && scheduler.nowMs < untilMs) world.runUntil(scheduler.nowMs + ROUND_TRIPS_MS / 10);
   if (result.outcome !== "granted") connection.close();
   return result.outcome;
 }

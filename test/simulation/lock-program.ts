@@ -5,7 +5,7 @@
 import { ApiConnection } from "./api-connection.ts";
 import type { Machine } from "./machine.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 /** The wait of a long poll while the client holds nothing, as in the client libraries. */
 export const LONG_POLL_MS = 10_000;
@@ -24,22 +24,22 @@ export interface Session {
 
 export abstract class LockProgram<S extends Session> {
   readonly machine: Machine;
-  protected readonly around: Surroundings;
+  protected readonly env: Environment;
   protected session: S | null = null;
   readonly #name: string;
   #sessions = 0;
   #isStopped = false;
 
-  constructor(machine: Machine, around: Surroundings, name: string) {
+  constructor(machine: Machine, env: Environment, name: string) {
     this.machine = machine;
-    this.around = around;
+    this.env = env;
     this.#name = name;
   }
 
   /** Starts the next session after a pause. */
   start(): void {
-    const { agenda, chance, swarm } = this.around;
-    agenda.after(chance.exponential(swarm.paceMs / 2), () => {
+    const { scheduler, prng, swarm } = this.env;
+    scheduler.after(prng.exponential(swarm.paceMs / 2), () => {
       if (this.#isStopped) return;
       if (!this.machine.running) return this.start();
       this.#sessions += 1;
@@ -60,32 +60,32 @@ export abstract class LockProgram<S extends Session> {
 
   /** Runs `action` after a delay, unless the session has ended by then. */
   protected later(session: S, delayMs: number, action: () => void): void {
-    this.around.agenda.after(delayMs, () => {
+    this.env.scheduler.after(delayMs, () => {
       if (this.session === session) action();
     });
   }
 
   /** Sends a request once the sidecar is reachable. Abandons the session if its pod has been deleted. */
   protected send(session: S, request: (connection: ApiConnection) => void): void {
-    const { life, paused, pods } = this.machine;
+    const { life: sidecar, paused, pods } = this.machine;
     if (pods !== session.pod) return this.end();
-    if (life === null || paused) {
-      return this.later(session, this.around.swarm.paceMs / 4, () => this.send(session, request));
+    if (sidecar === null || paused) {
+      return this.later(session, this.env.swarm.paceMs / 4, () => this.send(session, request));
     }
-    if (session.connection?.life !== life) session.connection = new ApiConnection(life, session.client);
+    if (session.connection?.sidecar !== sidecar) session.connection = new ApiConnection(sidecar, session.client);
     request(session.connection);
   }
 
   /** Stops working under a lock, and releases it over a separate connection if the sidecar is reachable. */
   protected release({ client, lock, token }: Hold, keepMs: number): void {
-    const { checks, tally } = this.around;
-    const { life, paused } = this.machine;
-    checks.namedLocks.stopped(lock, token);
-    if (life === null || paused) return;
-    const connection = new ApiConnection(life, client);
+    const { checks, counters } = this.env;
+    const { life: sidecar, paused } = this.machine;
+    checks.namedLocks.onStop(lock, token);
+    if (sidecar === null || paused) return;
+    const connection = new ApiConnection(sidecar, client);
     if (connection.resign(lock, token, keepMs) && keepMs > 0) {
-      tally.lockKept += 1;
-      checks.namedLocks.kept(lock, keepMs);
+      counters.lockKept += 1;
+      checks.namedLocks.onKeep(lock, keepMs);
     }
     connection.close();
   }

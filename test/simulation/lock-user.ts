@@ -12,7 +12,7 @@ import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-progr
 import type { Hold } from "./invariants/named-lock-checks.ts";
 
 /** The longest work after the fault phase, and the longest keep time, in multiples of `paceMs`. */
-export const CALM_WORK_PACES = 1;
+export const LIVENESS_WORK_PACES = 1;
 export const KEEP_PACES = 2;
 
 interface Attempt extends Session {
@@ -37,19 +37,19 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   protected begin(session: Session): void {
-    const { agenda, chance, stormy, swarm, tally } = this.around;
-    const style = chance.pick(["longPoll", "longPoll", "longPoll", "try", stormy ? "poll" : "longPoll"] as const);
-    const lock = `lock-${chance.below(swarm.namedLocks)}`;
-    const attempt: Attempt = { ...session, lock, style, sinceMs: agenda.nowMs, hold: null, isHung: false };
+    const { scheduler, prng, stormy: isFaultPhase, swarm, counters } = this.env;
+    const style = prng.pick(["longPoll", "longPoll", "longPoll", "try", isFaultPhase ? "poll" : "longPoll"] as const);
+    const lock = `lock-${prng.below(swarm.namedLocks)}`;
+    const attempt: Attempt = { ...session, lock, style, sinceMs: scheduler.nowMs, hold: null, isHung: false };
     this.session = attempt;
-    if (chance.happens(0.5)) {
-      this.later(attempt, swarm.paceMs * chance.magnitude(0.01, 3), () => {
+    if (prng.happens(0.5)) {
+      this.later(attempt, swarm.paceMs * prng.magnitude(0.01, 3), () => {
         if (attempt.hold !== null) return;
-        tally.waiterCancelled += 1;
+        counters.waiterCancelled += 1;
         this.end();
       });
     }
-    this.#acquire(attempt, { tryMs: style === "try" ? chance.magnitude(1, 10_000) : null, poll: null });
+    this.#acquire(attempt, { tryMs: style === "try" ? prng.magnitude(1, 10_000) : null, poll: null });
   }
 
   #acquire(attempt: Attempt, query: LockQuery): void {
@@ -60,49 +60,51 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   #onResponse(attempt: Attempt, response: Response<LockResponse>): void {
-    const { chance, checks, swarm, tally } = this.around;
+    const { prng, checks, swarm, counters } = this.env;
     const next = (action: () => void, delayMs = 0): void => this.later(attempt, delayMs, action);
     if (attempt.isHung) return;
     if (response.kind === "refused") {
-      tally.lockRefused += 1;
+      counters.lockRefused += 1;
       return next(() => this.end());
     }
     if (response.kind === "reset") {
       const retry = (): void => this.#acquire(attempt, { tryMs: null, poll: null });
-      return next(chance.happens(0.5) ? retry : () => this.end());
+      return next(prng.happens(0.5) ? retry : () => this.end());
     }
-    const { answer, deadline } = response;
-    const { token, index, remainingMs } = answer;
-    if (answer.isLeader && token !== null && deadline !== null) {
+    const { body, deadline } = response;
+    const { token, index, remainingMs } = body;
+    if (body.isLeader && token !== null && deadline !== null) {
       if (attempt.hold === null) this.#work(attempt);
       const { client, lock } = attempt;
-      attempt.hold = checks.namedLocks.granted({ machine: this.machine, client, lock, token, deadline, of: null });
+      attempt.hold = checks.namedLocks.onGrant({ machine: this.machine, client, lock, token, deadline, of: null });
     } else if (attempt.hold !== null) {
       // The lock is lost, or the pod is draining.
-      return next(chance.happens(0.7) ? () => this.finish() : () => this.end());
+      return next(prng.happens(0.7) ? () => this.finish() : () => this.end());
     } else if (attempt.style === "try") {
-      tally.tryLockFailed += 1;
+      counters.tryLockFailed += 1;
       return next(() => this.end());
     }
-    const waitMs = answer.isLeader ? renewalMs(remainingMs, swarm.paceMs) : LONG_POLL_MS;
+    const waitMs = body.isLeader ? renewalMs(remainingMs, swarm.paceMs) : LONG_POLL_MS;
     if (attempt.style !== "poll") return next(() => this.#acquire(attempt, { tryMs: null, poll: { index, waitMs } }));
-    next(() => this.#acquire(attempt, { tryMs: null, poll: null }), chance.exponential(swarm.paceMs / 2));
+    next(() => this.#acquire(attempt, { tryMs: null, poll: null }), prng.exponential(swarm.paceMs / 2));
   }
 
   #work(attempt: Attempt): void {
-    const { chance, stormy, swarm, tally } = this.around;
+    const { prng, stormy: isFaultPhase, swarm, counters } = this.env;
     const { paceMs } = swarm;
-    tally.lockGranted += 1;
-    if (attempt.style === "try") tally.tryLockGranted += 1;
-    this.around.risky("lockGrant", this.machine);
-    const paces = stormy ? chance.exponential(chance.pick([0.02, 0.1, 1, 5])) : chance.magnitude(0.02, CALM_WORK_PACES);
+    counters.lockGranted += 1;
+    if (attempt.style === "try") counters.tryLockGranted += 1;
+    this.env.onRiskyMoment("lockGrant", this.machine);
+    const paces = isFaultPhase
+      ? prng.exponential(prng.pick([0.02, 0.1, 1, 5]))
+      : prng.magnitude(0.02, LIVENESS_WORK_PACES);
     this.later(attempt, paceMs * paces, () => {
-      if (!stormy || chance.happens(0.9)) {
-        return this.finish(chance.happens(0.1) ? chance.between(0, KEEP_PACES * paceMs) : 0);
+      if (!isFaultPhase || prng.happens(0.9)) {
+        return this.finish(prng.happens(0.1) ? prng.between(0, KEEP_PACES * paceMs) : 0);
       }
-      attempt.isHung = chance.happens(0.3);
-      tally[attempt.isHung ? "holderHung" : "holderCrashed"] += 1;
-      this.later(attempt, attempt.isHung ? chance.exponential(3 * paceMs) : 0, () => this.end());
+      attempt.isHung = prng.happens(0.3);
+      counters[attempt.isHung ? "holderHung" : "holderCrashed"] += 1;
+      this.later(attempt, attempt.isHung ? prng.exponential(3 * paceMs) : 0, () => this.end());
     });
   }
 }

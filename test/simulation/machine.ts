@@ -1,29 +1,31 @@
 /**
- * One pod: its clocks, its disk, its application, and the process that runs now. A crash may fall between any two
- * effects, and a restart sees the disk and nothing else. A pause delays what comes next, never what was read before.
+ * A slot for one pod at a time, with its clocks, disk, application processes and current sidecar process.
+ *
+ * A crash may occur between any two effects, and only the disk survives it. A pause defers subsequent actions and does
+ * not refresh clock readings taken before it.
  */
 import { type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
-import { addressAt } from "./directory.ts";
+import { addressAt } from "./dns.ts";
 import { Life } from "./node-process.ts";
-import { Processes } from "./processes.ts";
+import { ApplicationProcesses } from "./processes.ts";
 import type { Journey } from "./ports/memory-group-lease.ts";
-import { settle } from "./microtasks.ts";
+import { drainMicrotasks } from "./microtasks.ts";
 import { Requests } from "./requests.ts";
 import { Disk } from "./ports/storage-port.ts";
-import type { Surroundings } from "./environment.ts";
-import type { Fault, NodeSettings } from "./swarm.ts";
+import type { Environment } from "./environment.ts";
+import type { FaultCounter, NodeSettings } from "./swarm.ts";
 
 const NS_PER_MS = 1e6;
-/** What a kubelet leaves to containers whose grace period is over. */
+/** How long the kubelet lets containers run after their grace period has ended. */
 export const MAX_SURVIVAL_MS = 2_000;
 
 export class Machine {
   readonly position: number;
   readonly name: string;
   readonly clock: MachineClock;
-  readonly #processes: Processes;
+  readonly #processes: ApplicationProcesses;
   readonly requests: Requests;
   disk = new Disk();
   settings: NodeSettings;
@@ -32,35 +34,35 @@ export class Machine {
   /** The longest lease duration with which it has ever run. */
   longestLeaseMs = 0;
   life: Life | null = null;
-  /** How long its disk takes for a sync, and what happens to its requests to the API server; null: as the dice say. */
+  /** Test overrides for the disk's sync time and the timing of API server requests. Null means random. */
   syncMs: (() => number) | null = null;
-  journey: Journey | null = null;
-  /** Whether the set is large enough to have this pod. */
+  apiTiming: Journey | null = null;
+  /** Whether the current replica count includes this pod. */
   present: boolean;
-  /** Whether this incarnation was ever told to go: then it may ask to be removed. */
-  wasToldToGo = false;
-  /** Incarnations so far. */
-  births = 1;
+  /** Whether this incarnation has ever received SIGTERM, after which it may request its own removal. */
+  receivedSigterm = false;
+  /** The number of incarnations so far. */
+  incarnations = 1;
   #pods = 1;
-  readonly #around: Surroundings;
+  readonly #env: Environment;
   #downSinceMs: number | null = 0;
   #pausedSinceMs: number | null = null;
   #pauses = 0;
-  /** What a pause has kept from going on. */
-  #held: { readonly life: Life; readonly action: () => void }[] = [];
+  /** Actions deferred until the pause ends. */
+  #deferred: { readonly sidecar: Life; readonly action: () => void }[] = [];
 
-  constructor(position: number, name: string, clock: MachineClock, settings: NodeSettings, around: Surroundings) {
+  constructor(position: number, name: string, clock: MachineClock, settings: NodeSettings, env: Environment) {
     this.position = position;
     this.name = name;
     this.clock = clock;
     this.settings = settings;
-    this.present = position < around.swarm.replicas;
-    this.#around = around;
-    this.requests = new Requests(this, around);
-    this.#processes = new Processes(around.swarm.processes);
+    this.present = position < env.swarm.replicas;
+    this.#env = env;
+    this.requests = new Requests(this, env);
+    this.#processes = new ApplicationProcesses(env.swarm.processes);
   }
 
-  /** The process that has the lock, or else any. */
+  /** The application process that holds the lock, or the first one if none does. */
   get application(): Application {
     return this.#processes.at(this.holderNow());
   }
@@ -82,17 +84,17 @@ export class Machine {
   }
 
   /** Since when it has been down or paused, in true time; null while it runs. */
-  get silentSinceMs(): number | null {
+  get unresponsiveSinceMs(): number | null {
     const [down, paused] = [this.#downSinceMs, this.#pausedSinceMs];
     return down === null || paused === null ? (down ?? paused) : Math.min(down, paused);
   }
 
-  /** Everyone who may act on this machine. */
+  /** All application processes that may still act, including those of earlier pods. */
   get applications(): readonly Application[] {
     return this.#processes.all;
   }
 
-  /** How many pods it has had. */
+  /** The number of pods so far, which also identifies the current pod. */
   get pods(): number {
     return this.#pods;
   }
@@ -101,43 +103,43 @@ export class Machine {
     return addressAt(this.position, this.#pods);
   }
 
-  /** Of the pod: a directory of another one is nobody's. */
+  /** The pod UID. A sidecar ignores a data directory that was written under another UID. */
   get uid(): string {
     return `${this.name} ${this.#pods}`;
   }
 
   holderNow(): HolderMs {
-    return this.clock.holder(this.#around.agenda.nowMs);
+    return this.clock.holder(this.#env.scheduler.nowMs);
   }
 
-  /** @param before is called with the new process before it does anything */
-  start(before?: (life: Life) => void): void {
+  /** @param before called with the new process before it starts */
+  start(before?: (sidecar: Life) => void): void {
     if (this.life !== null || !this.present) return;
     const { timing } = this.settings;
-    this.#note(1, () => `starts with D ${timing.leaseDurationMs}`);
+    this.#log(1, () => `starts with D ${timing.leaseDurationMs}`);
     this.#downSinceMs = null;
     this.longestLeaseMs = Math.max(this.longestLeaseMs, timing.leaseDurationMs);
     this.requests.nodeStarted();
     this.startApplication();
-    this.life = new Life(this, this.#around);
+    this.life = new Life(this, this.#env);
     before?.(this.life);
     this.life.start();
   }
 
   crash(): void {
-    const { agenda, chance, tally } = this.#around;
+    const { scheduler, prng, counters } = this.#env;
     if (this.life === null) return;
-    this.#note(2, () => "crashes");
+    this.#log(2, () => "crashes");
     this.life.end();
     this.life = null;
-    this.#held = [];
-    this.#downSinceMs = agenda.nowMs;
-    const { underWay } = this.disk;
-    if (underWay === null) return;
-    this.disk.underWay = null;
-    const kept = chance.happens(0.5);
-    tally[kept ? "unsyncedKept" : "unsyncedLost"] += 1;
-    if (kept) underWay();
+    this.#deferred = [];
+    this.#downSinceMs = scheduler.nowMs;
+    const { inFlight } = this.disk;
+    if (inFlight === null) return;
+    this.disk.inFlight = null;
+    const kept = prng.happens(0.5);
+    counters[kept ? "unsyncedKept" : "unsyncedLost"] += 1;
+    if (kept) inFlight();
   }
 
   restart(): void {
@@ -145,157 +147,154 @@ export class Machine {
     this.start();
   }
 
-  /** The process has ended by itself; the kubelet starts it again, in another pod if this one was to go. */
-  exits(): void {
+  /** The sidecar has exited on its own. It is restarted, in a new pod if this one was terminating. */
+  onExit(): void {
     if (this.life?.leaving === true) this.die();
     else this.crash();
-    this.#around.ended(this);
+    this.#env.onExit(this);
   }
 
-  /**
-   * SIGTERM. A container that is restarted alone has an application that lives on; that of a pod that is deleted ends
-   * before, with or after its node, and may say so.
-   */
+  /** Sends SIGTERM. The application exits before, with or after its sidecar, and may resign first. */
   terminate(drainTimeoutMs: number): void {
     if (this.life === null || this.life.leaving) return;
-    const { life } = this;
-    const processes = this.#processes.here;
-    const { agenda, chance } = this.#around;
-    this.wasToldToGo = true;
-    const confirms = chance.happens(0.5);
-    agenda.after(chance.pick([0, chance.between(0, MAX_SURVIVAL_MS)]), () => {
-      if (confirms && this.life === life && !this.paused) this.requests.resign(null);
+    const { life: sidecar } = this;
+    const processes = this.#processes.current;
+    const { scheduler, prng } = this.#env;
+    this.receivedSigterm = true;
+    const confirms = prng.happens(0.5);
+    scheduler.after(prng.pick([0, prng.between(0, MAX_SURVIVAL_MS)]), () => {
+      if (confirms && this.life === sidecar && !this.paused) this.requests.resign(null);
       for (const process of processes) process.end();
-      if (this.life !== life) this.startApplication();
+      if (this.life !== sidecar) this.startApplication();
     });
-    this.whenAwake(life, () => {
-      // Signals that came during a pause are one.
-      if (life.leaving) return;
-      this.#note(8, () => `is told to go within ${drainTimeoutMs} ms`);
-      void life.leave(drainTimeoutMs);
+    this.whenAwake(sidecar, () => {
+      // Signals that arrive during a pause are coalesced.
+      if (sidecar.leaving) return;
+      this.#log(8, () => `receives SIGTERM with a drain timeout of ${drainTimeoutMs} ms`);
+      void sidecar.leave(drainTimeoutMs);
     });
   }
 
-  /** The pod is deleted, its directory with it; what comes back under its name is somebody else. */
+  /** Deletes the pod and its data directory. Its replacement has the same name but is a new incarnation. */
   die(): void {
-    const { agenda, chance } = this.#around;
+    const { scheduler, prng } = this.#env;
     this.crash();
-    this.#note(9, () => "is gone with its disk");
+    this.#log(9, () => "is deleted with its disk");
     this.#pods += 1;
     this.settings = this.nextSettings ?? this.settings;
-    agenda.after(chance.between(0, MAX_SURVIVAL_MS), this.#processes.replace());
+    scheduler.after(prng.between(0, MAX_SURVIVAL_MS), this.#processes.replace());
     this.wipe();
   }
 
-  /** Those of its processes that have ended begin again. */
+  /** Restarts the application processes that have exited. */
   startApplication(): void {
     this.#processes.restart(this.holderNow());
   }
 
-  /** Its incarnation is dead from here on; the next one gets a disk of its own. */
+  /** Ends the current incarnation and provides an empty disk for the next one. */
   wipe(): Disk {
-    const { agenda, members } = this.#around;
-    if (this.disk.identity !== null) members.died(this.disk.identity.id, agenda.nowMs);
+    const { scheduler, members } = this.#env;
+    if (this.disk.identity !== null) members.markDead(this.disk.identity.id, scheduler.nowMs);
     this.disk = new Disk();
-    this.births += 1;
-    this.wasToldToGo = false;
+    this.incarnations += 1;
+    this.receivedSigterm = false;
     return this.disk;
   }
 
   pause(): void {
     this.#pauses += 1;
-    this.#pausedSinceMs ??= this.#around.agenda.nowMs;
-    this.#note(3, () => "pauses");
+    this.#pausedSinceMs ??= this.#env.scheduler.nowMs;
+    this.#log(3, () => "pauses");
   }
 
-  /** Never called by the process itself, so promises may be run in between. */
+  /** Is never called from within the sidecar, so it may run microtasks between the deferred actions. */
   resume(): void {
-    const { chance, tally } = this.#around;
-    this.#note(4, () => "goes on");
+    const { prng, counters } = this.#env;
+    this.#log(4, () => "resumes");
     this.#pauses -= 1;
     if (this.paused) return;
     this.#pausedSinceMs = null;
-    // The application may be quicker than everything that has piled up meanwhile; and timers may be.
-    if (this.running && chance.happens(0.5)) {
-      tally.readAfterPause += 1;
-      this.look();
+    // An application request or a timer may run before the backlog of deferred actions.
+    if (this.running && prng.happens(0.5)) {
+      counters.readAfterPause += 1;
+      this.poll();
     }
-    if (chance.happens(0.5)) this.life?.clock.ring();
-    const held = this.#held;
-    this.#held = [];
-    const together = chance.happens(0.5);
-    if (together && held.length > 1) tally.batch += 1;
-    for (const { life, action } of held) {
-      this.whenAwake(life, action);
-      if (!together) settle();
+    if (prng.happens(0.5)) this.life?.clock.fireDueTimers();
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    const together = prng.happens(0.5);
+    if (together && deferred.length > 1) counters.batch += 1;
+    for (const { sidecar, action } of deferred) {
+      this.whenAwake(sidecar, action);
+      if (!together) drainMicrotasks();
     }
-    this.life?.clock.planAgain();
+    this.life?.clock.reschedule();
   }
 
-  /** Timers are planned in true time, so they must be planned again. */
+  /** Timers are scheduled in true time, so a change of the clock rate requires rescheduling them. */
   clockChanged(): void {
-    this.life?.clock.planAgain();
+    this.life?.clock.reschedule();
   }
 
-  /** The application asks its node. */
-  look(): void {
-    const { life } = this;
-    if (life === null || this.paused) return;
-    const { checks } = this.#around;
+  /** Checks the core's current view, then lets each application process poll its sidecar. */
+  poll(): void {
+    const { life: sidecar } = this;
+    if (sidecar === null || this.paused) return;
+    const { checks } = this.#env;
     try {
-      if (life.core !== null) {
-        const view = life.core.view(life.clock.now());
-        checks.looked(life, life.seen, view);
-        life.seen = view;
+      if (sidecar.core !== null) {
+        const view = sidecar.core.view(sidecar.clock.now());
+        checks.onView(sidecar, sidecar.seen, view);
+        sidecar.seen = view;
       }
-      if (this.#around.swarm.readEveryMs === 0) return;
-      for (const process of this.#processes.here) if (!process.ended) this.#ask(life, process);
-      // A health check, which gives no name and does nothing.
-      if (this.application.name !== null) life.application.leader();
+      if (this.#env.swarm.readEveryMs === 0) return;
+      for (const process of this.#processes.current) if (!process.ended) this.#pollAs(sidecar, process);
+      // A health check sends no client ID and does not act on the response.
+      if (this.application.name !== null) sidecar.application.leader();
     } catch (error) {
-      this.#around.broken(error);
+      this.#env.fail(error);
     }
   }
 
-  #ask(life: Life, process: Application): void {
-    const { checks } = this.#around;
-    process.connect(life.application);
-    const { isLeader, token, deadlineMonotonicNs } = life.application.leader(process.name);
-    checks.answered(life, process, token);
+  #pollAs(sidecar: Life, process: Application): void {
+    const { checks } = this.#env;
+    process.connect(sidecar.application);
+    const { isLeader, token, deadlineMonotonicNs } = sidecar.application.leader(process.name);
+    checks.onResponse(sidecar, process, token);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
-    const leftMs = Number(deadlineMonotonicNs) / NS_PER_MS - life.clock.monotonic();
-    checks.granted(life, process, token, holderMs(this.holderNow() + leftMs));
+    const leftMs = Number(deadlineMonotonicNs) / NS_PER_MS - sidecar.clock.monotonic();
+    checks.onGrant(sidecar, process, token, holderMs(this.holderNow() + leftMs));
   }
 
-  whenAwake(life: Life, action: () => void): void {
-    if (life.ended) return;
-    if (this.paused) this.#held.push({ life, action });
+  whenAwake(sidecar: Life, action: () => void): void {
+    if (sidecar.ended) return;
+    if (this.paused) this.#deferred.push({ sidecar, action });
     else action();
   }
 
-  /** The process may end right here, between two of its effects. */
-  crashesHere(fault: Fault): boolean {
-    const { chance, swarm, stormy, tally } = this.#around;
-    if (!stormy || this.life === null || !chance.happens(swarm.crashInStep)) return false;
-    tally[fault] += 1;
-    this.#note(6, () => fault);
-    this.exits();
+  /** A crash point between two effects. Returns true if the process has crashed. */
+  maybeCrash(fault: FaultCounter): boolean {
+    const { prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    if (!isFaultPhase || this.life === null || !prng.happens(swarm.crashInStep)) return false;
+    counters[fault] += 1;
+    this.#log(6, () => fault);
+    this.onExit();
     return true;
   }
 
-  /** Before each message: true if the process ends here. It may also stand still from here on. */
+  /** A fault point before each message. Returns true if the process has crashed; it may pause instead. */
   mayFailInStep(): boolean {
-    const { chance, swarm, stormy, tally, undoLater } = this.#around;
-    if (this.crashesHere("crashBetweenSends")) return true;
-    if (!stormy || this.paused || !chance.happens(swarm.pauseInStep)) return false;
-    tally.pauseInStep += 1;
+    const { prng, swarm, stormy: isFaultPhase, counters, undoLater } = this.#env;
+    if (this.maybeCrash("crashBetweenSends")) return true;
+    if (!isFaultPhase || this.paused || !prng.happens(swarm.pauseInStep)) return false;
+    counters.pauseInStep += 1;
     this.pause();
     undoLater(() => this.resume(), 0.5);
     return false;
   }
 
-  #note(mark: number, words: () => string): void {
-    const { agenda, transcript } = this.#around;
-    transcript.add(agenda.nowMs, this.position, mark, words);
+  #log(mark: number, text: () => string): void {
+    const { scheduler, transcript } = this.#env;
+    transcript.add(scheduler.nowMs, this.position, mark, text);
   }
 }

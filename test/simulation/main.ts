@@ -1,20 +1,20 @@
 /**
- * `npm run verify -- simulate`: one seed, with what happened in it, or many. `--help` has the options.
+ * `npm run verify -- simulate` runs one seed or a campaign of seeds. `--help` lists the options.
  *
- * The exit status is 1 if a seed broke a promise. The first few are printed, with the commit, the command that replays
- * them and their last events.
+ * The exit status is 1 if a seed violates an invariant. The first few failures are printed with the commit, the replay
+ * command and their last events.
  */
 import { execFileSync } from "node:child_process";
 import { readOptions } from "../support/options.ts";
-import { runCampaign, type Sum } from "./campaign.ts";
+import { runCampaign, type Totals } from "./campaign.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, isProfileName, PROFILES, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
-import { FAULTS, FEATURES, type Swarm } from "./swarm.ts";
+import { FAULT_COUNTERS, COVERAGE_COUNTERS, type Swarm } from "./swarm.ts";
 
 const SHOWN_FAILURES = 3;
-/** How many seeds each smaller world is tried with. */
+/** The number of seeds to try for each shrinking step. */
 const SHRINKING_SEEDS = 25;
 const REPORT_EVERY_MS = 10_000;
 const MS_PER_YEAR = 365.25 * 86_400_000;
@@ -22,33 +22,33 @@ const MS_PER_YEAR = 365.25 * 86_400_000;
 const { values, number, refuse } = readOptions({
   name: "simulate",
   about: `
-Runs whole groups in simulated worlds with every fault there is, and checks that no promise is broken: one seed, with
-what happened in it, or one after the other until it is told to end, with the rates.
+Runs whole groups in a deterministic simulation with injected faults, and checks safety and liveness. Runs either one
+seed and prints its details, or consecutive seeds until a limit is reached and prints statistics.
 
-Profiles, each a kind of world: ${Object.keys(PROFILES).join(", ")}.
+Profiles: ${Object.keys(PROFILES).join(", ")}.
 `,
   options: {
-    seed: { type: "string", takes: "S", about: "this one, once" },
-    seeds: { type: "string", takes: "N", about: "so many; without end unless said" },
-    first: { type: "string", takes: "S", default: "1", about: "the first of many" },
-    minutes: { type: "string", takes: "M", about: "end after so long, if that is sooner; without end unless said" },
-    "cpu-minutes": { type: "string", takes: "M", about: "the same, measured in CPU time" },
-    nodes: { type: "string", takes: "N", about: "pods of a group; as each seed has drawn unless said" },
-    profile: { type: "string", takes: "NAME", default: "swarm", about: "one of them" },
-    swarm: { type: "string", takes: "JSON", about: "the world that --shrink has found, instead of a profile" },
-    page: { type: "string", takes: "FILE", about: "write an HTML page that shows the one seed" },
-    shrink: { type: "boolean", default: false, about: "look for a smaller world in which a failed seed fails" },
-    "until-failure": { type: "boolean", default: false, about: "end at the first seed that fails" },
-    twice: { type: "boolean", default: false, about: "each of many seeds again, to see that its trace is the same" },
+    seed: { type: "string", takes: "S", about: "run only this seed" },
+    seeds: { type: "string", takes: "N", about: "number of seeds to run; unlimited by default" },
+    first: { type: "string", takes: "S", default: "1", about: "first seed of the campaign" },
+    minutes: { type: "string", takes: "M", about: "stop after this many minutes; unlimited by default" },
+    "cpu-minutes": { type: "string", takes: "M", about: "stop after this many minutes of CPU time" },
+    nodes: { type: "string", takes: "N", about: "number of pods; random for each seed by default" },
+    profile: { type: "string", takes: "NAME", default: "swarm", about: "one of the profiles above" },
+    swarm: { type: "string", takes: "JSON", about: "use a configuration printed by --shrink instead of a profile" },
+    page: { type: "string", takes: "FILE", about: "write an HTML replay of --seed" },
+    shrink: { type: "boolean", default: false, about: "search for a smaller configuration that also fails" },
+    "until-failure": { type: "boolean", default: false, about: "stop at the first seed that fails" },
+    twice: { type: "boolean", default: false, about: "run each seed twice to check determinism" },
   },
-  exit: "0 if no promise was broken, 1 if one was",
+  exit: "0 if no invariant was violated, otherwise 1",
 });
 
 function alteration(): Alter {
   const { profile, swarm } = values;
-  // What --shrink printed. It is not checked.
+  // The JSON is the output of --shrink and is not validated.
   if (swarm !== undefined) return () => JSON.parse(swarm) as Swarm;
-  if (!isProfileName(profile)) return refuse(`there is no profile "${profile}"`);
+  if (!isProfileName(profile)) return refuse(`unknown profile "${profile}"`);
   const nodes = values.nodes === undefined ? null : number("nodes", 1);
   return (drawn) => PROFILES[profile](nodes === null ? drawn : withNodes(drawn, nodes));
 }
@@ -57,7 +57,7 @@ function commit(): string {
   try {
     const git = (...args: readonly string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
     const changed = git("status", "--porcelain", "--", "src", "test/simulation") !== "";
-    return `${git("rev-parse", "--short=12", "HEAD")}${changed ? " and changes that are not committed" : ""}`;
+    return `${git("rev-parse", "--short=12", "HEAD")}${changed ? " with uncommitted changes" : ""}`;
   } catch {
     return "unknown";
   }
@@ -78,9 +78,9 @@ async function show(outcome: Outcome): Promise<void> {
     console.log(`  world   ${JSON.stringify(swarm)}\n`);
     return;
   }
-  const told = ({ simulatedMs, events }: Outcome): void =>
+  const onProgress = ({ simulatedMs, events }: Outcome): void =>
     console.log(`  smaller: ${simulatedMs.toFixed(0)} ms, ${events} events`);
-  const small = await outsideMicrotasks(() => shrink(outcome, SHRINKING_SEEDS, told));
+  const small = await outsideMicrotasks(() => shrink(outcome, SHRINKING_SEEDS, onProgress));
   console.log(`\n${small.transcript}\n\nseed ${small.seed} FAILED: ${small.violation?.message}`);
   console.log(`  replay  npm run verify -- simulate --seed ${small.seed} --swarm '${JSON.stringify(small.swarm)}'\n`);
 }
@@ -88,16 +88,17 @@ async function show(outcome: Outcome): Promise<void> {
 async function runOne(seed: number): Promise<void> {
   const outcome = await outsideMicrotasks(() => simulate(seed, alteration()));
   if (values.page !== undefined) {
-    // The bundler takes a moment that other runs need not spend.
+    // Imported lazily, because loading the bundler is slow.
     const { writePlayground } = await import("../../playground/build.ts");
     const { pack, replay } = await import("../../playground/replay.ts");
     await writePlayground(values.page, await pack(await replay(seed, outcome.swarm)));
     console.log(`wrote ${values.page}: open it in a browser`);
   }
-  const { violation, fingerprint, elections, tenures, lockMoves, committed, simulatedMs, calm, swarm, tally } = outcome;
+  const { violation, fingerprint, elections, tenures, lockMoves, committed, simulatedMs, liveness, swarm, counters } =
+    outcome;
   if (violation === null) {
     const seconds = (simulatedMs / 1_000).toFixed(1);
-    console.log(JSON.stringify({ calm, tally, swarm }));
+    console.log(JSON.stringify({ liveness, counters, swarm }));
     console.log(
       `seed ${seed} ok: ${seconds} s, ${elections} elections, ${tenures} tenures, ` +
         `${lockMoves} moves of named locks, ${committed} entries, trace ${fingerprint}`,
@@ -113,14 +114,15 @@ function cpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
-function reportLine(sum: Sum, startedAtMs: number): string {
+function reportLine(totals: Totals, startedAtMs: number): string {
   const seconds = (performance.now() - startedAtMs) / 1_000;
   return (
-    `${sum.seeds} seeds in ${seconds.toFixed(0)} s (${cpuSeconds().toFixed(0)} s of CPU time), ${sum.events} events, ` +
-    `${(sum.simulatedMs / MS_PER_YEAR).toFixed(4)} cluster-years, ${sum.elections} leadership changes ` +
-    `(${(sum.elections / seconds).toFixed(0)}/s, ${(sum.elections / cpuSeconds()).toFixed(0)} per CPU second), ` +
-    `${sum.tenures} tenures, ${sum.lockMoves} moves of named locks, ${sum.committed} entries, ` +
-    `longest wait ${sum.longestWait.toFixed(2)} leases (seed ${sum.longestSeed}), ${sum.failures} violations`
+    `${totals.seeds} seeds in ${seconds.toFixed(0)} s (${cpuSeconds().toFixed(0)} s of CPU time), ` +
+    `${totals.events} events, ` +
+    `${(totals.simulatedMs / MS_PER_YEAR).toFixed(4)} cluster-years, ${totals.elections} leadership changes ` +
+    `(${(totals.elections / seconds).toFixed(0)}/s, ${(totals.elections / cpuSeconds()).toFixed(0)} per CPU second), ` +
+    `${totals.tenures} tenures, ${totals.lockMoves} moves of named locks, ${totals.committed} entries, ` +
+    `longest wait ${totals.longestWait.toFixed(2)} leases (seed ${totals.longestSeed}), ${totals.failures} violations`
   );
 }
 
@@ -129,13 +131,13 @@ async function runMany(first: number, count: number, minutes: number): Promise<v
   const cpuMinutes = number("cpu-minutes", 0, "any");
   const failed: Outcome[] = [];
   let reportedAtMs = startedAtMs;
-  const sum = await runCampaign({
+  const totals = await runCampaign({
     first,
     count,
     untilMs: startedAtMs + minutes * 60_000,
     alter: alteration(),
     twice: values.twice,
-    done: (outcome, sofar) => {
+    onOutcome: (outcome, runningTotals) => {
       if (outcome.violation !== null) {
         console.log(`seed ${outcome.seed} FAILED: ${outcome.violation.message}; the transcript comes at the end`);
         if (failed.length < SHOWN_FAILURES) failed.push(outcome);
@@ -143,21 +145,21 @@ async function runMany(first: number, count: number, minutes: number): Promise<v
       const nowMs = performance.now();
       if (nowMs - reportedAtMs > REPORT_EVERY_MS) {
         reportedAtMs = nowMs;
-        console.log(reportLine(sofar, startedAtMs));
+        console.log(reportLine(runningTotals, startedAtMs));
       }
       return (outcome.violation !== null && values["until-failure"]) || cpuSeconds() >= cpuMinutes * 60;
     },
   });
   for (const outcome of failed) await show(outcome);
-  const { tally, broken } = sum;
-  const counts = (names: readonly (keyof typeof tally)[]): string =>
-    names.map((name) => `${name} ${tally[name]}`).join(", ");
-  console.log(`faults: ${counts(FAULTS)}\ncoverage: ${counts(FEATURES)}`);
-  for (const [rule, seeds] of broken) console.log(`broken: ${rule}: seeds ${seeds.join(", ")}`);
-  if (values.twice) console.log(`each of ${sum.seeds} seeds had the same trace twice`);
-  console.log(`commit ${commit()}, profile ${values.profile}, seeds ${first} to ${first + sum.seeds - 1}`);
-  console.log(reportLine(sum, startedAtMs));
-  if (sum.failures > 0) process.exitCode = 1;
+  const { counters, failedSeeds } = totals;
+  const counts = (names: readonly (keyof typeof counters)[]): string =>
+    names.map((name) => `${name} ${counters[name]}`).join(", ");
+  console.log(`faults: ${counts(FAULT_COUNTERS)}\ncoverage: ${counts(COVERAGE_COUNTERS)}`);
+  for (const [rule, seeds] of failedSeeds) console.log(`violated: ${rule}: seeds ${seeds.join(", ")}`);
+  if (values.twice) console.log(`each of ${totals.seeds} seeds had the same trace twice`);
+  console.log(`commit ${commit()}, profile ${values.profile}, seeds ${first} to ${first + totals.seeds - 1}`);
+  console.log(reportLine(totals, startedAtMs));
+  if (totals.failures > 0) process.exitCode = 1;
 }
 
 if (values.seed !== undefined) await runOne(number("seed", 0));

@@ -1,37 +1,37 @@
 /**
- * Runs every promise that is due, at once and to the end, so that a simulation of code with promises is one plain loop.
+ * Drains the microtask queue synchronously, so that promise-based code can be simulated in a plain loop.
  *
- * Everything that the simulated node awaits is resolved by the agenda; it has no timers and no I/O. `settle` returns
- * when no microtask waits. `setImmediate` would do the same for 1 µs instead of 0.02 µs. `settle` works only outside of
- * microtasks; `outsideMicrotasks` gets there.
+ * A simulated node has no real timers or I/O: the scheduler resolves everything that it awaits. Yielding through
+ * `setImmediate` would also work, but costs 1 µs per event instead of 0.02 µs. `drainMicrotasks` has no effect inside a
+ * microtask, so callers enter through `outsideMicrotasks`.
  */
 import { setFlagsFromString } from "node:v8";
 import { runInThisContext } from "node:vm";
 import { assert } from "../../src/base/assert.ts";
 
-/** Node has no call for this; V8 has had one for its own tests for ten years. */
+/** Node.js has no API for this, so it uses a long-standing V8 test intrinsic. */
 function checkpoint(): () => void {
   setFlagsFromString("--allow-natives-syntax");
   const found: unknown = runInThisContext("() => %PerformMicrotaskCheckpoint()");
-  assert(typeof found === "function", "the engine runs microtasks on demand");
+  assert(typeof found === "function", "V8 must provide a microtask checkpoint");
   const run = found as () => void;
-  // The first call compiles it, which the flag must allow.
+  // The function is compiled on its first call, which must happen while the flag is set.
   run();
   setFlagsFromString("--no-allow-natives-syntax");
   return run;
 }
 
-export const settle = checkpoint();
+export const drainMicrotasks = checkpoint();
 
-/** Fails where `settle` would do nothing: inside of a microtask. */
-export function assertSettles(): void {
+/** Throws when called inside a microtask, where `drainMicrotasks` would do nothing. */
+export function assertOutsideMicrotasks(): void {
   let settled = false;
   void Promise.resolve().then(() => (settled = true));
-  settle();
-  assert(settled, "a simulation runs outside of microtasks");
+  drainMicrotasks();
+  assert(settled, "a simulation must run outside of microtasks");
 }
 
-/** Runs `work` in a turn of its own. Between two of them the event loop gets its turn. */
+/** Runs `work` in its own turn of the event loop. */
 export function outsideMicrotasks<T>(work: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {

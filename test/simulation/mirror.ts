@@ -1,13 +1,13 @@
 /**
- * The log of a core as its effects describe it: ahead of the disk while that syncs. Entries that a snapshot covers are
- * left out.
+ * A copy of a core's log, reconstructed from its effects. It is ahead of the disk while a sync is in progress, and
+ * omits entries that a snapshot covers.
  */
 import { assert } from "../../src/base/assert.ts";
 import type { Append } from "../../src/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 import type { Disk } from "./ports/storage-port.ts";
 
-export class Mirror {
+export class LogMirror {
   #baseIndex: number;
   #baseTerm: number;
   #entries: Entry[];
@@ -22,13 +22,13 @@ export class Mirror {
     return this.#baseIndex + this.#entries.length;
   }
 
-  /** Null outside of what this log has. */
+  /** Returns null for an index outside the log. */
   termAt(index: number): number | null {
     if (index === this.#baseIndex) return this.#baseTerm;
     return this.#entries[index - this.#baseIndex - 1]?.term ?? null;
   }
 
-  /** Of this very log, or in its place (Raft paper, figure 13, steps 6 and 7). */
+  /** Compacts the log if the snapshot matches it, and otherwise discards it (Raft paper, figure 13, steps 6 and 7). */
   install({ index, term }: CoreSnapshot): void {
     this.#entries = this.termAt(index) === term ? this.#entries.slice(index - this.#baseIndex) : [];
     this.#baseIndex = index;
@@ -41,11 +41,11 @@ export class Mirror {
 
   append({ truncateAfter, entries }: Append): void {
     if (truncateAfter !== undefined) {
-      assert(truncateAfter >= this.#baseIndex, "what a snapshot covers is never cut off");
+      assert(truncateAfter >= this.#baseIndex, "entries covered by a snapshot must not be truncated");
       this.#entries.length = truncateAfter - this.#baseIndex;
     }
     for (const entry of entries) {
-      assert(entry.index === this.lastIndex + 1, "a log has no gaps");
+      assert(entry.index === this.lastIndex + 1, "the log must have no gaps");
       this.#entries.push(entry);
     }
   }

@@ -1,14 +1,14 @@
 /**
- * The network between the machines: it loses, doubles, delays, reorders and repeats messages. A link can be cut one way
- * or both, or hold back everything and deliver it at once later. What was sent before a cut still arrives.
+ * The simulated network, which may drop, duplicate, delay, reorder and replay messages. Each direction of a link can be
+ * cut, or clogged so that it queues messages until it is released. Messages sent before a cut still arrive.
  */
 import { assert } from "../../src/base/assert.ts";
 import type { Agenda } from "./scheduler.ts";
 import type { Chance } from "./prng.ts";
-import type { LinkSettings, Tally } from "./swarm.ts";
+import type { LinkSettings, Counters } from "./swarm.ts";
 
 interface Link {
-  /** How many cuts and clogs are in force. */
+  /** The numbers of active cuts and clogs, which may overlap. */
   cuts: number;
   clogs: number;
   cutAtMs: number;
@@ -19,23 +19,23 @@ interface Link {
   readonly stuck: (() => void)[];
 }
 
-/** What a clogged link keeps; the rest is lost, as with any bounded queue. */
+/** The queue capacity of a clogged link. Further messages are dropped. */
 const MAX_STUCK = 256;
 
 export class Network {
-  readonly #agenda: Agenda;
-  readonly #chance: Chance;
-  readonly #tally: Tally;
+  readonly #scheduler: Agenda;
+  readonly #prng: Chance;
+  readonly #counters: Counters;
   readonly #links: readonly Link[][];
   settings: LinkSettings;
-  /** The last arrival that is planned: after it, nothing of before is on its way. */
+  /** The latest scheduled arrival, excluding replays. All messages sent so far have been delivered by then. */
   lastArrivalMs = 0;
 
-  constructor(size: number, settings: LinkSettings, agenda: Agenda, chance: Chance, tally: Tally) {
+  constructor(size: number, settings: LinkSettings, scheduler: Agenda, prng: Chance, counters: Counters) {
     this.settings = settings;
-    this.#agenda = agenda;
-    this.#chance = chance;
-    this.#tally = tally;
+    this.#scheduler = scheduler;
+    this.#prng = prng;
+    this.#counters = counters;
     this.#links = Array.from({ length: size }, () =>
       Array.from({ length: size }, () => ({
         cuts: 0,
@@ -52,61 +52,61 @@ export class Network {
 
   /**
    * @param deliver called once for each copy that arrives
-   * @returns when the first copy arrives; null: nothing is on its way
+   * @returns the arrival time of the original; null if the message was dropped or queued
    */
   send(from: number, to: number, deliver: () => void): number | null {
     const link = this.#link(from, to);
     if (link.cuts > 0) return null;
     const { loss, duplicate, replay, replayMs } = this.settings;
-    if (this.#chance.happens(loss)) {
-      this.#tally.loss += 1;
+    if (this.#prng.happens(loss)) {
+      this.#counters.loss += 1;
       return null;
     }
     link.sent += 1;
     if (link.clogs > 0) {
-      this.#tally.stuck += 1;
+      this.#counters.stuck += 1;
       if (link.stuck.length < MAX_STUCK) link.stuck.push(deliver);
       return null;
     }
-    const number = link.sent;
-    const arrivalMs = this.#plan(link, number, 0, deliver);
-    if (this.#chance.happens(duplicate)) {
-      this.#tally.duplicate += 1;
-      this.#plan(link, number, 0, deliver);
+    const sequence = link.sent;
+    const arrivalMs = this.#scheduleDelivery(link, sequence, 0, deliver);
+    if (this.#prng.happens(duplicate)) {
+      this.#counters.duplicate += 1;
+      this.#scheduleDelivery(link, sequence, 0, deliver);
     }
-    if (!this.#chance.happens(replay)) return arrivalMs;
-    this.#tally.replay += 1;
-    this.#plan(link, number, this.#chance.exponential(replayMs), deliver);
+    if (!this.#prng.happens(replay)) return arrivalMs;
+    this.#counters.replay += 1;
+    this.#scheduleDelivery(link, sequence, this.#prng.exponential(replayMs), deliver);
     return arrivalMs;
   }
 
   cut(from: number, to: number): void {
     const link = this.#link(from, to);
-    if (link.cuts === 0) link.cutAtMs = this.#agenda.nowMs;
+    if (link.cuts === 0) link.cutAtMs = this.#scheduler.nowMs;
     link.cuts += 1;
   }
 
   heal(from: number, to: number): void {
     const link = this.#link(from, to);
-    assert(link.cuts > 0, "only what is cut heals");
+    assert(link.cuts > 0, "only a cut link can be healed");
     link.cuts -= 1;
   }
 
   clog(from: number, to: number): void {
     const link = this.#link(from, to);
-    if (link.clogs === 0) link.cloggedAtMs = this.#agenda.nowMs;
+    if (link.clogs === 0) link.cloggedAtMs = this.#scheduler.nowMs;
     link.clogs += 1;
   }
 
-  /** What waited comes in order, with nothing before it that is sent from now on. */
+  /** Delivers the queued messages in order. */
   release(from: number, to: number): void {
     const link = this.#link(from, to);
-    assert(link.clogs > 0, "only what is clogged is released");
+    assert(link.clogs > 0, "only a clogged link can be released");
     link.clogs -= 1;
     if (link.clogs > 0) return;
     const first = link.sent - link.stuck.length;
     for (const [position, deliver] of link.stuck.splice(0).entries()) {
-      this.#plan(link, first + position + 1, 0, deliver, true);
+      this.#scheduleDelivery(link, first + position + 1, 0, deliver, true);
     }
   }
 
@@ -114,28 +114,34 @@ export class Network {
     return !isClosed(this.#link(from, to));
   }
 
-  /** The last true time at which something could be sent this way that has arrived or may still arrive. */
+  /** The last true time at which this direction of the link was open. */
   openUntilMs(from: number, to: number): number {
     const { cuts, clogs, cutAtMs, cloggedAtMs } = this.#link(from, to);
     if (cuts > 0) return cutAtMs;
-    return clogs > 0 ? cloggedAtMs : this.#agenda.nowMs;
+    return clogs > 0 ? cloggedAtMs : this.#scheduler.nowMs;
   }
 
-  #plan(link: Link, number: number, extraMs: number, deliver: () => void, inOrder = this.settings.ordered): number {
+  #scheduleDelivery(
+    link: Link,
+    sequence: number,
+    extraMs: number,
+    deliver: () => void,
+    inOrder = this.settings.ordered,
+  ): number {
     const { latencyMs, jitterMs, longDelay, longDelayMs } = this.settings;
-    let arrivalMs = this.#agenda.nowMs + latencyMs + this.#chance.exponential(jitterMs) + extraMs;
-    if (this.#chance.happens(longDelay)) {
-      this.#tally.longDelay += 1;
-      arrivalMs += this.#chance.between(0, longDelayMs);
+    let arrivalMs = this.#scheduler.nowMs + latencyMs + this.#prng.exponential(jitterMs) + extraMs;
+    if (this.#prng.happens(longDelay)) {
+      this.#counters.longDelay += 1;
+      arrivalMs += this.#prng.between(0, longDelayMs);
     }
     if (inOrder) arrivalMs = Math.max(arrivalMs, link.lastArrivalMs);
     if (extraMs === 0) link.lastArrivalMs = Math.max(arrivalMs, link.lastArrivalMs);
     if (extraMs === 0) this.lastArrivalMs = Math.max(arrivalMs, this.lastArrivalMs);
-    this.#agenda.at(arrivalMs, () => {
-      // What was to be repeated after the storm is not: the calm may begin.
+    this.#scheduler.at(arrivalMs, () => {
+      // Replays that are due after the fault phase are dropped.
       if (extraMs > 0 && this.settings.replay === 0) return;
-      if (number < link.lastDelivered) this.#tally.reorder += 1;
-      else link.lastDelivered = number;
+      if (sequence < link.lastDelivered) this.#counters.reorder += 1;
+      else link.lastDelivered = sequence;
       deliver();
     });
     return arrivalMs;
@@ -143,7 +149,7 @@ export class Network {
 
   #link(from: number, to: number): Link {
     const link = this.#links[from]?.[to];
-    assert(link !== undefined, "there is a link between any two machines");
+    assert(link !== undefined, "both machines must exist");
     return link;
   }
 }

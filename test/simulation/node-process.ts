@@ -1,6 +1,6 @@
 /**
- * One life of a process: the shipped node over simulated ports, from its start to its end. After its end nothing that
- * it does has an effect.
+ * One sidecar process from start to exit: the production node running on simulated ports. After the exit, nothing that
+ * the node does has any effect.
  */
 import { AssertionError } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
@@ -12,20 +12,20 @@ import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { Core } from "../../src/raft/core.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
 import type { CoreView } from "../../src/raft/view.ts";
-import { type Reading, SimulatedClock } from "./ports/clock-port.ts";
+import { type ClockReading, SimulatedClock } from "./ports/clock-port.ts";
 import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
 import type { Machine } from "./machine.ts";
-import { Mirror } from "./mirror.ts";
+import { LogMirror } from "./mirror.ts";
 import { SimulatedStorage } from "./ports/storage-port.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 import { SimulatedTransport } from "./ports/transport-port.ts";
-import { wordsOfEffects, wordsOfInput } from "./format.ts";
-import { isLookedFor, Violation } from "./violation.ts";
+import { formatEffects, formatInput } from "./format.ts";
+import { isChecked, Violation } from "./violation.ts";
 
-const BEGINNINGS: ReadonlySet<NodeEvent["kind"]> = new Set(["founded", "joined", "rejoined"]);
+const NEW_CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set(["founded", "joined", "rejoined"]);
 
-/** What the transcript of steps has anyway. */
-const OF_THE_CORE: ReadonlySet<NodeEvent["kind"]> = new Set([
+/** Events that the transcript already shows as effects of a step. */
+const CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set([
   "roleChanged",
   "leaderChanged",
   "electionEnded",
@@ -49,28 +49,28 @@ export class Life {
   readonly node: TenureNode;
   readonly application: NodeApplication;
   readonly locks: NodeLocks;
-  readonly #around: Surroundings;
-  /** It has been told to stop. */
+  readonly #env: Environment;
+  /** Whether a graceful shutdown has begun. */
   leaving = false;
   ended = false;
   core: Core | null = null;
-  mirror: Mirror | null = null;
-  /** The last view of the core that anybody took. */
+  mirror: LogMirror | null = null;
+  /** The most recent view of the core. */
   seen: CoreView | null = null;
   /** Called when the process exits. */
   onEnd: (() => void) | null = null;
   /** The last end of the group lease that was counted as a lapse. */
   #lapsedAt: number | null = null;
 
-  constructor(machine: Machine, around: Surroundings) {
+  constructor(machine: Machine, env: Environment) {
     this.machine = machine;
-    this.#around = around;
-    const { chance, directory, swarm } = around;
-    this.groupLease = new SimulatedGroupLease(this, around);
+    this.#env = env;
+    const { prng, directory, swarm } = env;
+    this.groupLease = new SimulatedGroupLease(this, env);
     const { name, settings } = machine;
-    this.clock = new SimulatedClock(this, around);
-    this.storage = new SimulatedStorage(this, machine.disk, around);
-    this.transport = new SimulatedTransport(this, around);
+    this.clock = new SimulatedClock(this, env);
+    this.storage = new SimulatedStorage(this, machine.disk, env);
+    this.transport = new SimulatedTransport(this, env);
     this.node = new TenureNode({
       group: "simulated",
       name,
@@ -86,18 +86,18 @@ export class Life {
       clock: this.clock,
       storage: this.storage,
       transport: this.transport,
-      entropy: { id: () => memberId(this.#newId()), seed: () => chance.below(2 ** 32) },
+      entropy: { id: () => memberId(this.#newId()), seed: () => prng.below(2 ** 32) },
       observer: { observe: (event) => this.#observe(event) },
       fatal: (error) => this.fatal(error),
       limits: {
         ...(swarm.maxLocks > 0 && { maxLocks: swarm.maxLocks }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
       },
-      ...settings.own,
+      ...settings.overrides,
     });
     this.application = new NodeApplication(this.node);
     this.locks = new NodeLocks(this.node, this.application);
-    this.application.onChange(() => machine.look());
+    this.application.onChange(() => machine.poll());
   }
 
   get groupId(): string {
@@ -108,7 +108,7 @@ export class Life {
     this.node.start().catch((error: unknown) => this.fatal(error));
   }
 
-  /** As main.ts does on SIGTERM. */
+  /** Shuts down gracefully, as src/main.ts does on SIGTERM. */
   async leave(drainTimeoutMs: number): Promise<void> {
     this.leaving = true;
     try {
@@ -117,7 +117,7 @@ export class Life {
     } catch (error) {
       this.fatal(error);
     }
-    if (!this.ended) this.machine.exits();
+    if (!this.ended) this.machine.onExit();
   }
 
   end(): void {
@@ -127,94 +127,94 @@ export class Life {
     this.onEnd?.();
   }
 
-  /** The node cannot go on. That is right after a fault of its disk, and never otherwise. */
+  /** Handles a fatal error of the node. It is expected after a disk fault and fails the seed otherwise. */
   fatal(error: unknown): void {
     if (this.ended) return;
     const expected = error instanceof TenureError && this.storage.failed;
-    this.#note(5, () => `ENDS: ${String(error)}`);
+    this.#log(5, () => `FATAL: ${String(error)}`);
     if (!expected) {
       const { position } = this.machine;
-      if (error instanceof Violation) this.#around.broken(error);
+      if (error instanceof Violation) this.#env.fail(error);
       else if (error instanceof AssertionError || error instanceof TenureError) {
-        if (!isLookedFor("assertion")) return this.machine.exits();
-        this.#around.broken(new Violation("assertion", `n${position}: ${error.message}`, { cause: error }));
-      } else this.#around.broken(error);
+        if (!isChecked("assertion")) return this.machine.onExit();
+        this.#env.fail(new Violation("assertion", `n${position}: ${error.message}`, { cause: error }));
+      } else this.#env.fail(error);
       return;
     }
-    this.machine.exits();
+    this.machine.onExit();
   }
 
-  /** A core that nobody has seen yet: it begins with what is on the disk. */
-  adopt(): void {
+  /** Starts tracking the node's core if it is new. Its initial log is the one on disk. */
+  trackCore(): void {
     const core = this.node.replica?.core ?? null;
-    if (core !== null && core !== this.core && !this.ended) this.#begin(core);
+    if (core !== null && core !== this.core && !this.ended) this.#track(core);
   }
 
   beforeStep(core: Core): void {
     if (this.ended) return;
-    if (core !== this.core) this.#begin(core);
+    if (core !== this.core) this.#track(core);
   }
 
-  stepped(core: Core, input: Input, effects: Effects, now: Reading): void {
+  afterStep(core: Core, input: Input, effects: Effects, now: ClockReading): void {
     if (this.ended) return;
-    const { checks } = this.#around;
+    const { checks } = this.#env;
     const { machine, mirror } = this;
-    this.#note(input.kind.length, () => `${wordsOfInput(input)}${wordsOfEffects(effects)}`);
+    this.#log(input.kind.length, () => `${formatInput(input)}${formatEffects(effects)}`);
     const before = this.seen;
     const view = core.view(now);
     try {
       if (effects.persist !== null) mirror?.append(effects.persist);
       if (effects.snapshot !== null) mirror?.install(effects.snapshot);
-      checks.stepped(this, { input, effects, before, view, now });
+      checks.onStep(this, { input, effects, before, view, now });
       this.seen = view;
-      // As long as its end does not move, an answer would be the same as before.
-      if (view.held !== null && view.held.end !== before?.held?.end) machine.look();
+      // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
+      if (view.held !== null && view.held.end !== before?.held?.end) machine.poll();
     } catch (error) {
-      this.#around.broken(error);
+      this.#env.fail(error);
     }
     const elected = view.role === "leader" && before?.role !== "leader";
-    if (elected || (view.held !== null && before?.held === null)) this.#around.promoted(machine);
+    if (elected || (view.held !== null && before?.held === null)) this.#env.onPromotion(machine);
     if (view.role === "leader") this.#noteLapse(view, now);
   }
 
-  #noteLapse({ groupLeaseEnd }: CoreView, now: Reading): void {
+  #noteLapse({ groupLeaseEnd }: CoreView, now: ClockReading): void {
     if (groupLeaseEnd === null || now.holderMs < groupLeaseEnd || groupLeaseEnd === this.#lapsedAt) return;
     this.#lapsedAt = groupLeaseEnd;
-    this.#around.tally.groupLeaseLapsed += 1;
-    this.#around.risky("groupLeaseLapse", this.machine);
+    this.#env.counters.groupLeaseLapsed += 1;
+    this.#env.onRiskyMoment("groupLeaseLapse", this.machine);
   }
 
   #observe(event: NodeEvent): void {
-    // Each of them comes right after the core that it speaks of was made.
-    if (BEGINNINGS.has(event.kind)) this.adopt();
-    if (event.kind === "removed" || event.kind === "groupOver") this.#around.checks.promises.leftGroup(this);
+    // Each of these events is emitted right after a new core is created.
+    if (NEW_CORE_EVENTS.has(event.kind)) this.trackCore();
+    if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
-      this.#around.tally[event.kind] += 1;
-    this.#around.spectator.told(this.machine, event);
-    if (!OF_THE_CORE.has(event.kind)) this.#note(event.kind.length, () => `* ${JSON.stringify(event)}`);
+      this.#env.counters[event.kind] += 1;
+    this.#env.spectator.told(this.machine, event);
+    if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }
 
-  #begin(core: Core): void {
+  #track(core: Core): void {
     this.core = core;
-    this.mirror = new Mirror(this.machine.disk);
+    this.mirror = new LogMirror(this.machine.disk);
     this.seen = core.view(this.clock.now());
-    this.#around.checks.starts(this);
+    this.#env.checks.onCoreStart(this);
   }
 
   #newId(): string {
-    const { chance } = this.#around;
+    const { prng } = this.#env;
     const digits = Array.from({ length: 3 }, () =>
-      chance
+      prng
         .below(2 ** 32)
         .toString(16)
         .padStart(8, "0"),
     ).join("");
-    const { births, position } = this.machine;
+    const { incarnations: births, position } = this.machine;
     return `${digits}${(births % 2 ** 24).toString(16).padStart(8 - String(position).length, "0")}${position}`;
   }
 
-  #note(mark: number, words: () => string): void {
-    const { agenda, transcript } = this.#around;
-    if (!this.ended) transcript.add(agenda.nowMs, this.machine.position, mark, words);
+  #log(mark: number, text: () => string): void {
+    const { scheduler, transcript } = this.#env;
+    if (!this.ended) transcript.add(scheduler.nowMs, this.machine.position, mark, text);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Whole nodes in the simulated world, where nothing happens but what the test does. Time passes when the test says so,
- * in steps of STEP_MS. The same calls give the same run, and every check of the simulation looks on.
+ * A scripted simulation for integration tests: whole nodes, with no faults except those that the test injects. Time
+ * advances only on request, in steps of STEP_MS. Runs are deterministic, and all safety checks are active.
  */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../../src/base/types.ts";
@@ -11,7 +11,7 @@ import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { Core } from "../../src/raft/core.ts";
 import type { Configuration } from "../../src/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
-import type { Directory } from "./directory.ts";
+import type { SimulatedDns } from "./dns.ts";
 import { faultless } from "./faultless.ts";
 import type { Life } from "./node-process.ts";
 import { LinkFaults } from "./link-faults.ts";
@@ -24,59 +24,59 @@ import { World } from "./world.ts";
 
 const STEP_MS = 10;
 const LATENCY_MS = 0.25;
-const MOST_PODS = 30;
+const MAX_PODS = 30;
 const STARTS_AT_MS = 1_000;
 const SEED = 1;
 
-export interface PodOptions extends NonNullable<NodeSettings["own"]> {
+export interface PodOptions extends NonNullable<NodeSettings["overrides"]> {
   readonly timing?: LeaseTiming;
 }
 
-/** What every pod has, unless a test says otherwise. */
-const OWN = { groupLeaseDurationMs: null, drainTimeoutMs: 0, applicationTimeoutMs: 0 };
+/** Default options of every pod. */
+const DEFAULT_OPTIONS = { groupLeaseDurationMs: null, drainTimeoutMs: 0, applicationTimeoutMs: 0 };
 
 export class NodeWorld {
   readonly events: { readonly name: string; readonly event: NodeEvent }[] = [];
-  readonly directory: Directory;
+  readonly directory: SimulatedDns;
   readonly groupLease: MemoryGroupLease;
-  /** How long a sync of a pod's disk takes. */
+  /** The duration of a disk sync, by pod. */
   syncMs: (ordinal: number) => number = () => 0;
-  /** That of every pod. */
+  /** All pods share this clock reading. */
   readonly clock: { readonly nowMs: number; now(): Now };
   readonly #world: World;
   readonly #left = new Set<TenureNode>();
   readonly #links: LinkFaults;
-  /** What undoes each. */
+  /** The undo actions of the active cuts. */
   readonly #cuts: (() => void)[] = [];
 
   constructor() {
-    const nodes = Array.from({ length: MOST_PODS }, () => ({ timing: TIMING, priority: 0 }));
-    const told = ({ name }: Machine, event: NodeEvent): void => void this.events.push({ name, event });
+    const nodes = Array.from({ length: MAX_PODS }, () => ({ timing: TIMING, priority: 0 }));
+    const onNodeEvent = ({ name }: Machine, event: NodeEvent): void => void this.events.push({ name, event });
     this.#world = new World(
       SEED,
       (drawn) => ({ ...faultless(drawn, nodes, LATENCY_MS), start: "empty", replicas: 0 }),
-      { ...WIRE_CHECKS, told },
+      { ...WIRE_CHECKS, told: onNodeEvent },
     );
-    const { around } = this.#world;
-    around.stormy = false;
-    this.directory = around.directory;
-    this.groupLease = around.groupLease;
-    this.#links = new LinkFaults({ ...around, undoLater: (undo) => this.#cuts.push(undo) > 0 });
-    const { agenda } = around;
-    agenda.nowMs = STARTS_AT_MS;
+    const { around: env } = this.#world;
+    env.stormy = false;
+    this.directory = env.directory;
+    this.groupLease = env.groupLease;
+    this.#links = new LinkFaults({ ...env, undoLater: (undo) => this.#cuts.push(undo) > 0 });
+    const { scheduler } = env;
+    scheduler.nowMs = STARTS_AT_MS;
     this.clock = {
       get nowMs() {
-        return agenda.nowMs;
+        return scheduler.nowMs;
       },
-      now: () => ({ monotonicMs: monotonicMs(agenda.nowMs), holderMs: holderMs(agenda.nowMs) }),
+      now: () => ({ monotonicMs: monotonicMs(scheduler.nowMs), holderMs: holderMs(scheduler.nowMs) }),
     };
   }
 
-  /** Starts the pods 0 … size − 1, and waits until they are one group with a holder. */
+  /** Starts pods 0 to size − 1 and waits until they form one group with a holder. */
   static async formed(size: number, options: PodOptions = {}): Promise<NodeWorld> {
     const world = new NodeWorld();
     for (let ordinal = 0; ordinal < size; ordinal += 1) await world.add(ordinal, options);
-    await world.until("a holder that all follow", () => {
+    await world.until("all pods follow one holder", () => {
       const follows = (ordinal: number): boolean => {
         const core = world.core(ordinal);
         return core?.members.length === size && core.lockView(world.clock.now()).leader !== null;
@@ -86,46 +86,46 @@ export class NodeWorld {
     return world;
   }
 
-  /** @param before is called with the node before it reads its disk */
+  /** @param before called with the node before it reads its disk */
   async add(ordinal: number, options: PodOptions = {}, before?: (node: TenureNode) => void): Promise<void> {
     const machine = this.#machine(ordinal);
-    assert(!machine.present, "a pod is added once");
-    const { timing = TIMING, ...own } = options;
-    machine.settings = { timing, priority: 0, own: { ...OWN, ...own } };
+    assert(!machine.present, "the pod must not have been added before");
+    const { timing = TIMING, ...overrides } = options;
+    machine.settings = { timing, priority: 0, overrides: { ...DEFAULT_OPTIONS, ...overrides } };
     machine.present = true;
-    machine.journey = PROMPT;
+    machine.apiTiming = PROMPT;
     machine.syncMs = () => this.syncMs(ordinal);
     await this.start(ordinal, before);
   }
 
   async start(ordinal: number, before: (node: TenureNode) => void = () => undefined): Promise<void> {
     const machine = this.#machine(ordinal);
-    assert(machine.present && !machine.running, "a node that runs is not started");
+    assert(machine.present && !machine.running, "the pod must exist and be stopped");
     machine.start(({ node }) => before(node));
-    await this.#pass(0);
+    await this.#advance(0);
   }
 
-  /** The process dies; its disk stays, or goes with the pod. */
+  /** Kills the sidecar. With "lost", the pod and its disk are deleted too. */
   async kill(ordinal: number, disk: "kept" | "lost" = "kept"): Promise<void> {
     if (disk === "lost") this.#machine(ordinal).die();
     else this.#machine(ordinal).crash();
-    await this.#pass(0);
+    await this.#advance(0);
   }
 
-  /** SIGTERM, then the end of the process. The disk stays where it is. */
+  /** Shuts the sidecar down gracefully and waits for its exit. The disk is kept. */
   async stop(ordinal: number): Promise<void> {
     void this.leave(ordinal);
     await this.until(`app-${ordinal} has left`, () => this.hasLeft(ordinal));
     await this.kill(ordinal);
   }
 
-  /** SIGTERM. Resolves once the process may end. */
+  /** Sends SIGTERM. Resolves when the process is ready to exit. */
   async leave(ordinal: number, drainTimeoutMs = 0): Promise<void> {
-    const life = this.#life(ordinal);
-    life.machine.wasToldToGo = true;
-    life.leaving = true;
-    await life.node.leave(drainTimeoutMs);
-    this.#left.add(life.node);
+    const sidecar = this.#sidecarOf(ordinal);
+    sidecar.machine.receivedSigterm = true;
+    sidecar.leaving = true;
+    await sidecar.node.leave(drainTimeoutMs);
+    this.#left.add(sidecar.node);
   }
 
   hasLeft(ordinal: number): boolean {
@@ -133,7 +133,7 @@ export class NodeWorld {
   }
 
   node(ordinal: number): TenureNode {
-    return this.#life(ordinal).node;
+    return this.#sidecarOf(ordinal).node;
   }
 
   core(ordinal: number): Core | null {
@@ -141,10 +141,10 @@ export class NodeWorld {
   }
 
   self(ordinal: number): Member {
-    return present(this.node(ordinal).self, "it has an identity");
+    return present(this.node(ordinal).self, "the node must have an identity");
   }
 
-  /** The pods that run. */
+  /** The ordinals of the running pods. */
   ordinals(): readonly number[] {
     return this.#world.machines.filter(({ running }) => running).map(({ position }) => position);
   }
@@ -154,24 +154,24 @@ export class NodeWorld {
     return this.core(ordinal) !== null && this.members().some((member) => member.id === id);
   }
 
-  /** What its application would be told at this instant. */
+  /** The status that the pod's application would receive now. */
   standing(ordinal: number): LeaderStatus {
-    return present(this.node(ordinal).replica, "it is in a group").lock.status(this.clock.now());
+    return present(this.node(ordinal).replica, "the node must be in a group").lock.status(this.clock.now());
   }
 
-  /** Those whose application would be told "leader" at this instant. */
+  /** The pods that would report leadership to their application now. */
   holders(): readonly number[] {
     return this.ordinals().filter((ordinal) => this.node(ordinal).replica !== null && this.standing(ordinal).isLeader);
   }
 
   leader(): number {
     const leads = (ordinal: number): boolean => this.core(ordinal)?.lockView(this.clock.now()).role === "leader";
-    return present(this.ordinals().findLast(leads), "there is a leader");
+    return present(this.ordinals().findLast(leads), "a leader must exist");
   }
 
   /** The leader's configuration. */
   configuration(): Configuration {
-    return present(this.core(this.leader()), "the leader has a core").configuration;
+    return present(this.core(this.leader()), "the leader must have a core").configuration;
   }
 
   members(): readonly Member[] {
@@ -179,7 +179,7 @@ export class NodeWorld {
     return [...voters, ...learners];
   }
 
-  /** The names of the voters, then those of the learners behind a plus. */
+  /** The sorted names of the voters, followed by "+" and the learners if there are any. */
   roles(): string {
     const { voters, learners } = this.configuration();
     const namesOf = (members: readonly Member[]): string =>
@@ -190,36 +190,35 @@ export class NodeWorld {
     return learners.length === 0 ? namesOf(voters) : `${namesOf(voters)} + ${namesOf(learners)}`;
   }
 
-  /** A pod that does not lead. */
+  /** A running pod other than the leader. */
   follower(): number {
     const leader = this.leader();
-    return present(this.ordinals().find((ordinal) => ordinal !== leader) ?? null, "somebody follows");
+    return present(this.ordinals().find((ordinal) => ordinal !== leader) ?? null, "a follower must exist");
   }
 
-  /** The application of the holder hands over, and time passes until that one holds. */
+  /** Resigns in favor of the given pod and runs until that pod holds the lock. */
   async moveTo(ordinal: number): Promise<void> {
-    const group = present(this.node(this.leader()).replica, "the leader has a group");
-    const moved = group.lock.resign(nameOf(ordinal), null);
+    const replica = present(this.node(this.leader()).replica, "the leader must be in a group");
+    const moved = replica.lock.resign(nameOf(ordinal), null);
     await this.until(`${nameOf(ordinal)} holds`, () => this.holders()[0] === ordinal);
     await moved;
   }
 
-  /** Lets time pass, and asks everyone at every step who holds; the largest number of holders at once. */
+  /** Runs for the given time and returns the maximum number of simultaneous holders, sampled at every step. */
   async mostHolders(durationMs: number): Promise<number> {
-    let most = 0;
+    let max = 0;
     for (let left = durationMs; left > 0; left -= STEP_MS) {
-      await this.#pass(STEP_MS);
-      most = Math.max(most, this.holders().length);
+      await this.#advance(STEP_MS);
+      max = Math.max(max, this.holders().length);
     }
-    return most;
+    return max;
   }
 
-  /** Its way to the API server, from now on. */
-  reachGroupLease(ordinal: number, journey: Journey): void {
-    this.#machine(ordinal).journey = journey;
+  /** Sets the timing of the pod's future requests to the API server. */
+  reachGroupLease(ordinal: number, timing: Journey): void {
+    this.#machine(ordinal).apiTiming = timing;
   }
 
-  /** Its process stands still. */
   pause(ordinal: number): void {
     this.#machine(ordinal).pause();
   }
@@ -237,7 +236,7 @@ export class NodeWorld {
     this.mute(b, a);
   }
 
-  /** What the first one says does not arrive at the second any more. */
+  /** Drops all messages in one direction. */
   mute(from: number, to: number): void {
     this.#links.cut([[from, to]], 0);
   }
@@ -248,28 +247,28 @@ export class NodeWorld {
 
   async run(durationMs: number): Promise<void> {
     const endMs = this.clock.nowMs + durationMs;
-    while (this.clock.nowMs < endMs) await this.#pass(Math.min(STEP_MS, endMs - this.clock.nowMs));
+    while (this.clock.nowMs < endMs) await this.#advance(Math.min(STEP_MS, endMs - this.clock.nowMs));
   }
 
-  /** Lets time pass until it is so; fails after `limitMs` of the world's time. */
-  async until(what: string, isSo: () => boolean, limitMs = 30_000): Promise<void> {
+  /** Runs until the condition holds. Fails after `limitMs` of simulated time. */
+  async until(description: string, condition: () => boolean, limitMs = 30_000): Promise<void> {
     const endMs = this.clock.nowMs + limitMs;
-    while (!isSo()) {
-      assert(this.clock.nowMs < endMs, `within ${limitMs} ms: ${what}`);
-      await this.#pass(STEP_MS);
+    while (!condition()) {
+      assert(this.clock.nowMs < endMs, `timed out after ${limitMs} ms waiting for: ${description}`);
+      await this.#advance(STEP_MS);
     }
   }
 
-  #pass(durationMs: number): Promise<void> {
+  #advance(durationMs: number): Promise<void> {
     return outsideMicrotasks(() => this.#world.runUntil(this.clock.nowMs + durationMs));
   }
 
   #machine(ordinal: number): Machine {
-    return present(this.#world.machines[ordinal], `there is a place for ${nameOf(ordinal)}`);
+    return present(this.#world.machines[ordinal], `${nameOf(ordinal)} must be one of the first ${MAX_PODS} pods`);
   }
 
-  #life(ordinal: number): Life {
-    return present(this.#machine(ordinal).life, `${nameOf(ordinal)} runs`);
+  #sidecarOf(ordinal: number): Life {
+    return present(this.#machine(ordinal).life, `${nameOf(ordinal)} must be running`);
   }
 }
 

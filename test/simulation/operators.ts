@@ -4,10 +4,10 @@
  */
 import { type Machine, MAX_SURVIVAL_MS } from "./machine.ts";
 import { settingsFrom } from "./scenario.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
-export interface Help {
-  /** After a random time, at the latest when the calm begins. */
+export interface FaultScheduler {
+  /** Undoes a fault after a random delay, at the latest when the fault phase ends. */
   undoLater(undo: () => void, meanUnits: number): true;
   restartLater(target: Machine): boolean;
 }
@@ -16,50 +16,50 @@ export interface Help {
 const GRACE_PERIOD_MS = 30_000;
 
 export class Operators {
-  readonly #around: Surroundings;
-  readonly #help: Help;
+  readonly #env: Environment;
+  readonly #faults: FaultScheduler;
   /** The replica count in the workload's spec. It takes effect only while the workload is installed. */
   #replicas: number;
   #template = 0;
   #isRollingOut = false;
   #isReinstalling = false;
 
-  constructor(around: Surroundings, help: Help) {
-    this.#around = around;
-    this.#help = help;
-    this.#replicas = around.swarm.replicas;
+  constructor(env: Environment, faults: FaultScheduler) {
+    this.#env = env;
+    this.#faults = faults;
+    this.#replicas = env.swarm.replicas;
   }
 
   get isReinstalling(): boolean {
     return this.#isReinstalling;
   }
 
-  /** Pods that are deleted with their disks. */
-  lose(targets: readonly Machine[]): boolean {
+  /** Force-deletes pods with their disks, and schedules their replacements. */
+  forceDelete(targets: readonly Machine[]): boolean {
     for (const target of targets) {
       target.die();
-      this.#help.restartLater(target);
+      this.#faults.restartLater(target);
     }
     return true;
   }
 
   /** `kubectl scale` to a random size, including zero. */
   scale(): boolean {
-    const { chance, machines } = this.#around;
-    return this.#scaleTemporarily(chance.below(machines.length + 1), 40);
+    const { prng, machines } = this.#env;
+    return this.#scaleTemporarily(prng.below(machines.length + 1), 40);
   }
 
   /** Adds one pod for a while. */
   scaleUp(): boolean {
-    return this.#replicas < this.#around.machines.length && this.#scaleTemporarily(this.#replicas + 1, 20);
+    return this.#replicas < this.#env.machines.length && this.#scaleTemporarily(this.#replicas + 1, 20);
   }
 
   /** Stops all pods gracefully and starts them again, as the Recreate strategy does, possibly with new settings. */
   shutdown(): boolean {
-    const { chance, swarm } = this.#around;
+    const { prng, swarm } = this.#env;
     if (this.#replicas === 0) return false;
-    if (!this.#isRollingOut && chance.happens(0.5)) this.#nextTemplate();
-    this.#around.risky("shutdown", chance.pick(this.#around.machines));
+    if (!this.#isRollingOut && prng.happens(0.5)) this.#nextTemplate();
+    this.#env.onRiskyMoment("shutdown", prng.pick(this.#env.machines));
     this.resize(0);
     this.#when(
       () => this.#replicas > 0 || this.#areAllGone(),
@@ -72,35 +72,35 @@ export class Operators {
 
   /** Replaces the pods one at a time with pods of the next template, optionally with one surge pod. */
   rollout(): boolean {
-    const { chance, machines, swarm, tally } = this.#around;
+    const { prng, machines, swarm, counters } = this.#env;
     if (this.#isRollingOut || this.#isReinstalling || this.#replicas === 0) return false;
     this.#isRollingOut = true;
     this.#nextTemplate();
     const pending = machines.filter(({ present }) => present).map((machine) => ({ machine, pod: machine.pods }));
-    const hasSurge = this.#replicas < machines.length && chance.happens(0.3);
+    const hasSurge = this.#replicas < machines.length && prng.happens(0.3);
     if (hasSurge) this.resize(this.#replicas + 1);
-    const isCanary = chance.happens(0.2);
+    const isCanary = prng.happens(0.2);
     const step = (): void => {
-      const [next] = pending.splice(chance.below(pending.length), 1);
-      if (next === undefined || !this.#around.stormy) {
+      const [next] = pending.splice(prng.below(pending.length), 1);
+      if (next === undefined || !this.#env.stormy) {
         this.#isRollingOut = false;
-        if (!this.#around.stormy) return;
-        tally.rolloutCompleted += 1;
+        if (!this.#env.stormy) return;
+        counters.rolloutCompleted += 1;
         if (hasSurge) this.resize(swarm.replicas);
         return;
       }
       const { machine, pod } = next;
       if (machine.pods !== pod || !machine.present) return step();
-      const { life } = machine;
+      const { life: sidecar } = machine;
       this.#replace(machine);
-      const giveUpAtMs = this.#around.agenda.nowMs + 20 * swarm.paceMs;
-      const isReady = (): boolean => machine.life !== life && machine.life?.core?.isMember === true;
+      const giveUpAtMs = this.#env.scheduler.nowMs + 20 * swarm.paceMs;
+      const isReady = (): boolean => machine.life !== sidecar && machine.life?.core?.isMember === true;
       this.#when(
-        () => isReady() || this.#around.agenda.nowMs > giveUpAtMs,
+        () => isReady() || this.#env.scheduler.nowMs > giveUpAtMs,
         () => {
-          if (pending.length === 0 || chance.happens(0.15)) this.#around.risky("rolloutStep", machine);
+          if (pending.length === 0 || prng.happens(0.15)) this.#env.onRiskyMoment("rolloutStep", machine);
           // A canary rollout pauses, so that pods with old and new settings coexist for long.
-          this.#around.agenda.after(isCanary ? chance.exponential(10 * swarm.paceMs) : 0, step);
+          this.#env.scheduler.after(isCanary ? prng.exponential(10 * swarm.paceMs) : 0, step);
         },
       );
     };
@@ -114,15 +114,15 @@ export class Operators {
    * guaranteed to rise, plus a random amount.
    */
   reinstall(): boolean {
-    const { agenda, chance, checks, groupLease, machines, swarm, tally } = this.#around;
+    const { scheduler, prng, checks, groupLease, machines, swarm, counters } = this.#env;
     if (this.#isReinstalling) return false;
     this.#isReinstalling = true;
     this.#reconcile();
-    if (chance.happens(0.3)) this.lose(machines);
+    if (prng.happens(0.3)) this.forceDelete(machines);
     const install = (): void => {
       this.#isReinstalling = false;
-      tally.reinstallCompleted += 1;
-      if (this.#around.stormy && chance.happens(0.5)) this.#nextTemplate();
+      counters.reinstallCompleted += 1;
+      if (this.#env.stormy && prng.happens(0.5)) this.#nextTemplate();
       this.#reconcile();
     };
     this.#when(
@@ -131,8 +131,8 @@ export class Operators {
         groupLease.uninstall();
         checks.namedLocks.stopAll();
         const clockMs = 2 * swarm.wallErrorMs + checks.groups.tokenLeadMs();
-        checks.groups.uninstalled();
-        agenda.after(Math.max(MAX_SURVIVAL_MS, clockMs) + chance.exponential(swarm.unitMs / 10), install);
+        checks.groups.onUninstall();
+        scheduler.after(Math.max(MAX_SURVIVAL_MS, clockMs) + prng.exponential(swarm.unitMs / 10), install);
       },
     );
     return true;
@@ -146,13 +146,13 @@ export class Operators {
   #scaleTemporarily(size: number, meanUnits: number): boolean {
     if (size === this.#replicas) return false;
     this.resize(size);
-    return this.#help.undoLater(() => {
-      if (this.#around.stormy) this.resize(this.#around.swarm.replicas);
+    return this.#faults.undoLater(() => {
+      if (this.#env.stormy) this.resize(this.#env.swarm.replicas);
     }, meanUnits);
   }
 
   #reconcile(): void {
-    const { directory, machines } = this.#around;
+    const { directory, machines } = this.#env;
     const size = this.#isReinstalling ? 0 : this.#replicas;
     directory.size = size;
     for (const machine of machines) {
@@ -170,14 +170,14 @@ export class Operators {
 
   /** Pods that are created from now on get the settings of the next template. */
   #nextTemplate(): void {
-    const { machines, swarm, tally } = this.#around;
+    const { machines, swarm, counters } = this.#env;
     const previous = swarm.templates[this.#template];
     this.#template = (this.#template + 1) % Math.max(1, swarm.templates.length);
     const next = swarm.templates[this.#template];
     if (previous === undefined || next === undefined) return;
-    if (next.leaseFactor < previous.leaseFactor) tally.leaseShortened += 1;
-    if (next.leaseFactor > previous.leaseFactor) tally.leaseLengthened += 1;
-    if (next.groupLeaseMs !== previous.groupLeaseMs) tally.groupLeaseChanged += 1;
+    if (next.leaseFactor < previous.leaseFactor) counters.leaseShortened += 1;
+    if (next.leaseFactor > previous.leaseFactor) counters.leaseLengthened += 1;
+    if (next.groupLeaseMs !== previous.groupLeaseMs) counters.groupLeaseChanged += 1;
     for (const machine of machines) {
       const node = swarm.nodes[machine.position];
       if (node === undefined) continue;
@@ -188,35 +188,35 @@ export class Operators {
 
   /** A pod is usually deleted gracefully. It may also be force-deleted, or restarted in place with its disk. */
   #replace(machine: Machine): void {
-    const { chance } = this.#around;
-    if (chance.happens(0.8)) return this.#delete(machine);
-    if (chance.happens(0.5)) return void this.lose([machine]);
+    const { prng } = this.#env;
+    if (prng.happens(0.8)) return this.#delete(machine);
+    if (prng.happens(0.5)) return void this.forceDelete([machine]);
     machine.crash();
     machine.settings = machine.nextSettings ?? machine.settings;
-    this.#help.restartLater(machine);
+    this.#faults.restartLater(machine);
   }
 
   /** SIGTERM, and SIGKILL when the grace period is over. */
   #delete(machine: Machine): void {
-    const { chance, swarm } = this.#around;
-    const { life } = machine;
-    machine.terminate(chance.happens(0.5) ? 0 : swarm.drainTimeoutMs);
+    const { prng, swarm } = this.#env;
+    const { life: sidecar } = machine;
+    machine.terminate(prng.happens(0.5) ? 0 : swarm.drainTimeoutMs);
     const gracePeriodMs = Math.max(GRACE_PERIOD_MS, 5 * machine.settings.timing.leaseDurationMs);
     const kill = (): void => {
-      if (machine.life === life) this.lose([machine]);
+      if (machine.life === sidecar) this.forceDelete([machine]);
     };
-    if (life === null) kill();
-    else this.#help.undoLater(kill, chance.happens(0.15) ? 3 : gracePeriodMs / swarm.unitMs);
+    if (sidecar === null) kill();
+    else this.#faults.undoLater(kill, prng.happens(0.15) ? 3 : gracePeriodMs / swarm.unitMs);
   }
 
   #areAllGone(): boolean {
-    return this.#around.machines.every(({ running }) => !running);
+    return this.#env.machines.every(({ running }) => !running);
   }
 
   /** Polls, as a controller would, and runs `action` once the condition holds. */
   #when(condition: () => boolean, action: () => void): void {
-    const { agenda, chance, swarm } = this.#around;
-    agenda.after(chance.exponential(swarm.repairMs / 4), () =>
+    const { scheduler, prng, swarm } = this.#env;
+    scheduler.after(prng.exponential(swarm.repairMs / 4), () =>
       condition() ? action() : this.#when(condition, action),
     );
   }

@@ -1,39 +1,39 @@
 /**
- * The simulator's random numbers: the same seed gives the same sequence on every machine. The cores under test have
- * their own.
+ * The simulator's pseudorandom number generator. A seed yields the same sequence on every platform. The cores under
+ * test have their own generators.
  */
 import { assert } from "../../src/base/assert.ts";
 
-const FULL_TURN = 2 ** 32;
+const UINT32_RANGE = 2 ** 32;
 
-/** A counter that is scrambled twice: every seed starts at another place of one long sequence. */
+/** A counter-based generator: the seed selects the starting point of a 64-bit counter, which is hashed twice. */
 export class Chance {
   #high: number;
   #low: number;
 
   constructor(seed: number) {
     this.#high = scramble(seed >>> 0);
-    this.#low = scramble(Math.floor(seed / FULL_TURN) ^ 0x5bd1e995);
+    this.#low = scramble(Math.floor(seed / UINT32_RANGE) ^ 0x5bd1e995);
   }
 
-  /** In [0, 1). */
+  /** Uniform in [0, 1). */
   next(): number {
     this.#low = (this.#low + 0x6c078965) >>> 0;
     if (this.#low < 0x6c078965) this.#high = (this.#high + 1) >>> 0;
-    return scramble(scramble(this.#high) ^ this.#low) / FULL_TURN;
+    return scramble(scramble(this.#high) ^ this.#low) / UINT32_RANGE;
   }
 
   between(low: number, high: number): number {
     return low + this.next() * (high - low);
   }
 
-  /** Each order of magnitude is as likely as any other. */
+  /** Log-uniform: every order of magnitude is equally likely. */
   magnitude(low: number, high: number): number {
-    assert(low > 0 && high >= low, "magnitudes are positive");
+    assert(low > 0 && high >= low, "a log-uniform range must be positive and ordered");
     return low * (high / low) ** this.next();
   }
 
-  /** 0 to count - 1. */
+  /** A uniform integer from 0 to count - 1. */
   below(count: number): number {
     return Math.floor(this.next() * count);
   }
@@ -46,19 +46,19 @@ export class Chance {
     return -mean * Math.log(1 - this.next());
   }
 
-  /** Undefined if there is nothing to pick from. */
-  maybe<T>(from: readonly T[]): T | undefined {
+  /** Returns undefined for an empty list. */
+  pickOrUndefined<T>(from: readonly T[]): T | undefined {
     return from[this.below(from.length)];
   }
 
   pick<T>(from: readonly T[]): T {
     const picked = from[this.below(from.length)];
-    assert(picked !== undefined, "there is something to pick from");
+    assert(picked !== undefined, "the list must not be empty");
     return picked;
   }
 }
 
-/** A bijection of 32 bits in which every input bit moves about half of the output bits. */
+/** A 32-bit bijection with good avalanche: each input bit flips about half of the output bits. */
 function scramble(value: number): number {
   let mixed = value >>> 0;
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x7feb352d);

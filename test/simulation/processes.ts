@@ -1,57 +1,60 @@
-/** The processes of a pod's application, and those that are gone and may act for a while. */
+/** The application processes of a machine, including exited ones whose work may continue until its deadline. */
 import { present } from "../../src/base/assert.ts";
 import type { HolderMs } from "../../src/base/types.ts";
 import { Application } from "./application.ts";
 
-export class Processes {
+export class ApplicationProcesses {
   readonly #count: number;
   #names = 0;
-  #here: readonly Application[];
-  #gone: readonly Application[] = [];
+  #current: readonly Application[];
+  #exited: readonly Application[] = [];
 
-  /** @param count with names of their own; 0: there is one, and it has none */
+  /** @param count the number of processes with client IDs; 0 means one anonymous process */
   constructor(count: number) {
     this.#count = count;
-    this.#here = this.#newOnes();
+    this.#current = this.#createAll();
   }
 
-  get here(): readonly Application[] {
-    return this.#here;
+  get current(): readonly Application[] {
+    return this.#current;
   }
 
-  /** Everyone who may act. */
+  /** Every process that may still act. */
   get all(): readonly Application[] {
-    return [...this.#here, ...this.#gone];
+    return [...this.#current, ...this.#exited];
   }
 
-  /** The one that has the lock, or else any. */
+  /** The process that holds the lock, or the first one if none does. */
   at(now: HolderMs): Application {
-    return present(this.#here.find((process) => process.actsAt(now)) ?? this.#here[0], "a pod has a process");
+    return present(
+      this.#current.find((process) => process.actsAt(now)) ?? this.#current[0],
+      "a pod must have a process",
+    );
   }
 
-  /** Those that have ended begin again. */
+  /** Replaces the processes that have exited. */
   restart(now: HolderMs): void {
-    const ended = this.#here.filter((process) => process.ended);
-    this.#gone = [...this.#gone, ...ended].filter((process) => process.actsAt(now));
-    this.#here = this.#here.map((process) => (process.ended ? this.#newOne() : process));
+    const ended = this.#current.filter((process) => process.ended);
+    this.#exited = [...this.#exited, ...ended].filter((process) => process.actsAt(now));
+    this.#current = this.#current.map((process) => (process.ended ? this.#create() : process));
   }
 
-  /** The pod is gone, and the next one has processes of its own. Returns what ends those of this one. */
+  /** Creates the processes of a replacement pod. Returns a function that ends those of the old pod. */
   replace(): () => void {
-    const old = this.#here;
-    this.#gone = this.all;
-    this.#here = this.#newOnes();
+    const old = this.#current;
+    this.#exited = this.all;
+    this.#current = this.#createAll();
     return () => {
       for (const process of old) process.end();
-      this.#gone = this.#gone.filter((process) => !old.includes(process));
+      this.#exited = this.#exited.filter((process) => !old.includes(process));
     };
   }
 
-  #newOnes(): readonly Application[] {
-    return Array.from({ length: Math.max(1, this.#count) }, () => this.#newOne());
+  #createAll(): readonly Application[] {
+    return Array.from({ length: Math.max(1, this.#count) }, () => this.#create());
   }
 
-  #newOne(): Application {
+  #create(): Application {
     this.#names += 1;
     return new Application(this.#count === 0 ? null : `process-${this.#names}`);
   }

@@ -1,72 +1,74 @@
-/** What the application and operators order a node to do through its API. */
+/** The default-lock commands that applications and operators send to a sidecar's API. */
 import { TenureError } from "../../src/base/errors.ts";
 import type { Life } from "./node-process.ts";
 import type { Machine } from "./machine.ts";
-import type { Surroundings } from "./environment.ts";
-import { isLookedFor, Violation } from "./violation.ts";
+import type { Environment } from "./environment.ts";
+import { isChecked, Violation } from "./violation.ts";
 
 const EXPECTED: ReadonlySet<string> = new Set(["not_holder", "unknown_target"]);
 
 export class Requests {
   readonly #machine: Machine;
-  readonly #around: Surroundings;
-  #isOut = false;
+  readonly #env: Environment;
+  #isIneligible = false;
 
-  constructor(machine: Machine, around: Surroundings) {
+  constructor(machine: Machine, env: Environment) {
     this.#machine = machine;
-    this.#around = around;
+    this.#env = env;
   }
 
-  /** The node has answered that it is out of the running. */
-  get isOut(): boolean {
-    return this.#isOut;
+  /** Whether the sidecar has confirmed that it is ineligible. */
+  get isIneligible(): boolean {
+    return this.#isIneligible;
   }
 
   nodeStarted(): void {
-    this.#isOut = false;
+    this.#isIneligible = false;
   }
 
-  /** `POST /resign`: the application has stopped; or it comes late with a word about an earlier tenure. */
+  /**
+   * `POST /resign`: the application has stopped. Occasionally it sends a stale request for an earlier tenure instead.
+   */
   resign(to: string | null): void {
     const { application } = this.#machine;
     if (application.ended) return;
-    this.#order(({ application: api }) => {
-      const { chance } = this.#around;
-      const { token, earlierToken } = application;
-      const isLate = earlierToken !== null && chance.happens(0.1);
+    this.#send(({ application: api }) => {
+      const { prng } = this.#env;
+      const { token, previousToken } = application;
+      const isLate = previousToken !== null && prng.happens(0.1);
       if (application.name !== null && token === null) return Promise.resolve();
       if (!isLate) application.stop();
-      const isNamed = application.name !== null || chance.happens(0.5);
-      return api.resign(to, isLate ? earlierToken : isNamed ? token : null);
+      const isNamed = application.name !== null || prng.happens(0.5);
+      return api.resign(to, isLate ? previousToken : isNamed ? token : null);
     });
   }
 
-  /** `POST /transfer`: a person moves the lock; the application finishes its work. */
+  /** `POST /transfer`: an operator moves the lock, and the application drains. */
   transfer(to: string | null): void {
-    this.#order(({ application }) => application.transfer(to));
+    this.#send(({ application }) => application.transfer(to));
   }
 
   /** `PUT /eligibility`. */
   setEligible(eligible: boolean): void {
-    this.#order(async (life) => {
-      this.#isOut = false;
-      await life.application.setEligible(eligible);
-      if (life === this.#machine.life) this.#isOut = !life.application.eligible();
+    this.#send(async (sidecar) => {
+      this.#isIneligible = false;
+      await sidecar.application.setEligible(eligible);
+      if (sidecar === this.#machine.life) this.#isIneligible = !sidecar.application.eligible();
     });
   }
 
-  #order(carryOut: (life: Life) => Promise<void>): void {
-    const { life } = this.#machine;
-    if (life === null) return;
-    this.#machine.whenAwake(life, () => {
-      carryOut(life).catch((error: unknown) => this.#refused(life, error));
+  #send(command: (sidecar: Life) => Promise<void>): void {
+    const { life: sidecar } = this.#machine;
+    if (sidecar === null) return;
+    this.#machine.whenAwake(sidecar, () => {
+      command(sidecar).catch((error: unknown) => this.#onError(sidecar, error));
     });
   }
 
-  #refused(life: Life, error: unknown): void {
-    if (life !== this.#machine.life || (error instanceof TenureError && EXPECTED.has(error.code))) return;
+  #onError(sidecar: Life, error: unknown): void {
+    if (sidecar !== this.#machine.life || (error instanceof TenureError && EXPECTED.has(error.code))) return;
     const { position } = this.#machine;
-    if (isLookedFor("refusal"))
-      this.#around.broken(new Violation("refusal", `n${position}: ${String(error)}`, { cause: error }));
+    if (isChecked("refusal"))
+      this.#env.fail(new Violation("refusal", `n${position}: ${String(error)}`, { cause: error }));
   }
 }

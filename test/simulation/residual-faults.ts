@@ -1,16 +1,16 @@
 /**
- * What a calm world may still have: ineligible voters, and a minority that stays broken. A majority runs and is
- * connected, and one voter of it is eligible.
+ * Faults that may persist in the liveness phase: ineligible voters and a broken minority. A majority stays running and
+ * connected, and at least one of its voters is eligible.
  */
 import { majoritySize } from "../../src/lease/majority.ts";
 import type { Configuration } from "../../src/raft/entry.ts";
 import type { Machine } from "./machine.ts";
-import type { Surroundings } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 const DAMAGES = ["down", "deaf", "mute", "isolated", "oneLink"] as const;
 
-/** Every configuration of the present group that a member may act by: each on its own disk. */
-function presentConfigurations({ machines, groupLease }: Surroundings): readonly Configuration[] {
+/** Every configuration of the current group that is on some disk, and that a member may therefore use. */
+function currentConfigurations({ machines, groupLease }: Environment): readonly Configuration[] {
   const groupId = groupLease.object?.record?.groupId;
   return machines.flatMap(({ disk }) => {
     if (disk.snapshot === null || disk.snapshot.groupId !== groupId) return [];
@@ -23,47 +23,47 @@ function votesIn({ voters }: Configuration, { disk }: Machine): boolean {
   return voters.some(({ id }) => id === disk.identity?.id);
 }
 
-/** Whether some configuration has no majority any more without these. */
-function isHopeless(around: Surroundings, without: readonly Machine[]): boolean {
-  const living = around.machines.filter((machine) => !without.includes(machine));
-  return presentConfigurations(around).some((configuration) => {
+/** Whether any configuration loses its quorum without these machines. */
+function losesQuorum(env: Environment, without: readonly Machine[]): boolean {
+  const living = env.machines.filter((machine) => !without.includes(machine));
+  return currentConfigurations(env).some((configuration) => {
     const voters = living.filter((machine) => votesIn(configuration, machine));
     return voters.length < majoritySize(configuration.voters.length);
   });
 }
 
-/** Spoils a calm that is otherwise perfect, as far as a group must bear it. */
-export function spoilCalm(around: Surroundings): void {
-  const { chance, swarm, tally, machines } = around;
-  const configurations = presentConfigurations(around);
+/** Injects residual faults, up to the most that the group must tolerate. */
+export function injectResidualFaults(env: Environment): void {
+  const { prng, swarm, counters, machines } = env;
+  const configurations = currentConfigurations(env);
   const voters = machines.filter((machine) => configurations.some((each) => votesIn(each, machine)));
   const always = voters.filter((machine) => configurations.every((each) => votesIn(each, machine)));
-  // The one with the most to catch up is the hardest choice for an only candidate.
+  // The voter with the shortest log is the hardest choice for the only eligible candidate.
   const byLog = always.toSorted((a, b) => a.disk.lastIndex - b.disk.lastIndex);
-  const kept = chance.happens(0.5) ? byLog[0] : chance.maybe(always);
+  const kept = prng.happens(0.5) ? byLog[0] : prng.pickOrUndefined(always);
   if (kept === undefined) return;
-  if (chance.happens(swarm.damageInCalm)) {
+  if (prng.happens(swarm.residualDamage)) {
     const minority: Machine[] = [];
     for (const machine of voters) {
-      if (machine === kept || isHopeless(around, [...minority, machine])) continue;
+      if (machine === kept || losesQuorum(env, [...minority, machine])) continue;
       minority.push(machine);
-      damage(around, machine, kept);
-      tally.calmDamage += 1;
+      damage(env, machine, kept);
+      counters.residualFault += 1;
     }
   }
-  if (!chance.happens(swarm.ineligibleInCalm)) return;
-  // A present leader would bring all others up to date, so it often restarts first.
-  for (const machine of voters) if (machine.leads && chance.happens(0.7)) machine.restart();
-  for (const machine of voters) machine.requests.setEligible(machine === kept || chance.happens(0.3));
+  if (!prng.happens(swarm.residualIneligible)) return;
+  // A current leader would bring all followers up to date, so it is often restarted first.
+  for (const machine of voters) if (machine.leads && prng.happens(0.7)) machine.restart();
+  for (const machine of voters) machine.requests.setEligible(machine === kept || prng.happens(0.3));
 }
 
-function damage({ chance, network, machines }: Surroundings, machine: Machine, kept: Machine): void {
+function damage({ prng, network, machines }: Environment, machine: Machine, kept: Machine): void {
   const self = machine.position;
   const others = [...machines.keys()].filter((other) => other !== self);
-  // An ineligible leader hands over only to whom it reaches, so the one that is surely eligible is spared.
+  // An ineligible leader can hand over only to a reachable voter, so the link to the eligible voter is spared.
   const spared = others.filter((other) => other !== kept.position);
-  const kind = chance.pick(DAMAGES);
-  const [only, out, into] = [chance.pick(spared.length > 0 ? spared : others), kind !== "deaf", kind !== "mute"];
+  const kind = prng.pick(DAMAGES);
+  const [only, out, into] = [prng.pick(spared.length > 0 ? spared : others), kind !== "deaf", kind !== "mute"];
   if (kind === "down") {
     machine.crash();
     return;

@@ -1,17 +1,15 @@
-/**
- * A fixed sample of seeds: no promise is broken, whatever strikes. More: `npm run verify -- simulate --minutes 5`.
- */
+/** Runs a fixed sample of seeds. For a longer campaign, use `npm run verify -- simulate --minutes 5`. */
 import { beforeAll, describe, expect, it } from "vitest";
-import { add, newSum, type Sum } from "./campaign.ts";
+import { addOutcome, newTotals, type Totals } from "./campaign.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts";
 import { simulate } from "./simulate.ts";
-import { FAULTS, FEATURES } from "./swarm.ts";
+import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 
-/** Under three minutes of one core; a busy machine may take many times as long. */
+/** The sample takes under three minutes on one core, but a busy machine may be many times slower. */
 const TIMEOUT_MS = 1_200_000;
 
-/** How many seeds of each kind. */
+/** The number of seeds for each profile and group size. */
 const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: number | null])[] = [
   ["swarm", 150, null],
   ["churn", 6, 3],
@@ -28,47 +26,49 @@ const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: numbe
   ["quiet", 3, null],
 ];
 
-describe("a group in a simulated world", () => {
-  const broken: string[] = [];
-  const sums = new Map<ProfileName, Sum>();
+describe("the simulation sample", () => {
+  const failures: string[] = [];
+  const totalsByProfile = new Map<ProfileName, Totals>();
   const lockMovesBySize = new Map<number, number>();
   const votersSeen = new Map<number, number>();
 
   beforeAll(async () => {
     for (const [name, seeds, nodes] of SAMPLE) {
-      const sum = sums.get(name) ?? newSum();
-      sums.set(name, sum);
+      const totals = totalsByProfile.get(name) ?? newTotals();
+      totalsByProfile.set(name, totals);
       const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
       for (let seed = 1; seed <= seeds; seed += 1) {
         const outcome = await outsideMicrotasks(() => simulate(seed, alter));
-        add(sum, outcome);
+        addOutcome(totals, outcome);
         const { violation, transcript, swarm, tenures } = outcome;
         votersSeen.set(swarm.voters, (votersSeen.get(swarm.voters) ?? 0) + tenures);
         const { replicas } = swarm;
         if (name === "swarm") lockMovesBySize.set(replicas, (lockMovesBySize.get(replicas) ?? 0) + outcome.lockMoves);
-        if (violation !== null) broken.push(`${name} ${seed}: ${violation.message}\n${transcript}`);
+        if (violation !== null) failures.push(`${name} ${seed}: ${violation.message}\n${transcript}`);
       }
     }
   }, TIMEOUT_MS);
 
-  it("keeps every promise", () => {
-    expect(broken).toEqual([]);
+  it("violates no invariant", () => {
+    expect(failures).toEqual([]);
   });
 
-  it.each(FAULTS)("has met this fault: %s", (fault) => {
-    expect([...sums.values()].reduce((times, { tally }) => times + tally[fault], 0)).toBeGreaterThan(0);
+  it.each(FAULT_COUNTERS)("injects this fault: %s", (fault) => {
+    expect([...totalsByProfile.values()].reduce((times, { counters }) => times + counters[fault], 0)).toBeGreaterThan(
+      0,
+    );
   });
 
-  it.each(FEATURES)("exercises this feature with the default profile: %s", (feature) => {
-    expect(sums.get("swarm")?.tally[feature]).toBeGreaterThan(0);
+  it.each(COVERAGE_COUNTERS)("exercises this feature with the default profile: %s", (feature) => {
+    expect(totalsByProfile.get("swarm")?.counters[feature]).toBeGreaterThan(0);
   });
 
   it("grants named locks in groups of each size with the default profile", () => {
     for (const size of [1, 2, 3, 4, 5]) expect(lockMovesBySize.get(size) ?? 0, `${size} pods`).toBeGreaterThan(100);
   });
 
-  it("was worth watching: the lock changed hands often, in groups of each size", () => {
+  it("changes the holder often in groups of each size", () => {
     for (const voters of [1, 2, 3, 4, 5]) expect(votersSeen.get(voters) ?? 0).toBeGreaterThan(20);
-    expect(sums.get("churn")?.elections).toBeGreaterThan(1_000);
+    expect(totalsByProfile.get("churn")?.elections).toBeGreaterThan(1_000);
   });
 });

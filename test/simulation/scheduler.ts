@@ -1,24 +1,24 @@
 /**
- * True time, and the events that are planned in it. Events of one instant keep their order, and everything that an
- * event causes is done before the next.
+ * A discrete-event scheduler that owns true time. Events at the same instant run in the order in which they were
+ * scheduled, and each event runs to completion before the next.
  */
 import { assert } from "../../src/base/assert.ts";
 
-interface Planned {
+interface ScheduledEvent {
   readonly atMs: number;
   readonly order: number;
   readonly action: () => void;
 }
 
 export class Agenda {
-  /** True time, in ms: what no node can see. */
+  /** True time, which no node can observe. */
   nowMs = 0;
-  /** How many events there have been. */
+  /** The number of events run so far. */
   events = 0;
   readonly #afterEach: () => void;
   #order = 0;
   /** A binary heap, earliest first. */
-  readonly #heap: Planned[] = [];
+  readonly #heap: ScheduledEvent[] = [];
 
   /** @param afterEach called after every event */
   constructor(afterEach: () => void) {
@@ -31,17 +31,17 @@ export class Agenda {
   }
 
   at(atMs: number, action: () => void): void {
-    assert(atMs >= this.nowMs, "nothing is planned for the past");
+    assert(atMs >= this.nowMs, "an event must not be scheduled in the past");
     this.#order += 1;
     this.#heap.push({ atMs, order: this.#order, action });
-    this.#rise(this.#heap.length - 1);
+    this.#siftUp(this.#heap.length - 1);
   }
 
   after(delayMs: number, action: () => void): void {
     this.at(this.nowMs + delayMs, action);
   }
 
-  /** Runs everything up to `untilMs`, and ends there. */
+  /** Runs all events up to `untilMs`, then advances time to it. */
   runUntil(untilMs: number): void {
     for (let first = this.#heap[0]; first !== undefined && first.atMs <= untilMs; first = this.#heap[0]) {
       this.#removeFirst();
@@ -57,10 +57,10 @@ export class Agenda {
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     this.#heap[0] = last;
-    this.#sink(0);
+    this.#siftDown(0);
   }
 
-  #rise(from: number): void {
+  #siftUp(from: number): void {
     let position = from;
     while (position > 0) {
       const parent = (position - 1) >> 1;
@@ -69,7 +69,7 @@ export class Agenda {
     }
   }
 
-  #sink(from: number): void {
+  #siftDown(from: number): void {
     let position = from;
     for (;;) {
       const left = 2 * position + 1;
@@ -83,7 +83,7 @@ export class Agenda {
   #swapIfBefore(lower: number, upper: number): boolean {
     if (!this.#isBefore(lower, upper)) return false;
     const [a, b] = [this.#heap[lower], this.#heap[upper]];
-    assert(a !== undefined && b !== undefined, "both lie in the heap");
+    assert(a !== undefined && b !== undefined, "both positions must be in the heap");
     this.#heap[lower] = b;
     this.#heap[upper] = a;
     return true;
@@ -91,7 +91,7 @@ export class Agenda {
 
   #isBefore(one: number, other: number): boolean {
     const [a, b] = [this.#heap[one], this.#heap[other]];
-    assert(a !== undefined && b !== undefined, "both lie in the heap");
+    assert(a !== undefined && b !== undefined, "both positions must be in the heap");
     return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
   }
 }

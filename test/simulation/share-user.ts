@@ -27,7 +27,7 @@ interface Membership extends Session {
 export class ShareUser extends LockProgram<Membership> {
   /** The number of partitions under which it is working. */
   get partitions(): number {
-    const { namedLocks } = this.around.checks;
+    const { namedLocks } = this.env.checks;
     return [...(this.session?.holds.values() ?? [])].filter((hold) => namedLocks.isActive(hold)).length;
   }
 
@@ -38,13 +38,13 @@ export class ShareUser extends LockProgram<Membership> {
   }
 
   protected begin(session: Session): void {
-    const { chance, stormy, swarm } = this.around;
-    const of = stormy && chance.happens(0.1) ? OTHER_PARTITIONS : PARTITIONS;
+    const { prng, stormy: isFaultPhase, swarm } = this.env;
+    const of = isFaultPhase && prng.happens(0.1) ? OTHER_PARTITIONS : PARTITIONS;
     const membership: Membership = { ...session, of, holds: new Map(), releasing: new WeakSet() };
     this.session = membership;
-    if (stormy) {
-      const lifetimeMs = chance.exponential(swarm.paceMs * (of === PARTITIONS ? chance.pick([10, 100]) : 10));
-      this.later(membership, lifetimeMs, () => (chance.happens(0.5) ? this.finish() : this.end()));
+    if (isFaultPhase) {
+      const lifetimeMs = prng.exponential(swarm.paceMs * (of === PARTITIONS ? prng.pick([10, 100]) : 10));
+      this.later(membership, lifetimeMs, () => (prng.happens(0.5) ? this.finish() : this.end()));
     }
     this.#request(membership, null);
   }
@@ -56,30 +56,30 @@ export class ShareUser extends LockProgram<Membership> {
   }
 
   #onResponse(membership: Membership, response: Response<ShareResponse>): void {
-    const { chance, checks, swarm, tally } = this.around;
+    const { prng, checks, swarm, counters } = this.env;
     const { client, of, holds, releasing } = membership;
-    if (response.kind !== "answer") {
-      if (response.kind === "refused") tally.shareRefused += 1;
+    if (response.kind !== "ok") {
+      if (response.kind === "refused") counters.shareRefused += 1;
       const retry = (): void => this.#request(membership, null);
-      return this.later(membership, swarm.paceMs / 2, chance.happens(0.5) ? retry : () => this.end());
+      return this.later(membership, swarm.paceMs / 2, prng.happens(0.5) ? retry : () => this.end());
     }
-    const { answer, deadline } = response;
+    const { body, deadline } = response;
     const releaseSoon = (hold: Hold): void => {
       if (releasing.has(hold)) return;
       releasing.add(hold);
-      this.later(membership, chance.between(0, REVOCATION_PACES * swarm.paceMs), () => this.release(hold, 0));
+      this.later(membership, prng.between(0, REVOCATION_PACES * swarm.paceMs), () => this.release(hold, 0));
     };
-    for (const { name: lock, token, wanted } of answer.locks) {
+    for (const { name: lock, token, wanted } of body.locks) {
       if (deadline === null) throw new Error(`a share has ${lock} but no deadline`);
-      const hold = checks.namedLocks.granted({ machine: this.machine, client, lock, token, deadline, of });
-      if (holds.get(lock) !== hold) tally.partitionGranted += 1;
+      const hold = checks.namedLocks.onGrant({ machine: this.machine, client, lock, token, deadline, of });
+      if (holds.get(lock) !== hold) counters.partitionGranted += 1;
       holds.set(lock, hold);
-      if (wanted && !releasing.has(hold)) tally.partitionRevoked += 1;
+      if (wanted && !releasing.has(hold)) counters.partitionRevoked += 1;
       if (wanted) releaseSoon(hold);
     }
-    const isDraining = answer.reason === "draining" || answer.reason === "ineligible";
-    if (isDraining && chance.happens(0.7)) for (const hold of holds.values()) releaseSoon(hold);
-    const waitMs = deadline === null ? LONG_POLL_MS : renewalMs(answer.remainingMs, swarm.paceMs);
-    this.later(membership, 0, () => this.#request(membership, { index: answer.index, waitMs }));
+    const isDraining = body.reason === "draining" || body.reason === "ineligible";
+    if (isDraining && prng.happens(0.7)) for (const hold of holds.values()) releaseSoon(hold);
+    const waitMs = deadline === null ? LONG_POLL_MS : renewalMs(body.remainingMs, swarm.paceMs);
+    this.later(membership, 0, () => this.#request(membership, { index: body.index, waitMs }));
   }
 }

@@ -1,30 +1,30 @@
 /**
- * Makes a world that breaks a rule smaller while it still breaks the same rule.
+ * Shrinks a failing configuration while it still violates the same rule.
  *
- * It takes away one thing after the other: the time after the failure, kinds of faults, nodes, half of the storm. Each
- * change alters all later random numbers, so it is tried with a few seeds.
+ * The search greedily removes the time after the failure, kinds of faults, nodes, and half of the fault phase. Each
+ * change alters all subsequent random numbers, so it is tried with several seeds.
  */
 import { withNodes } from "./profiles.ts";
 import { type Outcome, simulate } from "./simulate.ts";
-import { STRIKES, type Swarm } from "./swarm.ts";
+import { FAULT_KINDS, type Swarm } from "./swarm.ts";
 
-type Smaller = (swarm: Swarm) => Swarm | null;
+type ShrinkStep = (swarm: Swarm) => Swarm | null;
 
-/** Null where there is nothing left to take. */
-const STEPS: readonly Smaller[] = [
-  ...STRIKES.map((strike): Smaller => (swarm) => {
-    if (swarm.every[strike] === undefined) return null;
-    const { [strike]: _, ...every } = swarm.every;
+/** Each step returns null if it cannot reduce the configuration further. */
+const STEPS: readonly ShrinkStep[] = [
+  ...FAULT_KINDS.map((fault): ShrinkStep => (swarm) => {
+    if (swarm.every[fault] === undefined) return null;
+    const { [fault]: _, ...every } = swarm.every;
     return { ...swarm, every };
   }),
   ...(["loss", "duplicate", "replay", "longDelay"] as const).map(
-    (key): Smaller =>
+    (key): ShrinkStep =>
       (swarm) =>
         swarm.link[key] === 0 ? null : { ...swarm, link: { ...swarm.link, [key]: 0 } },
   ),
   ...(
     [
-      "ambush",
+      "followUpFault",
       "crashInStep",
       "pauseInStep",
       "diskFault",
@@ -35,8 +35,8 @@ const STEPS: readonly Smaller[] = [
       "reconfigure",
       "history",
       "wallErrorMs",
-      "damageInCalm",
-      "ineligibleInCalm",
+      "residualDamage",
+      "residualIneligible",
       "drainTimeoutMs",
       "bootstrapFault",
       "processes",
@@ -46,7 +46,7 @@ const STEPS: readonly Smaller[] = [
       "tokenHeadroom",
     ] as const
   ).map(
-    (key): Smaller =>
+    (key): ShrinkStep =>
       (swarm) =>
         swarm[key] === 0 ? null : { ...swarm, [key]: 0 },
   ),
@@ -57,38 +57,38 @@ const STEPS: readonly Smaller[] = [
   (swarm) => (swarm.link.ordered ? null : { ...swarm, link: { ...swarm.link, ordered: true } }),
   (swarm) => (swarm.nodes.length === swarm.replicas ? null : { ...swarm, nodes: swarm.nodes.slice(0, swarm.replicas) }),
   (swarm) => (swarm.nodes.length <= 3 ? null : withNodes(swarm, 3)),
-  (swarm) => (swarm.stormMs < 2 * swarm.unitMs ? null : { ...swarm, stormMs: swarm.stormMs / 2 }),
+  (swarm) => (swarm.faultPhaseMs < 2 * swarm.unitMs ? null : { ...swarm, faultPhaseMs: swarm.faultPhaseMs / 2 }),
 ];
 
 /**
- * @param seedsEach how many seeds each change is tried with
- * @param told called with each smaller world that was found
+ * @param seedsEach the number of seeds to try for each step
+ * @param onProgress called with each smaller failure
  */
-export function shrink(failed: Outcome, seedsEach: number, told: (outcome: Outcome) => void): Outcome {
+export function shrink(failed: Outcome, seedsEach: number, onProgress: (outcome: Outcome) => void): Outcome {
   const rule = failed.violation?.rule;
   const { swarm } = failed;
-  const inTheStorm = failed.simulatedMs < swarm.stormMs;
+  const failedInFaultPhase = failed.simulatedMs < swarm.faultPhaseMs;
   const seed = failed.seed;
-  let best = inTheStorm
-    ? simulate(seed, () => ({ ...swarm, stormMs: Math.ceil(failed.simulatedMs) + 1 }))
+  let best = failedInFaultPhase
+    ? simulate(seed, () => ({ ...swarm, faultPhaseMs: Math.ceil(failed.simulatedMs) + 1 }))
     : simulate(seed, () => swarm);
   if (best.violation?.rule !== rule) best = failed;
   for (let again = true; again;) {
     again = false;
     for (const step of STEPS) {
       const smaller = step(best.swarm);
-      const found = smaller === null ? null : firstThatBreaks(rule, smaller, best.seed, seedsEach);
-      // A simpler world may take longer to fail, and then its transcript is no easier to read.
+      const found = smaller === null ? null : firstFailure(rule, smaller, best.seed, seedsEach);
+      // A simpler configuration that takes more events to fail is no easier to debug.
       if (found === null || found.events > failed.events) continue;
       best = found;
       again = true;
-      told(best);
+      onProgress(best);
     }
   }
   return best;
 }
 
-function firstThatBreaks(rule: string | undefined, swarm: Swarm, seed: number, count: number): Outcome | null {
+function firstFailure(rule: string | undefined, swarm: Swarm, seed: number, count: number): Outcome | null {
   for (let next = seed; next < seed + count; next += 1) {
     const outcome = simulate(next, () => swarm);
     if (outcome.violation?.rule === rule) return outcome;

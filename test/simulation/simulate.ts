@@ -1,17 +1,17 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
 import { withSimulatedTimers } from "./api-timers.ts";
-import { type CalmResult, checkCalm, checkHealing } from "./liveness.ts";
-import { spoilCalm } from "./residual-faults.ts";
+import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts";
+import { injectResidualFaults } from "./residual-faults.ts";
 import { Chance } from "./prng.ts";
-import { Faults } from "./faults.ts";
+import { FaultInjector } from "./faults.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
-import { assertSettles } from "./microtasks.ts";
+import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { withScenario } from "./scenario.ts";
 import { ShareUser } from "./share-user.ts";
-import type { Swarm, Tally } from "./swarm.ts";
-import { isLookedFor, Violation } from "./violation.ts";
+import type { Swarm, Counters } from "./swarm.ts";
+import { isChecked, Violation } from "./violation.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import { World } from "./world.ts";
 
@@ -22,101 +22,98 @@ export interface Outcome {
   readonly seed: number;
   readonly swarm: Swarm;
   readonly violation: Violation | null;
-  /** The last events, for people. */
+  /** The last events before the violation, as text. */
   readonly transcript: string;
-  /** Of everything that happened: equal for equal seeds. */
+  /** A hash of all events. Equal seeds give equal fingerprints. */
   readonly fingerprint: string;
-  readonly tally: Tally;
+  readonly counters: Counters;
   readonly simulatedMs: number;
   readonly events: number;
-  /** How often a node became leader, and how often one began to hold. */
+  /** How often a node became the Raft leader, and how many tenures began. */
   readonly elections: number;
   readonly tenures: number;
-  /** How often a named lock had another holder than before. */
+  /** How often a named lock changed holders. */
   readonly lockMoves: number;
   readonly committed: number;
-  readonly calm: CalmResult | null;
+  readonly liveness: LivenessResult | null;
 }
 
 /** Runs the fault phase and the liveness phase with the seed's lock clients. Throws the first `Violation`. */
-export function play(world: World): CalmResult {
-  const { agenda, around, machines, swarm } = world;
+export function play(world: World): LivenessResult {
+  const { agenda: scheduler, around: env, machines, swarm } = world;
   const inEachPod = <T>(count: number, create: (machine: Machine, id: string) => T): readonly T[] =>
     machines.flatMap((machine) =>
       Array.from({ length: count }, (_, nth) => create(machine, `${machine.position}-${nth}`)),
     );
-  const lockUsers = inEachPod(swarm.lockClients, (machine, id) => new LockUser(machine, around, `lock-client-${id}`));
-  const shareUsers = inEachPod(
-    swarm.shareClients,
-    (machine, id) => new ShareUser(machine, around, `share-client-${id}`),
-  );
-  const faults = new Faults(around);
+  const lockUsers = inEachPod(swarm.lockClients, (machine, id) => new LockUser(machine, env, `lock-client-${id}`));
+  const shareUsers = inEachPod(swarm.shareClients, (machine, id) => new ShareUser(machine, env, `share-client-${id}`));
+  const faults = new FaultInjector(env);
   world.faults = faults;
   const clients = [...lockUsers, ...shareUsers];
   try {
-    return withSimulatedTimers(around, () => {
+    return withSimulatedTimers(env, () => {
       for (const client of clients) client.start();
       world.begin();
-      world.runUntil(swarm.stormMs);
+      world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
-      for (const client of clients) agenda.after(0, () => client.finish());
-      const calm = runCalm(world, faults);
-      checkLockLiveness(world, { lockUsers, shareUsers }, calm.stableSinceMs);
-      return calm;
+      for (const client of clients) scheduler.after(0, () => client.finish());
+      const liveness = runLivenessPhase(world, faults);
+      checkLockLiveness(world, { lockUsers, shareUsers }, liveness.stableSinceMs);
+      return liveness;
     });
   } catch (error) {
     // The mutation harness relies on these two errors to recognize a mutant that is not a valid program.
     const isInvalidProgram = error instanceof ReferenceError || error instanceof SyntaxError;
-    if (error instanceof Violation || isInvalidProgram || !isLookedFor("assertion")) throw error;
+    if (error instanceof Violation || isInvalidProgram || !isChecked("assertion")) throw error;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     throw new Violation("assertion", `uncaught ${detail}`, { cause: error });
   }
 }
 
 /** Undoes all faults, and checks that the group recovers. */
-function runCalm(world: World, faults: Faults): CalmResult {
-  const { agenda, around, checks, network, swarm } = world;
-  around.stormy = false;
+function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
+  const { agenda: scheduler, around: env, checks, network, swarm } = world;
+  env.stormy = false;
   network.settings = swarm.calmLink;
-  around.directory.faulty = false;
-  agenda.after(0, () => faults.end());
-  world.runUntil(agenda.nowMs);
-  while (faults.isReinstalling) world.runUntil(agenda.nowMs + swarm.unitMs);
-  checkHealing(world, around);
-  agenda.after(0, () => spoilCalm(around));
-  world.runUntil(agenda.nowMs);
-  const result = checkCalm(world);
+  env.directory.faulty = false;
+  scheduler.after(0, () => faults.end());
+  world.runUntil(scheduler.nowMs);
+  while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
+  checkRecovery(world, env);
+  scheduler.after(0, () => injectResidualFaults(env));
+  world.runUntil(scheduler.nowMs);
+  const result = checkLiveness(world);
   checks.history.verify();
   return result;
 }
 
 /** Must be called outside of microtasks; see microtasks.ts. */
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
-  assertSettles();
+  assertOutsideMicrotasks();
   const configure = (drawn: Swarm): Swarm => alter(withScenario(drawn, new Chance(seed + SCENARIO_STREAM)));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
-  let calm: CalmResult | null = null;
+  let liveness: LivenessResult | null = null;
   try {
-    calm = play(world);
+    liveness = play(world);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;
   }
-  const { swarm, transcript, tally, agenda, checks } = world;
+  const { swarm, transcript, counters, agenda: scheduler, checks } = world;
   return {
     seed,
     swarm,
     violation,
     transcript: violation === null ? "" : transcript.text,
     fingerprint: transcript.fingerprint,
-    tally,
-    simulatedMs: agenda.nowMs,
-    events: agenda.events,
+    counters,
+    simulatedMs: scheduler.nowMs,
+    events: scheduler.events,
     elections: checks.votes.elections,
     tenures: checks.lease.tenures,
     lockMoves: checks.namedLocks.moves,
     committed: checks.log.committed,
-    calm,
+    liveness,
   };
 }

@@ -1,11 +1,11 @@
-/** The simulation itself, with a seed of each kind of world. `sample.test.ts` has hundreds. */
+/** Tests the simulator itself, with one seed for each profile. `sample.test.ts` runs hundreds. */
 import { describe, expect, it } from "vitest";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, PROFILES, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
-/** Seconds of one core; a busy machine may take many times as long. */
+/** These tests take seconds on one core, but a busy machine may be many times slower. */
 const TIMEOUT_MS = 1_200_000;
 
 function run(seed: number, alter?: Alter): Promise<Outcome> {
@@ -13,21 +13,21 @@ function run(seed: number, alter?: Alter): Promise<Outcome> {
 }
 
 describe("the simulator", { timeout: TIMEOUT_MS }, () => {
-  it("keeps every promise, and replays a seed to the last event, in every kind of world", async () => {
-    const prints = new Set<string>();
-    // A quarter of a year takes minutes where pods are out of reach for days.
+  it("passes and is deterministic with every profile", async () => {
+    const fingerprints = new Set<string>();
+    // The "years" profile takes minutes when pods are unreachable for days.
     const { years: _, ...short } = PROFILES;
     for (const [name, alter] of Object.entries(short)) {
       const [first, second] = [await run(7, alter), await run(7, alter)];
       expect(first.violation, name).toBeNull();
       expect(second.fingerprint, name).toBe(first.fingerprint);
       expect(second.events).toBe(first.events);
-      prints.add(first.fingerprint);
+      fingerprints.add(first.fingerprint);
     }
-    expect(prints.size).toBe(Object.keys(short).length);
+    expect(fingerprints.size).toBe(Object.keys(short).length);
   });
 
-  it("sees two holders when clocks are off by more than the bound, and finds a smaller world with them", async () => {
+  it("detects two holders when clocks exceed the drift bound, and shrinks the failure", async () => {
     const dishonest: Alter = (swarm) => ({ ...withNodes(swarm, 3), start: "formed", rates: "dishonest" });
     let failed = await run(1, dishonest);
     for (let seed = 2; failed.violation?.rule !== "exclusion"; seed += 1) {
@@ -40,7 +40,7 @@ describe("the simulator", { timeout: TIMEOUT_MS }, () => {
     expect(small.transcript).toContain("holding");
   });
 
-  it("refuses to run where promises would not", async () => {
+  it("throws when called inside a microtask", async () => {
     await Promise.resolve();
     expect(() => simulate(1)).toThrow("outside of microtasks");
   });

@@ -1,20 +1,20 @@
-/** Who watches a world from outside, such as the playground. Nothing that it does may change what happens. */
+/** An observer of a simulation, such as the playground. A spectator must not affect the run. */
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
 import type { Journey } from "./ports/memory-group-lease.ts";
 import type { Machine } from "./machine.ts";
 
 export interface Spectator {
-  /** An event is over, with everything that it set off. */
+  /** Called after each event and all of its microtasks. */
   happened(): void;
-  /** @param arrivalMs null: the message is lost, or waits on a clogged link */
+  /** @param arrivalMs null if the message was dropped or is queued on a clogged link */
   sent(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void;
   /** A machine has sent a request to the API server. */
-  asked(from: number, request: "read" | "write", journey: Journey): void;
+  asked(from: number, request: "read" | "write", timing: Journey): void;
   told(machine: Machine, event: NodeEvent): void;
 }
 
-export const NOBODY: Spectator = {
+export const NO_SPECTATOR: Spectator = {
   happened: () => undefined,
   sent: () => undefined,
   asked: () => undefined,

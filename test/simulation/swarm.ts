@@ -1,16 +1,20 @@
 /**
- * What one seed makes of the world: its size, its settings, which faults there are and how often.
+ * The random configuration of one seed: group size, settings, and the kinds and rates of faults.
  *
- * Each seed leaves many faults out, because a world with all of them hides the bugs that need a long quiet time before
- * the one bad moment. Every clock stays within the drift bound, so safety must always hold.
+ * Each seed disables many faults (swarm testing), because a run with all of them hides the bugs that need a long stable
+ * period before one badly timed fault. Every clock stays within the drift bound, so safety must always hold.
  */
 import type { NodeOptions } from "../../src/node/options.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { usableLeaseMs } from "../../src/lease/timing.ts";
 import type { Chance } from "./prng.ts";
 
-/** The faults whose rates `drawSwarm` draws. */
-const BASE_STRIKES = [
+/**
+ * The faults whose rates `drawSwarm` draws. "rebirth" deletes one pod with its disk, "totalLoss" deletes all pods,
+ * "damage" corrupts a disk, "apiAway" is an API server outage, and "apiCut" disconnects one pod from the API server.
+ * The length of each name is part of the fingerprint.
+ */
+const BASE_FAULT_KINDS = [
   "crash",
   "applicationCrash",
   "restartAll",
@@ -35,21 +39,21 @@ const BASE_STRIKES = [
   "wallStep",
 ] as const;
 
-/** Faults that strike at random instants. The rates of the additional ones are drawn in scenario.ts. */
-export const STRIKES = [...BASE_STRIKES, "isolate", "scaleUp", "rollout", "shutdown", "reinstall"] as const;
-export type Strike = (typeof STRIKES)[number];
+/** Faults that are injected at random instants. The rates of the additional ones are drawn in scenario.ts. */
+export const FAULT_KINDS = [...BASE_FAULT_KINDS, "isolate", "scaleUp", "rollout", "shutdown", "reinstall"] as const;
+export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** Moments after which a seed may inject a burst of faults. */
 export const RISKY_MOMENTS = ["bootstrapWrite", "rolloutStep", "shutdown", "lockGrant", "groupLeaseLapse"] as const;
 export type RiskyMoment = (typeof RISKY_MOMENTS)[number];
 
 /** Counters of injected faults. The sample of seeds must increment each of them. */
-export const FAULTS = [
-  ...STRIKES,
+export const FAULT_COUNTERS = [
+  ...FAULT_KINDS,
   "loss",
   "duplicate",
   "replay",
-  "acrossLives",
+  "acrossRestarts",
   "longDelay",
   "reorder",
   "stuck",
@@ -58,7 +62,7 @@ export const FAULTS = [
   "dnsPartial",
   "dnsStale",
   "apiLost",
-  "apiAnswerLost",
+  "apiResponseLost",
   "apiLate",
   "bootstrapResponseLost",
   "lateTimer",
@@ -76,18 +80,18 @@ export const FAULTS = [
   "restart",
   "reconfigure",
   "readAfterPause",
-  "ambush",
+  "followUpFault",
   "burst",
   "founded",
   "joined",
   "removed",
   "groupOver",
-  "calmDamage",
+  "residualFault",
 ] as const;
-export type Fault = (typeof FAULTS)[number];
+export type FaultCounter = (typeof FAULT_COUNTERS)[number];
 
 /** Counters of the behavior that a seed has exercised. The default sample must increment each of them. */
-export const FEATURES = [
+export const COVERAGE_COUNTERS = [
   "lockGranted",
   "lockKept",
   "lockRefused",
@@ -113,8 +117,8 @@ export const FEATURES = [
   "bootstrapAfterExpiry",
   "bootstrapByTwoVoterFailover",
 ] as const;
-export type Feature = (typeof FEATURES)[number];
-export type Tally = Record<Fault | Feature, number>;
+export type CoverageCounter = (typeof COVERAGE_COUNTERS)[number];
+export type Counters = Record<FaultCounter | CoverageCounter, number>;
 
 /** The timing settings that a rollout changes. */
 export interface PodTemplate {
@@ -127,50 +131,54 @@ export interface PodTemplate {
 export interface NodeSettings {
   readonly timing: LeaseTiming;
   readonly priority: number;
-  /** In place of what all nodes have. */
-  readonly own?: Partial<Pick<NodeOptions, "groupLeaseDurationMs" | "drainTimeoutMs" | "applicationTimeoutMs">>;
+  /** Overrides of the options that all nodes share. */
+  readonly overrides?: Partial<Pick<NodeOptions, "groupLeaseDurationMs" | "drainTimeoutMs" | "applicationTimeoutMs">>;
 }
 
-/** One direction between two nodes. Times in ms of true time. */
+/** The behavior of each direction of a link. Durations are in true time; the other numbers are probabilities. */
 export interface LinkSettings {
   readonly latencyMs: number;
-  /** Mean of what is added to the latency at random. */
+  /** The mean of the random delay that is added to the latency. */
   readonly jitterMs: number;
   readonly loss: number;
   readonly duplicate: number;
-  /** The chance that a copy comes much later, also after restarts of either end. */
+  /** The probability that a copy arrives much later, possibly after either end has restarted. */
   readonly replay: number;
   readonly replayMs: number;
   readonly longDelay: number;
   readonly longDelayMs: number;
-  /** As TCP has it: nothing overtakes, nothing comes twice. */
+  /** As in TCP, messages are neither reordered nor duplicated. */
   readonly ordered: boolean;
 }
 
 export interface Swarm {
-  /** An empty directory for everyone, or a group that exists already. */
+  /** Whether all disks start empty or already contain a group. */
   readonly start: "empty" | "formed";
-  /** In a group that exists at the start. */
+  /** The numbers of voters and learners in a group that exists at the start. */
   readonly voters: number;
   readonly learners: number;
-  /** How many pods there are at first; the others come as the set is scaled. */
+  /** The initial number of pods. The remaining `nodes` are used when the workload scales up. */
   readonly replicas: number;
-  readonly honestDrift: number;
-  /** The largest D of `nodes`, before any template lengthens it. Other times are multiples of it. */
+  /** The bound within which the real clock rates stay. No node is configured with a smaller bound. */
+  readonly driftBound: number;
+  /** The longest lease duration in `nodes`, before any template lengthens it. Other times are multiples of it. */
   readonly unitMs: number;
   /** The unit of the time until a fault is undone. */
   readonly repairMs: number;
-  readonly stormMs: number;
+  readonly faultPhaseMs: number;
   readonly nodes: readonly NodeSettings[];
-  /** How clocks are off: none, each at one end of the bound, anywhere within it; no seed draws the dishonest ones. */
+  /**
+   * The clock rates: all exact, each at one end of the drift bound, or anywhere within it. "dishonest" rates exceed the
+   * bound and are never drawn by a seed.
+   */
   readonly rates: "exact" | "extreme" | "random" | "dishonest";
   readonly link: LinkSettings;
   readonly calmLink: LinkSettings;
   readonly diskMs: number;
   readonly lateTimerMs: number;
-  /** Of each pod, with names of their own; 0: there is one, and it has none. */
+  /** The number of application processes with client IDs in each pod; 0 means one anonymous process. */
   readonly processes: number;
-  /** How many there are; 0: nobody uses any. */
+  /** The number of distinct named locks that clients request. */
   readonly namedLocks: number;
   /** Clients in each pod that use named locks, and clients that request a share. */
   readonly lockClients: number;
@@ -188,47 +196,47 @@ export interface Swarm {
   readonly bootstrapFault: number;
   /** The moments that may trigger a burst of faults. */
   readonly riskyMoments: readonly RiskyMoment[];
-  /** Mean time between two looks of an application at its node; 0: it never asks. */
+  /** The mean interval at which an application polls its sidecar; 0 disables polling. */
   readonly readEveryMs: number;
-  readonly every: Readonly<Partial<Record<Strike, number>>>;
-  /** The chance, per step, of a crash between two of its effects. */
+  /** The mean interval between faults of each enabled kind, in ms. */
+  readonly every: Readonly<Partial<Record<FaultKind, number>>>;
+  /** The probability of a crash at each crash point between two effects. */
   readonly crashInStep: number;
-  /** The chance that a restart changes the timing. */
+  /** The probability that a restart changes the timing settings. */
   readonly reconfigure: number;
-  /** The chances that in the calm some voters are ineligible, and that a minority stays broken. */
-  readonly ineligibleInCalm: number;
-  readonly damageInCalm: number;
-  /** The chance that a fault hits the holder, or else a leader. */
+  /** The probabilities that the liveness phase has ineligible voters, and that it has a broken minority. */
+  readonly residualIneligible: number;
+  readonly residualDamage: number;
+  /** The probability that a fault targets the holder or, failing that, a leader. */
   readonly atHolder: number;
-  /** The chance of a fault soon after an election or a new tenure, and how soon, in ms, on average. */
-  readonly ambush: number;
-  readonly ambushMs: number;
-  /** How many entries of an older term exist at the start. Each disk has a part of them. */
+  /** The probability of a fault shortly after an election or a new tenure, and its mean delay. */
+  readonly followUpFault: number;
+  readonly followUpFaultMs: number;
+  /** The number of entries of an older term that exist at the start. Each disk has a prefix of them. */
   readonly history: number;
-  /** The chance that the process pauses between two messages of one step. */
+  /** The probability that the process pauses between two messages of one step. */
   readonly pauseInStep: number;
-  /** The chance that a write fails: no space, or a failed sync. */
+  /** The probability that a write fails because the disk is full or the sync fails. */
   readonly diskFault: number;
-  /** T, unless a template sets a longer one. The latency of the API server is proportional to it. */
+  /** The group-lease duration, unless a template sets a longer one. API server latency is proportional to it. */
   readonly groupLeaseMs: number;
-  /** The chance that a request to the group lease is late or lost. */
+  /** The probability that a request for the group lease is delayed or lost. */
   readonly apiFault: number;
-  /** The chance that DNS lists nothing, a part, or pods that are gone. */
+  /** The probability that a DNS lookup fails or returns an empty, partial or stale list. */
   readonly dnsFault: number;
-  /** How far wall clocks may be off, in ms. */
+  /** The maximum offset of a wall clock from true time. */
   readonly wallErrorMs: number;
-  /** What the other clocks show at first, at most. */
+  /** The maximum initial reading of the monotonic and holder clocks. */
   readonly clockOffsetMs: number;
   readonly drainTimeoutMs: number;
-  /** How long the lease must last undisturbed in the calm, in units of D. */
-  readonly quietLeases: number;
+  /** How long the final holder must keep the lock in the liveness phase, in lease durations. */
+  readonly stableLeases: number;
 }
 
-export function newTally(): Tally {
-  return Object.fromEntries([...FAULTS, ...FEATURES].map((name) => [name, 0])) as Tally;
+export function newCounters(): Counters {
+  return Object.fromEntries([...FAULT_COUNTERS, ...COVERAGE_COUNTERS].map((name) => [name, 0])) as Counters;
 }
 
-/** All of it, at most. */
 export const MAX_WALL_ERROR_MS = 1_000;
 
 /** No lock clients, no rollouts and default limits. */
@@ -247,75 +255,75 @@ export const NO_SCENARIO = {
 } as const satisfies Partial<Swarm>;
 
 /** Draws the group and the infrastructure faults. `withScenario` adds clients and operations. */
-export function drawSwarm(chance: Chance): Swarm {
-  const voters = chance.pick([1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5]);
-  const learners = chance.happens(voters === 1 ? 0.6 : 0.2) ? 1 + chance.below(2) : 0;
-  const honestDrift = chance.pick([0.02, 0.1, 0.1, 0.1, 0.2, 0.28]);
+export function drawSwarm(prng: Chance): Swarm {
+  const voters = prng.pick([1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5]);
+  const learners = prng.happens(voters === 1 ? 0.6 : 0.2) ? 1 + prng.below(2) : 0;
+  const driftBound = prng.pick([0.02, 0.1, 0.1, 0.1, 0.2, 0.28]);
   const replicas = voters + learners;
-  const nodes = drawNodes(chance, replicas + (chance.happens(0.2) ? 1 + chance.below(3) : 0), honestDrift);
+  const nodes = drawNodes(prng, replicas + (prng.happens(0.2) ? 1 + prng.below(3) : 0), driftBound);
   const unitMs = Math.max(...nodes.map(({ timing }) => timing.leaseDurationMs));
-  const calmLink: LinkSettings = {
-    latencyMs: chance.magnitude(0.05, 3),
-    jitterMs: chance.magnitude(0.05, 3),
+  const healthyLink: LinkSettings = {
+    latencyMs: prng.magnitude(0.05, 3),
+    jitterMs: prng.magnitude(0.05, 3),
     loss: 0,
     duplicate: 0,
     replay: 0,
     replayMs: 0,
     longDelay: 0,
     longDelayMs: 0,
-    ordered: chance.happens(0.5),
+    ordered: prng.happens(0.5),
   };
-  const rare = (probability: number, value: () => number): number => (chance.happens(probability) ? value() : 0);
+  const rare = (probability: number, value: () => number): number => (prng.happens(probability) ? value() : 0);
   return {
-    start: chance.happens(0.3) ? "empty" : "formed",
+    start: prng.happens(0.3) ? "empty" : "formed",
     voters,
     learners,
     replicas,
-    honestDrift,
+    driftBound,
     unitMs,
     repairMs: unitMs,
-    stormMs: unitMs * chance.between(20, 150),
+    faultPhaseMs: unitMs * prng.between(20, 150),
     nodes,
-    rates: chance.pick(["exact", "extreme", "extreme", "random"]),
+    rates: prng.pick(["exact", "extreme", "extreme", "random"]),
     link: {
-      latencyMs: chance.magnitude(0.05, 0.05 * unitMs),
-      jitterMs: chance.magnitude(0.05, 0.1 * unitMs),
-      loss: rare(0.5, () => chance.between(0, 0.3)),
-      duplicate: calmLink.ordered ? 0 : rare(0.5, () => chance.between(0, 0.3)),
-      replay: calmLink.ordered ? 0 : rare(0.3, () => chance.magnitude(0.001, 0.05)),
-      replayMs: unitMs * chance.magnitude(1, 20),
-      longDelay: rare(0.5, () => chance.magnitude(0.002, 0.1)),
-      longDelayMs: unitMs * chance.magnitude(0.3, 5),
-      ordered: calmLink.ordered,
+      latencyMs: prng.magnitude(0.05, 0.05 * unitMs),
+      jitterMs: prng.magnitude(0.05, 0.1 * unitMs),
+      loss: rare(0.5, () => prng.between(0, 0.3)),
+      duplicate: healthyLink.ordered ? 0 : rare(0.5, () => prng.between(0, 0.3)),
+      replay: healthyLink.ordered ? 0 : rare(0.3, () => prng.magnitude(0.001, 0.05)),
+      replayMs: unitMs * prng.magnitude(1, 20),
+      longDelay: rare(0.5, () => prng.magnitude(0.002, 0.1)),
+      longDelayMs: unitMs * prng.magnitude(0.3, 5),
+      ordered: healthyLink.ordered,
     },
-    calmLink,
-    diskMs: rare(0.7, () => chance.magnitude(0.1, 0.05 * unitMs)),
-    lateTimerMs: rare(0.7, () => chance.magnitude(0.1, 0.05 * unitMs)),
+    calmLink: healthyLink,
+    diskMs: rare(0.7, () => prng.magnitude(0.1, 0.05 * unitMs)),
+    lateTimerMs: rare(0.7, () => prng.magnitude(0.1, 0.05 * unitMs)),
     ...NO_SCENARIO,
-    readEveryMs: unitMs * chance.magnitude(0.05, 2),
-    every: drawStrikes(chance, unitMs),
-    crashInStep: rare(0.4, () => chance.magnitude(0.0002, 0.01)),
-    reconfigure: rare(0.3, () => chance.between(0.1, 0.9)),
-    ineligibleInCalm: 0.3,
-    damageInCalm: 0.3,
-    atHolder: chance.pick([0, 0.3, 0.7]),
-    ambush: rare(0.5, () => chance.between(0.05, 0.6)),
-    ambushMs: unitMs * chance.magnitude(0.002, 0.3),
-    history: rare(0.35, () => chance.pick([3, 200, 250, 400])),
-    pauseInStep: rare(0.3, () => chance.magnitude(0.0005, 0.01)),
-    diskFault: rare(0.3, () => chance.magnitude(0.0005, 0.01)),
-    groupLeaseMs: 1_000 * Math.ceil((unitMs * chance.pick([2, 2, 4, 8, 30])) / 1_000),
-    apiFault: rare(0.5, () => chance.between(0, 0.5)),
-    dnsFault: rare(0.4, () => chance.between(0.1, 0.9)),
-    wallErrorMs: rare(0.5, () => chance.between(0, MAX_WALL_ERROR_MS)),
+    readEveryMs: unitMs * prng.magnitude(0.05, 2),
+    every: drawFaultRates(prng, unitMs),
+    crashInStep: rare(0.4, () => prng.magnitude(0.0002, 0.01)),
+    reconfigure: rare(0.3, () => prng.between(0.1, 0.9)),
+    residualIneligible: 0.3,
+    residualDamage: 0.3,
+    atHolder: prng.pick([0, 0.3, 0.7]),
+    followUpFault: rare(0.5, () => prng.between(0.05, 0.6)),
+    followUpFaultMs: unitMs * prng.magnitude(0.002, 0.3),
+    history: rare(0.35, () => prng.pick([3, 200, 250, 400])),
+    pauseInStep: rare(0.3, () => prng.magnitude(0.0005, 0.01)),
+    diskFault: rare(0.3, () => prng.magnitude(0.0005, 0.01)),
+    groupLeaseMs: 1_000 * Math.ceil((unitMs * prng.pick([2, 2, 4, 8, 30])) / 1_000),
+    apiFault: rare(0.5, () => prng.between(0, 0.5)),
+    dnsFault: rare(0.4, () => prng.between(0.1, 0.9)),
+    wallErrorMs: rare(0.5, () => prng.between(0, MAX_WALL_ERROR_MS)),
     clockOffsetMs: 1e6,
-    drainTimeoutMs: rare(0.7, () => unitMs * chance.magnitude(0.1, 3)),
-    quietLeases: chance.pick([10, 10, 10, 10, 100]),
+    drainTimeoutMs: rare(0.7, () => unitMs * prng.magnitude(0.1, 3)),
+    stableLeases: prng.pick([10, 10, 10, 10, 100]),
   };
 }
 
-/** What leaves nothing as it was would hide everything else. */
-const RARITY: Readonly<Partial<Record<Strike, number>>> = {
+/** Drastic faults are made rarer by these factors, because they would mask the effects of all others. */
+const RARITY: Readonly<Partial<Record<FaultKind, number>>> = {
   totalLoss: 15,
   rebirth: 3,
   damage: 3,
@@ -325,36 +333,39 @@ const RARITY: Readonly<Partial<Record<Strike, number>>> = {
   apiCut: 3,
 };
 
-function drawStrikes(chance: Chance, unitMs: number): Swarm["every"] {
-  const every: Partial<Record<Strike, number>> = {};
-  for (const strike of BASE_STRIKES) {
-    if (chance.happens(0.45)) every[strike] = unitMs * (RARITY[strike] ?? 1) * chance.magnitude(1, 20);
+function drawFaultRates(prng: Chance, unitMs: number): Swarm["every"] {
+  const every: Partial<Record<FaultKind, number>> = {};
+  for (const fault of BASE_FAULT_KINDS) {
+    if (prng.happens(0.45)) every[fault] = unitMs * (RARITY[fault] ?? 1) * prng.magnitude(1, 20);
   }
   return every;
 }
 
-function drawNodes(chance: Chance, count: number, honestDrift: number): readonly NodeSettings[] {
-  const [first, mixed, ranked] = [drawTiming(chance, honestDrift), chance.happens(0.4), chance.happens(0.4)];
+function drawNodes(prng: Chance, count: number, driftBound: number): readonly NodeSettings[] {
+  const [first, mixed, ranked] = [drawTiming(prng, driftBound), prng.happens(0.4), prng.happens(0.4)];
   return Array.from({ length: count }, () => ({
-    timing: mixed ? drawTiming(chance, honestDrift) : first,
-    priority: ranked ? chance.below(3) : 0,
+    timing: mixed ? drawTiming(prng, driftBound) : first,
+    priority: ranked ? prng.below(3) : 0,
   }));
 }
 
-/** Above it, a heartbeat interval of almost U / 2 is too long for a fast follower of a slow leader. */
-const LARGEST_SETTING = 1 / 3;
+/**
+ * The largest drift setting. Above it, a heartbeat interval of almost half the usable lease is too long for a fast
+ * follower of a slow leader.
+ */
+const MAX_DRIFT_SETTING = 1 / 3;
 
 /**
- * Any timing that the configuration allows, but with H up to a third of the shortest U in the group, so that the calm
- * phase may ask for a lease that nothing disturbs.
+ * Draws a valid timing whose heartbeat interval is at most a third of the shortest usable lease, so that the liveness
+ * phase can require an uninterrupted lease.
  */
-export function drawTiming(chance: Chance, honestDrift: number): LeaseTiming {
-  const leaseDurationMs = chance.pick([300, 500, 500, 1_000, 2_000]);
-  const widest = Math.min(LARGEST_SETTING, 1.5 * honestDrift);
+export function drawTiming(prng: Chance, driftBound: number): LeaseTiming {
+  const leaseDurationMs = prng.pick([300, 500, 500, 1_000, 2_000]);
+  const widest = Math.min(MAX_DRIFT_SETTING, 1.5 * driftBound);
   const shortest = usableLeaseMs(leaseDurationMs, widest);
   return {
     leaseDurationMs,
-    clockDrift: chance.happens(0.6) ? honestDrift : chance.between(honestDrift, widest),
-    heartbeatIntervalMs: chance.magnitude(shortest / chance.pick([4, 4, 12]), shortest / 3),
+    clockDrift: prng.happens(0.6) ? driftBound : prng.between(driftBound, widest),
+    heartbeatIntervalMs: prng.magnitude(shortest / prng.pick([4, 4, 12]), shortest / 3),
   };
 }

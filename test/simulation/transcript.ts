@@ -1,23 +1,26 @@
 /**
- * The last events, to be read after a failure, and a fingerprint of all events. A line becomes text only when somebody
- * reads it.
+ * A ring buffer of the last events, for debugging a failure, and a fingerprint of all events. Lines are formatted
+ * lazily.
  */
-const KEPT = 160;
+const KEPT_LINES = 160;
 
 interface Line {
   readonly atMs: number;
   readonly node: number;
-  readonly words: () => string;
+  readonly format: () => string;
 }
 
 export class Transcript {
-  readonly #lines: (Line | undefined)[] = Array.from({ length: KEPT });
+  readonly #lines: (Line | undefined)[] = Array.from({ length: KEPT_LINES });
   #count = 0;
   #fingerprint = 0;
 
-  /** @param node its position; -1 for the world @param mark any number that tells this line from others */
-  add(atMs: number, node: number, mark: number, words: () => string): void {
-    this.#lines[this.#count % KEPT] = { atMs, node, words };
+  /**
+   * @param node the machine's position, or -1 for an event of the whole world
+   * @param mark a number that distinguishes this kind of line in the fingerprint
+   */
+  add(atMs: number, node: number, mark: number, format: () => string): void {
+    this.#lines[this.#count % KEPT_LINES] = { atMs, node, format };
     this.#count += 1;
     this.#mix(Math.floor(atMs * 1_024));
     this.#mix(node * 65_537 + mark);
@@ -29,11 +32,11 @@ export class Transcript {
 
   get text(): string {
     const lines = [];
-    for (let back = Math.min(KEPT, this.#count); back > 0; back -= 1) {
-      const line = this.#lines[(this.#count - back) % KEPT];
+    for (let back = Math.min(KEPT_LINES, this.#count); back > 0; back -= 1) {
+      const line = this.#lines[(this.#count - back) % KEPT_LINES];
       if (line === undefined) continue;
-      const who = line.node < 0 ? "--" : `n${line.node}`;
-      lines.push(`${line.atMs.toFixed(3).padStart(12)} ${who} ${line.words()}`);
+      const source = line.node < 0 ? "--" : `n${line.node}`;
+      lines.push(`${line.atMs.toFixed(3).padStart(12)} ${source} ${line.format()}`);
     }
     return lines.join("\n");
   }

@@ -1,4 +1,4 @@
-/** A broken promise, with the name of its rule. Each rule has a mutant that it must find (test/mutants/checks.ts). */
+/** The names of the invariants. Each has a mutant that its check must detect (test/mutants/checks.ts). */
 export const RULES = [
   "exclusion",
   "linearizable",
@@ -17,7 +17,7 @@ export const RULES = [
   "handover",
   "announcement",
   "eligibility",
-  "calmness",
+  "leader stickiness",
   "one leader at a time",
   "one vote per term",
   "log matching",
@@ -31,7 +31,7 @@ export const RULES = [
   "one group",
   "group end",
   "group wait",
-  "amnesiac",
+  "disk identity",
   "stopped disk",
   "storage",
   "bounds",
@@ -52,7 +52,7 @@ export const RULES = [
 ] as const;
 export type Rule = (typeof RULES)[number];
 
-/** Sums of a few numbers of about 10^10 ms, which is a hundred days, are exact to better than this. */
+/** Tolerance for floating-point error in sums of a few values of about 10^10 ms (a hundred days). */
 export const ROUNDING_MS = 1e-4;
 
 export class Violation extends Error {
@@ -67,15 +67,15 @@ export class Violation extends Error {
 
 let only: Rule | null = null;
 
-/** To see one check fail that others forestall: from here on these alone count. Null: all of them. */
+/** Enables only this rule, to exercise a check that others would preempt. Null enables all rules. */
 export function lookOnlyFor(rule: Rule | null): void {
   only = rule;
 }
 
-export function isLookedFor(rule: Rule): boolean {
+export function isChecked(rule: Rule): boolean {
   return only === null || only === rule;
 }
 
 export function check(condition: boolean, rule: Rule, detail: () => string): void {
-  if (!condition && isLookedFor(rule)) throw new Violation(rule, detail());
+  if (!condition && isChecked(rule)) throw new Violation(rule, detail());
 }

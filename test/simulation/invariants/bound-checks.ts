@@ -1,24 +1,24 @@
-/** Messages, timers and the history stay within the bounds of src/base/limits.ts. */
+/** Checks that messages, voters, the log, timers and the history stay within the limits of src/base/limits.ts. */
 import { COMPACT_AFTER_ENTRIES, MAX_APPEND_ENTRIES, MAX_HISTORY, MAX_VOTERS } from "../../../src/base/limits.ts";
-import type { Observed } from "./checks.ts";
+import type { ObservedStep } from "./checks.ts";
 import type { Life } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 /**
- * The core's next instant, formation's interval, a drain, a handover, what waits for the end of an election, and of
- * named locks what time alone changes and who asks no more: one of each, and one being replaced.
+ * One timer each for the core, bootstrap, a drain, a handover, the end of an election, named-lock deadlines and idle
+ * waiters, plus timers that are being replaced.
  */
 const MAX_TIMERS = 10;
 
-/** Entries that may wait for a majority before they count. */
+/** Allowance for uncommitted entries, which cannot be compacted. */
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  stepped({ machine, clock, mirror }: Life, { effects, view }: Observed): void {
+  onStep({ machine, clock, mirror }: Life, { effects, view }: ObservedStep): void {
     for (const { message } of effects.send) {
       if (message.kind !== "appendRequest") continue;
       const { length } = message.entries;
-      check(length <= MAX_APPEND_ENTRIES, "bounds", () => `n${machine.position} sends ${length} entries at once`);
+      check(length <= MAX_APPEND_ENTRIES, "bounds", () => `n${machine.position} sends ${length} entries in one append`);
     }
     const voters = view.configuration.voters.length;
     check(voters <= MAX_VOTERS, "bounds", () => `n${machine.position} counts ${voters} voters`);

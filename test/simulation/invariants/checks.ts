@@ -1,6 +1,6 @@
 /**
- * Everything that must be true of the group at every step. Checks see all machines and true time, and change nothing.
- * Liveness is checked in liveness.ts.
+ * Dispatches simulation events to the safety checks. The checks see all machines and true time, and never modify the
+ * simulated system. Liveness is checked in liveness.ts.
  */
 import type { Application } from "../application.ts";
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
@@ -13,8 +13,8 @@ import { type Append, isAppend } from "../appends.ts";
 import type { CoreView } from "../../../src/raft/view.ts";
 import type { Agenda } from "../scheduler.ts";
 import { BoundChecks } from "./bound-checks.ts";
-import { CalmnessChecks } from "./calmness-checks.ts";
-import type { Reading } from "../ports/clock-port.ts";
+import { StickinessChecks } from "./stickiness-checks.ts";
+import type { ClockReading } from "../ports/clock-port.ts";
 import { DiskChecks } from "./disk-checks.ts";
 import { GroupChecks } from "./group-checks.ts";
 import { LeaseChecks } from "./lease-checks.ts";
@@ -23,39 +23,39 @@ import { LockHistory } from "./lock-history.ts";
 import { LogChecks } from "./log-checks.ts";
 import type { Machine } from "../machine.ts";
 import { MemberChecks } from "./member-checks.ts";
-import type { Members } from "../members.ts";
+import type { IncarnationRegistry } from "../incarnations.ts";
 import { NamedLockChecks } from "./named-lock-checks.ts";
 import type { Network } from "../network.ts";
 import { PromiseChecks } from "./promise-checks.ts";
-import type { Swarm, Tally } from "../swarm.ts";
+import type { Swarm, Counters } from "../swarm.ts";
 import type { Transcript } from "../transcript.ts";
 import { VoteChecks } from "./vote-checks.ts";
 
-/** One step of one node, after it. */
-export interface Observed {
+/** One completed step of a node's core. */
+export interface ObservedStep {
   readonly input: Input;
   readonly effects: Effects;
-  /** The view before the step, as somebody last took it. */
+  /** The most recent view taken before the step. */
   readonly before: CoreView | null;
   readonly view: CoreView;
-  readonly now: Reading;
+  readonly now: ClockReading;
 }
 
-export interface Scene {
-  readonly agenda: Agenda;
+export interface CheckContext {
+  readonly scheduler: Agenda;
   readonly network: Network;
-  readonly members: Members;
+  readonly members: IncarnationRegistry;
   readonly swarm: Swarm;
-  readonly tally: Tally;
+  readonly counters: Counters;
   readonly transcript: Transcript;
-  /** Filled once all machines stand. */
+  /** Populated after all machines have been constructed. */
   readonly machines: readonly Machine[];
-  readonly honestDrift: number;
-  /** Whether all clocks keep that bound. */
-  readonly honest: boolean;
+  readonly driftBound: number;
+  /** Whether all clocks stay within the drift bound. */
+  readonly clocksInBound: boolean;
 }
 
-export class Checks {
+export class InvariantChecker {
   readonly lease: LeaseChecks;
   readonly log: LogChecks;
   readonly votes = new VoteChecks();
@@ -63,72 +63,72 @@ export class Checks {
   readonly promises = new PromiseChecks();
   readonly namedLocks: NamedLockChecks;
   readonly groups: GroupChecks;
-  readonly #calmness = new CalmnessChecks();
+  readonly #stickiness = new StickinessChecks();
   readonly #disks = new DiskChecks();
   readonly #members: MemberChecks;
   readonly #bounds = new BoundChecks();
-  /** The append that each reply which is about to leave answers. */
-  readonly #dueTo = new WeakMap<PeerMessage, Append>();
+  /** Maps each outgoing reply to the append that it acknowledges. */
+  readonly #appendOfReply = new WeakMap<PeerMessage, Append>();
 
-  constructor(scene: Scene) {
-    this.lease = new LeaseChecks(scene);
-    this.log = new LogChecks(scene);
-    this.history = new LockHistory(scene);
-    this.namedLocks = new NamedLockChecks(scene);
-    this.groups = new GroupChecks(scene);
-    this.#members = new MemberChecks(scene, this.log);
+  constructor(context: CheckContext) {
+    this.lease = new LeaseChecks(context);
+    this.log = new LogChecks(context);
+    this.history = new LockHistory(context);
+    this.namedLocks = new NamedLockChecks(context);
+    this.groups = new GroupChecks(context);
+    this.#members = new MemberChecks(context, this.log);
   }
 
-  starts(life: Life): void {
-    this.lease.starts(life);
-    this.promises.starts(life);
-    this.#calmness.starts(life);
+  onCoreStart(sidecar: Life): void {
+    this.lease.onCoreStart(sidecar);
+    this.promises.onCoreStart(sidecar);
+    this.#stickiness.onCoreStart(sidecar);
   }
 
-  stepped(life: Life, observed: Observed): void {
-    const { input, effects } = observed;
+  onStep(sidecar: Life, step: ObservedStep): void {
+    const { input, effects } = step;
     if (input.kind === "message" && isAppend(input.message)) {
-      for (const { message } of effects.send) this.#dueTo.set(message, input.message);
+      for (const { message } of effects.send) this.#appendOfReply.set(message, input.message);
     }
-    this.votes.stepped(life, observed);
-    this.log.stepped(life, observed);
-    this.promises.stepped(life, observed);
-    this.#members.stepped(life, observed);
-    this.#calmness.stepped(life, observed);
-    this.lease.stepped(life, observed);
-    this.#bounds.stepped(life, observed);
+    this.votes.onStep(sidecar, step);
+    this.log.onStep(sidecar, step);
+    this.promises.onStep(sidecar, step);
+    this.#members.onStep(sidecar, step);
+    this.#stickiness.onStep(sidecar, step);
+    this.lease.onStep(sidecar, step);
+    this.#bounds.onStep(sidecar, step);
   }
 
-  looked(life: Life, before: CoreView | null, view: CoreView): void {
-    this.lease.looked(life, before, view);
+  onView(sidecar: Life, before: CoreView | null, view: CoreView): void {
+    this.lease.onView(sidecar, before, view);
   }
 
-  /** @param token null: not the leader */
-  answered(life: Life, application: Application, token: FencingToken | null): void {
-    this.lease.answered(life, application, token);
+  /** @param token null if the response denies leadership */
+  onResponse(sidecar: Life, application: Application, token: FencingToken | null): void {
+    this.lease.onResponse(sidecar, application, token);
   }
 
-  granted(life: Life, application: Application, token: FencingToken, end: HolderMs): void {
-    this.lease.granted(life, application, token, end);
-    this.history.told(life.machine, application, token);
-    application.told(end, token);
+  onGrant(sidecar: Life, application: Application, token: FencingToken, end: HolderMs): void {
+    this.lease.onGrant(sidecar, application, token, end);
+    this.history.onGrant(sidecar.machine, application, token);
+    application.onGrant(end, token);
   }
 
-  groupLease(record: GroupRecord | null): void {
-    this.groups.looked(record);
+  onGroupLease(record: GroupRecord | null): void {
+    this.groups.onGroupLease(record);
   }
 
-  persisted(life: Life): void {
-    this.votes.persisted(life);
-    this.log.persisted(life);
+  onPersist(sidecar: Life): void {
+    this.votes.onPersist(sidecar);
+    this.log.onPersist(sidecar);
   }
 
-  savedSnapshot(life: Life, snapshot: Snapshot): void {
-    this.log.savedSnapshot(life, snapshot);
+  onSnapshot(sidecar: Life, snapshot: Snapshot): void {
+    this.log.onSnapshot(sidecar, snapshot);
   }
 
-  sends(life: Life, to: Member, message: PeerMessage): void {
-    this.#disks.sends(life, message);
+  onSend(sidecar: Life, to: Member, message: PeerMessage): void {
+    this.#disks.onSend(sidecar, message);
     switch (message.kind) {
       case "joinRequest":
       case "joinElsewhere":
@@ -139,8 +139,8 @@ export class Checks {
       case "lockTable":
         return;
       default:
-        this.votes.sends(life, to, message);
-        this.log.sends(life, message, this.#dueTo.get(message) ?? null);
+        this.votes.onSend(sidecar, to, message);
+        this.log.onSend(sidecar, message, this.#appendOfReply.get(message) ?? null);
     }
   }
 }

@@ -1,15 +1,21 @@
-/** There is one group: when a new one is founded, no application may still act on an answer from an older one. */
+/**
+ * Checks that there is only one group: when a new group is bootstrapped, no application may still have a valid deadline
+ * from an older one.
+ */
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
-import type { Scene } from "./checks.ts";
+import type { CheckContext } from "./checks.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 /** A new group starts at its predecessor's token ceiling, which is about this far above the predecessor's tokens. */
 const HEADROOM_MS = 1_010;
 
 export class GroupChecks {
-  readonly #scene: Scene;
+  readonly #context: CheckContext;
   #last: GroupRecord | null = null;
-  /** One of two voters may found a group while the other one acts. It waits before it holds, as "exclusion" checks. */
+  /**
+   * One of two voters may bootstrap a group while the other still holds the lock. It then waits before it becomes the
+   * holder, which the "exclusion" rule checks.
+   */
   #hasPair = false;
   #writtenAtMs = 0;
   /** The true time until which some pod may rely on a version of the Lease. */
@@ -17,24 +23,24 @@ export class GroupChecks {
   /** An upper bound for the newest token base, expressed as the true time at which the wall clock reaches it. */
   #tokenTimeMs = 0;
 
-  constructor(scene: Scene) {
-    this.#scene = scene;
+  constructor(context: CheckContext) {
+    this.#context = context;
   }
 
   /** How far the tokens may be ahead of the fastest wall clock, because each bootstrap may skip the headroom. */
   tokenLeadMs(): number {
-    return Math.max(0, this.#tokenTimeMs - this.#scene.agenda.nowMs);
+    return Math.max(0, this.#tokenTimeMs - this.#context.scheduler.nowMs);
   }
 
   /** The Lease is gone, so the next group has no predecessor. */
-  uninstalled(): void {
+  onUninstall(): void {
     this.#last = null;
     this.#reliedOnUntilMs = 0;
     this.#hasPair = false;
   }
 
-  /** After each event. */
-  looked(record: GroupRecord | null): void {
+  /** Called after each event with the current record of the Lease. */
+  onGroupLease(record: GroupRecord | null): void {
     const before = this.#last;
     if (record === null || record === before) return;
     const hadPair = this.#hasPair;
@@ -43,20 +49,20 @@ export class GroupChecks {
     this.#count(before, record);
     this.#checkWait(record);
     if (record.groupId === before?.groupId) return;
-    if (before !== null) this.#tokenTimeMs = Math.max(this.#tokenTimeMs, this.#scene.agenda.nowMs) + HEADROOM_MS;
+    if (before !== null) this.#tokenTimeMs = Math.max(this.#tokenTimeMs, this.#context.scheduler.nowMs) + HEADROOM_MS;
     check(
       before === null || record.tokenBase > before.tokenBase,
       "one group",
       () => `a group with token base ${record.tokenBase} follows one with ${before?.tokenBase}`,
     );
     if (hadPair) return;
-    for (const machine of this.#scene.machines) {
+    for (const machine of this.#context.machines) {
       for (const application of machine.applications) {
         check(
           !application.actsAt(machine.holderNow()),
           "group end",
           () =>
-            `group ${record.groupId.slice(0, 4)} is founded while n${machine.position} acts on ${application.token}`,
+            `group ${record.groupId.slice(0, 4)} starts while n${machine.position} acts on ${application.token}`,
         );
       }
     }
@@ -67,10 +73,10 @@ export class GroupChecks {
    * clock. Pods that cannot read the record still rely on earlier ones, so that instant must never move back.
    */
   #checkWait({ durationMs, isReleased }: GroupRecord): void {
-    const { agenda, honest, honestDrift } = this.#scene;
-    const untilMs = isReleased ? 0 : agenda.nowMs + durationMs / (1 + honestDrift);
+    const { scheduler, clocksInBound, driftBound } = this.#context;
+    const untilMs = isReleased ? 0 : scheduler.nowMs + durationMs / (1 + driftBound);
     check(
-      !honest || isReleased || untilMs >= this.#reliedOnUntilMs - ROUNDING_MS,
+      !clocksInBound || isReleased || untilMs >= this.#reliedOnUntilMs - ROUNDING_MS,
       "group wait",
       () =>
         `the Lease lets a new pod bootstrap ${this.#reliedOnUntilMs - untilMs} ms before an earlier version expires`,
@@ -79,19 +85,19 @@ export class GroupChecks {
   }
 
   #count(before: GroupRecord | null, record: GroupRecord): void {
-    const { agenda, honestDrift, swarm, tally, transcript } = this.#scene;
-    const ageMs = agenda.nowMs - this.#writtenAtMs;
-    this.#writtenAtMs = agenda.nowMs;
-    transcript.add(agenda.nowMs, -1, record.durationMs, () => `Lease ${JSON.stringify(record)}`);
+    const { scheduler, driftBound, swarm, counters, transcript } = this.#context;
+    const ageMs = scheduler.nowMs - this.#writtenAtMs;
+    this.#writtenAtMs = scheduler.nowMs;
+    transcript.add(scheduler.nowMs, -1, record.durationMs, () => `Lease ${JSON.stringify(record)}`);
     if (before === null) {
       // A group that exists from the start has its record before the first event.
-      if (agenda.events > 1) tally.bootstrapOnInstall += 1;
+      if (scheduler.events > 1) counters.bootstrapOnInstall += 1;
     } else if (before.groupId === record.groupId) {
       const isDefault = swarm.templates.length > 0 && swarm.templates.every((each) => each.groupLeaseMs === null);
-      if (isDefault && record.durationMs !== before.durationMs) tally.defaultGroupLeaseResized += 1;
-      if (record.isReleased && !before.isReleased) tally.groupReleased += 1;
-    } else if (before.isReleased) tally.bootstrapAfterRelease += 1;
-    else if (ageMs < before.durationMs / (1 + honestDrift)) tally.bootstrapByTwoVoterFailover += 1;
-    else tally.bootstrapAfterExpiry += 1;
+      if (isDefault && record.durationMs !== before.durationMs) counters.defaultGroupLeaseResized += 1;
+      if (record.isReleased && !before.isReleased) counters.groupReleased += 1;
+    } else if (before.isReleased) counters.bootstrapAfterRelease += 1;
+    else if (ageMs < before.durationMs / (1 + driftBound)) counters.bootstrapByTwoVoterFailover += 1;
+    else counters.bootstrapAfterExpiry += 1;
   }
 }

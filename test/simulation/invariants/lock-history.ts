@@ -1,56 +1,56 @@
 /**
- * Checks afterwards what the applications saw, as the history of one lock: the spans in which they might have acted do
- * not overlap, and tokens rise with them.
+ * Checks the history of the default lock after the run: the intervals in which applications may have acted do not
+ * overlap, and their tokens rise.
  *
- * It uses the answers alone, and shares no state with lease-checks.ts.
+ * This check uses only the API responses and shares no state with lease-checks.ts.
  */
 import type { FencingToken } from "../../../src/base/types.ts";
 import type { Application } from "../application.ts";
-import type { Scene } from "./checks.ts";
+import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
 import { check } from "../violation.ts";
 
-interface Span {
+interface Interval {
   readonly token: FencingToken;
   readonly machine: Machine;
   readonly application: Application;
   readonly fromMs: number;
-  /** The last moment at which it was seen to act, in true time. */
+  /** The last true time at which the application was observed to act. */
   untilMs: number;
 }
 
 export class LockHistory {
-  readonly #scene: Scene;
-  readonly #spans: Span[] = [];
-  /** The spans that may still grow. */
-  #open: Span[] = [];
+  readonly #context: CheckContext;
+  readonly #intervals: Interval[] = [];
+  /** The intervals that may still be extended. */
+  #open: Interval[] = [];
 
-  constructor(scene: Scene) {
-    this.#scene = scene;
+  constructor(context: CheckContext) {
+    this.#context = context;
   }
 
-  /** Before the application acts on it. */
-  told(machine: Machine, application: Application, token: FencingToken): void {
-    const { nowMs } = this.#scene.agenda;
+  /** Records a grant before the application acts on it. */
+  onGrant(machine: Machine, application: Application, token: FencingToken): void {
+    const { nowMs } = this.#context.scheduler;
     this.observe();
-    const known = this.#open.find((span) => span.application === application && span.token === token);
+    const known = this.#open.find((interval) => interval.application === application && interval.token === token);
     if (known !== undefined) {
       known.untilMs = nowMs;
       return;
     }
-    const span = { token, machine, application, fromMs: nowMs, untilMs: nowMs };
-    this.#spans.push(span);
-    this.#open.push(span);
+    const interval = { token, machine, application, fromMs: nowMs, untilMs: nowMs };
+    this.#intervals.push(interval);
+    this.#open.push(interval);
   }
 
-  /** Looks who acts now. A span whose application acts no longer is closed. */
+  /** Extends the intervals of the applications that are acting now, and closes those of superseded tokens. */
   observe(): void {
-    const { nowMs } = this.#scene.agenda;
+    const { nowMs } = this.#context.scheduler;
     let closes = false;
-    for (const span of this.#open) {
-      const { application } = span;
-      const acts = application.token === span.token && application.actsAt(span.machine.holderNow());
-      if (acts) span.untilMs = nowMs;
+    for (const interval of this.#open) {
+      const { application } = interval;
+      const acts = application.token === interval.token && application.actsAt(interval.machine.holderNow());
+      if (acts) interval.untilMs = nowMs;
       else closes = true;
     }
     if (closes) {
@@ -59,22 +59,22 @@ export class LockHistory {
     }
   }
 
-  /** At the end: one order of all tenures that agrees with time and with tokens. */
+  /** Verifies that ordering the tenures by time also orders them by token. */
   verify(): void {
-    const inOrder = this.#spans.toSorted((a, b) => a.fromMs - b.fromMs || a.token - b.token);
-    let last: Span | null = null;
-    for (const span of inOrder) {
+    const sorted = this.#intervals.toSorted((a, b) => a.fromMs - b.fromMs || a.token - b.token);
+    let last: Interval | null = null;
+    for (const interval of sorted) {
       const before = last;
-      last = span;
+      last = interval;
       if (before === null) continue;
-      // A process without a name that is started again has the token of the one before it.
-      const isSame = before.token === span.token && before.machine === span.machine;
-      const follows = before.token < span.token || (isSame && span.application.name === null);
+      // A restarted anonymous process inherits the token of its predecessor.
+      const isSame = before.token === interval.token && before.machine === interval.machine;
+      const follows = before.token < interval.token || (isSame && interval.application.name === null);
       check(
-        follows && before.untilMs <= span.fromMs,
+        follows && before.untilMs <= interval.fromMs,
         "linearizable",
         () =>
-          `${span.token} of n${span.machine.position} from ${span.fromMs} on, ` +
+          `${interval.token} of n${interval.machine.position} from ${interval.fromMs} on, ` +
           `${before.token} of n${before.machine.position} until ${before.untilMs}`,
       );
     }

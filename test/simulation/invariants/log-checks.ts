@@ -1,6 +1,6 @@
 /**
- * The replicated log, as the Raft paper promises it (figure 3), and what must be on disk before it is said. An entry
- * that was once committed is remembered for ever, even if every node that had it is gone.
+ * Checks the Raft log properties (Raft paper, figure 3), and that state is durable before a message reports it. The
+ * checker retains every committed entry, even after all nodes that stored it are gone.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
@@ -9,9 +9,9 @@ import { majoritySize } from "../../../src/lease/majority.ts";
 import type { Configuration, Entry, Member } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { type Append, isAppend } from "../appends.ts";
-import type { Observed, Scene } from "./checks.ts";
+import type { ObservedStep, CheckContext } from "./checks.ts";
 import type { Life } from "../node-process.ts";
-import type { Mirror } from "../mirror.ts";
+import type { LogMirror } from "../mirror.ts";
 import type { Disk } from "../ports/storage-port.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
@@ -26,19 +26,19 @@ interface Committed {
   readonly inTerm: Term;
 }
 
-/** The one log of one group. */
+/** The global view of one group's log. */
 class GroupLog {
   readonly known = new Map<Term, Map<number, Known>>();
-  /** From the entry behind `base` on. */
+  /** Starts at the entry after `base`. */
   readonly committed: Committed[] = [];
-  /** What it starts from. Null until somebody has told. */
+  /** The group's initial snapshot; null until a node has saved it. */
   base: Snapshot | null = null;
   /** All members of committed configurations. */
-  readonly everyone = new Set<MemberId>();
+  readonly allMembers = new Set<MemberId>();
 
-  /** It is committed. */
+  /** Records a committed configuration. */
   configure(configuration: Configuration): void {
-    for (const { id } of [...configuration.voters, ...configuration.learners]) this.everyone.add(id);
+    for (const { id } of [...configuration.voters, ...configuration.learners]) this.allMembers.add(id);
   }
 
   get baseIndex(): number {
@@ -55,69 +55,76 @@ class GroupLog {
 }
 
 export class LogChecks {
-  readonly #scene: Scene;
+  readonly #context: CheckContext;
   readonly #groups = new Map<string, GroupLog>();
-  /** On their way to the disk with the vote that a node gave itself: if that is lost, it has never led the term. */
+  /**
+   * Entries that are being persisted together with a node's vote for itself. If that write is lost, the node never led
+   * the term.
+   */
   readonly #unsaved = new WeakMap<Life, readonly Entry[]>();
-  /** Until when each disk's node has said that it stands by a leader, on its CLOCK_MONOTONIC. */
-  readonly #saidUntil = new WeakMap<Disk, number>();
+  /** For each disk, the latest promise expiry that its node has sent, on that machine's CLOCK_MONOTONIC. */
+  readonly #promisedUntil = new WeakMap<Disk, number>();
 
-  constructor(scene: Scene) {
-    this.#scene = scene;
+  constructor(context: CheckContext) {
+    this.#context = context;
   }
 
   get committed(): number {
     return [...this.#groups.values()].reduce((sum, { committed }) => sum + committed.length, 0);
   }
 
-  stepped(life: Life, { input, effects, before, view }: Observed): void {
-    const { mirror } = life;
+  onStep(sidecar: Life, { input, effects, before, view }: ObservedStep): void {
+    const { mirror } = sidecar;
     if (mirror === null) return;
-    const log = this.#logOf(life.groupId);
-    const { position } = life.machine;
+    const log = this.#logOf(sidecar.groupId);
+    const { position } = sidecar.machine;
     const leads = view.role === "leader";
     const { entries = [], hardState } = effects.persist ?? {};
-    if (leads && hardState !== undefined) this.#unsaved.set(life, entries);
+    if (leads && hardState !== undefined) this.#unsaved.set(sidecar, entries);
     else for (const entry of entries) checkMatching(log, position, mirror, entry);
     if (leads && (before?.role !== "leader" || before.term !== view.term)) {
       checkCompleteness(log, position, mirror, view.term);
     }
-    // A leader that hands over may commit in the step in which it steps down.
+    // A leader that hands over may commit in the same step in which it steps down.
     const isCounted = input.kind === "persisted" || (input.kind === "message" && input.message.kind === "appendReply");
     const ledTerm = leads ? view.term : isCounted && before?.role === "leader" ? before.term : null;
     const last = effects.apply.at(-1);
     check(
       ledTerm === null || last === undefined || last.term === ledTerm,
       "figure 8",
-      () => `n${position} leads t${ledTerm} and commits ${last?.index} of t${last?.term} by counting`,
+      () => `n${position} leads t${ledTerm} and commits ${last?.index} of t${last?.term} by counting replicas`,
     );
     for (const entry of effects.apply) {
       this.#checkCommit(log, position, entry, ledTerm, view.configuration.voters);
     }
   }
 
-  persisted(life: Life): void {
-    const { mirror, machine, clock } = life;
+  onPersist(sidecar: Life): void {
+    const { mirror, machine, clock } = sidecar;
     const { disk, position } = machine;
-    // L4: a restart takes the longest D on its disk as promised at its start.
+    // After a restart, a node assumes that it has just promised the longest lease duration on its disk (L4).
     const untilMs = clock.monotonic() + disk.hardState.largestPromiseMs + ROUNDING_MS;
-    const saidMs = this.#saidUntil.get(disk) ?? 0;
-    check(saidMs <= untilMs, "durability", () => `n${position} has promised until ${saidMs}, a restart ${untilMs}`);
-    const entries = this.#unsaved.get(life) ?? [];
-    this.#unsaved.delete(life);
+    const promisedUntilMs = this.#promisedUntil.get(disk) ?? 0;
+    check(
+      promisedUntilMs <= untilMs,
+      "durability",
+      () => `n${position} promised until ${promisedUntilMs}, but a restart would cover only ${untilMs}`,
+    );
+    const entries = this.#unsaved.get(sidecar) ?? [];
+    this.#unsaved.delete(sidecar);
     if (mirror === null) return;
-    for (const entry of entries) checkMatching(this.#logOf(life.groupId), machine.position, mirror, entry);
+    for (const entry of entries) checkMatching(this.#logOf(sidecar.groupId), machine.position, mirror, entry);
   }
 
-  /** An acknowledgement speaks of what is on the disk: the entries, and the largest D (L2 and L3). */
-  sends({ machine, clock }: Life, message: Message, dueTo: Append | null): void {
+  /** The entries and the promised lease duration must be durable before they are acknowledged (L2 and L3). */
+  onSend({ machine, clock }: Life, message: Message, acknowledged: Append | null): void {
     const { disk, position } = machine;
-    const promisesMs = promiseOf(message, dueTo);
-    this.#saidUntil.set(disk, Math.max(this.#saidUntil.get(disk) ?? 0, clock.monotonic() + promisesMs));
+    const promisesMs = promiseOf(message, acknowledged);
+    this.#promisedUntil.set(disk, Math.max(this.#promisedUntil.get(disk) ?? 0, clock.monotonic() + promisesMs));
     check(
       disk.hardState.largestPromiseMs >= promisesMs,
       "durability",
-      () => `n${position} promises ${promisesMs} ms, its disk knows of ${disk.hardState.largestPromiseMs} ms`,
+      () => `n${position} promises ${promisesMs} ms, but its disk records ${disk.hardState.largestPromiseMs} ms`,
     );
     if (message.kind !== "appendReply" || !message.accepted || disk.hardState.term > message.term) return;
     check(
@@ -127,18 +134,18 @@ export class LogChecks {
     );
   }
 
-  /** What the log of a group starts from. */
+  /** Records the initial snapshot of a group. */
   begin(snapshot: Snapshot): void {
     const log = this.#logOf(snapshot.groupId);
     if (log.base !== null) return;
     log.base = snapshot;
     log.configure(snapshot.configuration);
-    for (const id of snapshot.removed) log.everyone.add(id);
+    for (const id of snapshot.removed) log.allMembers.add(id);
   }
 
   /**
-   * The last configuration that a leader of `term` must know: it was committed in that term or before it. One that has
-   * been replaced unawares may go on from there; what it appends is never committed.
+   * The last configuration committed in or before `term`, which a leader of that term must know. A leader that has been
+   * deposed without noticing may continue from it, but its entries are never committed.
    */
   committedConfiguration(groupId: string, term: Term): Configuration | null {
     const log = this.#groups.get(groupId);
@@ -148,11 +155,11 @@ export class LogChecks {
   }
 
   wasMember(groupId: string, id: MemberId): boolean {
-    return this.#groups.get(groupId)?.everyone.has(id) ?? false;
+    return this.#groups.get(groupId)?.allMembers.has(id) ?? false;
   }
 
-  /** A snapshot says what the entries that it stands for have led to, and nothing that could still be lost. */
-  savedSnapshot({ machine }: Life, snapshot: Snapshot): void {
+  /** A snapshot must equal the result of applying the committed entries that it covers. */
+  onSnapshot({ machine }: Life, snapshot: Snapshot): void {
     const { position } = machine;
     const { index, term, configuration, tokenBase, lock, removed } = snapshot;
     if (index === 0) this.begin(snapshot);
@@ -176,7 +183,7 @@ export class LogChecks {
     check(
       JSON.stringify(removed) === JSON.stringify(removedBy(configurations, base.removed)),
       "snapshot",
-      () => `n${position} saves ${removed.length} removed incarnations at ${index}, and not those that were removed`,
+      () => `n${position} saves an incorrect list of ${removed.length} removed incarnations at ${index}`,
     );
     const claim = before.findLast((entry) => entry.kind === "claim");
     const token = claim === undefined ? base.lock[0]?.token : tokenBase + claim.index;
@@ -187,7 +194,7 @@ export class LogChecks {
     );
   }
 
-  /** State Machine Safety; and a leader commits only what a majority has on its disks. */
+  /** Checks State Machine Safety, and that a leader commits only entries that are durable on a majority. */
   #checkCommit(
     log: GroupLog,
     position: number,
@@ -221,9 +228,9 @@ export class LogChecks {
     if (entry.kind === "config") log.configure(entry.configuration);
   }
 
-  /** A disk that was emptied since still counts: who acknowledged from it is dead for good. */
+  /** A disk that has since been wiped still counts, because the incarnation that owned it never returns. */
   #isDurable(id: MemberId, { index, term }: Entry): boolean {
-    const disk = this.#scene.members.of(id)?.disk;
+    const disk = this.#context.members.of(id)?.disk;
     return disk !== undefined && (index <= disk.baseIndex || disk.termAt(index) === term);
   }
 
@@ -238,7 +245,7 @@ function configurationIn(entry: Entry): readonly Configuration[] {
   return entry.kind === "config" ? [entry.configuration] : [];
 }
 
-/** Whom each of them has left out, the last one first. */
+/** The members that the successive configurations removed, most recent first. */
 function removedBy(configurations: readonly Configuration[], before: readonly MemberId[]): readonly MemberId[] {
   const idsOf = ({ voters, learners }: Configuration): readonly MemberId[] =>
     [...voters, ...learners].map(({ id }) => id);
@@ -246,21 +253,24 @@ function removedBy(configurations: readonly Configuration[], before: readonly Me
   for (const [at, configuration] of configurations.entries()) {
     const next = configurations[at + 1];
     if (next === undefined) break;
-    const stay = idsOf(next);
-    removed = [...idsOf(configuration).filter((id) => !stay.includes(id)), ...removed].slice(0, MAX_REMOVED);
+    const remaining = idsOf(next);
+    removed = [...idsOf(configuration).filter((id) => !remaining.includes(id)), ...removed].slice(0, MAX_REMOVED);
   }
   return removed;
 }
 
-function promiseOf(message: Message, dueTo: Append | null): number {
+function promiseOf(message: Message, acknowledged: Append | null): number {
   if (isAppend(message)) return message.leaseDurationMs;
   if (message.kind !== "appendReply" || !message.accepted) return 0;
-  return dueTo?.leaseDurationMs ?? 0;
+  return acknowledged?.leaseDurationMs ?? 0;
 }
 
-/** Log Matching: same index and term, same entry and same entry before it; so by induction the same log. */
-function checkMatching(log: GroupLog, position: number, mirror: Mirror, entry: Entry): void {
-  // In a step that cuts and appends, the log in memory is already the new one.
+/**
+ * Log Matching: entries with the same index and term are equal and have the same predecessor, so by induction the logs
+ * are equal up to that index.
+ */
+function checkMatching(log: GroupLog, position: number, mirror: LogMirror, entry: Entry): void {
+  // The mirror already reflects any truncation and append in this step.
   const previousTerm = mirror.termAt(entry.index - 1);
   let ofTerm = log.known.get(entry.term);
   if (ofTerm === undefined) log.known.set(entry.term, (ofTerm = new Map<number, Known>()));
@@ -273,15 +283,15 @@ function checkMatching(log: GroupLog, position: number, mirror: Mirror, entry: E
   check(
     same && (known.previousTerm === previousTerm || previousTerm === null || known.previousTerm === null),
     "log matching",
-    () => `n${position} has another entry at index ${entry.index} of t${entry.term}`,
+    () => `n${position} has a different entry at index ${entry.index} of t${entry.term}`,
   );
 }
 
 /**
- * Leader Completeness: a leader has everything that leaders of earlier terms committed. As logs match, it is
- * enough to look for the last of it.
+ * Leader Completeness: a leader has every entry committed in earlier terms. Given Log Matching, checking the last such
+ * entry suffices.
  */
-function checkCompleteness({ committed }: GroupLog, position: number, mirror: Mirror, term: Term): void {
+function checkCompleteness({ committed }: GroupLog, position: number, mirror: LogMirror, term: Term): void {
   const last = committed.findLast(({ inTerm }) => inTerm < term);
   if (last === undefined) return;
   const { entry } = last;

@@ -3,7 +3,7 @@
  * tokens rise, and a set is in use with only one partition count at a time. Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
-import type { Scene } from "./checks.ts";
+import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
@@ -27,19 +27,19 @@ interface LockState {
 }
 
 export class NamedLockChecks {
-  readonly #scene: Scene;
+  readonly #context: CheckContext;
   readonly #locks = new Map<string, LockState>();
   /** Keep times are enforced from this instant on. They are not guaranteed across sidecar failures. */
   keepsFromMs = Infinity;
   /** How often a lock was granted under a new token. */
   moves = 0;
 
-  constructor(scene: Scene) {
-    this.#scene = scene;
+  constructor(context: CheckContext) {
+    this.#context = context;
   }
 
   /** Records a grant or a renewal before the client acts on it, and returns the hold that it belongs to. */
-  granted(grant: Hold): Hold {
+  onGrant(grant: Hold): Hold {
     const { lock, token, client, deadline } = grant;
     const state = this.#locks.get(lock);
     if (state?.hold.token === token && state.hold.client === client) {
@@ -50,28 +50,28 @@ export class NamedLockChecks {
     if (grant.of !== null) this.#checkPartitionCount(grant);
     this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0 });
     this.moves += 1;
-    const { agenda, transcript } = this.#scene;
+    const { scheduler, transcript } = this.#context;
     const leftMs = deadline - grant.machine.holderNow();
-    const words = (): string => `${client} acquires ${lock} with token ${token} for ${leftMs.toFixed(0)} ms`;
-    transcript.add(agenda.nowMs, grant.machine.position, lock.length, words);
+    const text = (): string => `${client} acquires ${lock} with token ${token} for ${leftMs.toFixed(0)} ms`;
+    transcript.add(scheduler.nowMs, grant.machine.position, lock.length, text);
     return grant;
   }
 
   /** The client has stopped working under this token. */
-  stopped(lock: string, token: FencingToken): void {
+  onStop(lock: string, token: FencingToken): void {
     const state = this.#locks.get(lock);
-    if (state?.hold.token === token) state.stoppedAtMs ??= this.#scene.agenda.nowMs;
+    if (state?.hold.token === token) state.stoppedAtMs ??= this.#context.scheduler.nowMs;
   }
 
   /** The sidecar has accepted a release with a keep time. */
-  kept(lock: string, keepMs: number): void {
+  onKeep(lock: string, keepMs: number): void {
     const state = this.#locks.get(lock);
     if (state !== undefined) state.keepMs = keepMs;
   }
 
   /** Every client process is gone, as after an uninstall. The tokens are remembered, as a fenced store would. */
   stopAll(): void {
-    for (const { hold } of this.#locks.values()) this.stopped(hold.lock, hold.token);
+    for (const { hold } of this.#locks.values()) this.onStop(hold.lock, hold.token);
   }
 
   get isAnyActive(): boolean {
@@ -85,28 +85,28 @@ export class NamedLockChecks {
 
   /** The true time until which the lock was, or will be, in use or kept, assuming the slowest clock. */
   busyUntilMs(lock: string): number {
-    const { agenda, honestDrift } = this.#scene;
+    const { scheduler, driftBound } = this.#context;
     const state = this.#locks.get(lock);
     if (state === undefined) return 0;
-    if (state.stoppedAtMs !== null) return state.stoppedAtMs + state.keepMs / (1 - honestDrift);
+    if (state.stoppedAtMs !== null) return state.stoppedAtMs + state.keepMs / (1 - driftBound);
     const { machine, deadline } = state.hold;
-    return agenda.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
+    return scheduler.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
   }
 
   #checkSuccession({ hold: previous, stoppedAtMs, keepMs }: LockState, grant: Hold): void {
-    const { agenda, honest, honestDrift } = this.#scene;
+    const { scheduler, clocksInBound, driftBound } = this.#context;
     const { lock, token, client } = grant;
     const leftMs = previous.deadline - previous.machine.holderNow();
     check(
-      !honest || previous.client === client || !this.isActive(previous) || leftMs < ROUNDING_MS,
+      !clocksInBound || previous.client === client || !this.isActive(previous) || leftMs < ROUNDING_MS,
       "named exclusion",
       () => `${describe(grant)} is granted while ${describe(previous)} is valid for another ${leftMs.toFixed(0)} ms`,
     );
     check(token > previous.token, "named token", () => `${describe(grant)} follows ${describe(previous)}`);
     if (stoppedAtMs === null || stoppedAtMs < this.keepsFromMs) return;
-    const keptMs = agenda.nowMs - stoppedAtMs;
+    const keptMs = scheduler.nowMs - stoppedAtMs;
     check(
-      keptMs >= keepMs / (1 + honestDrift) - ROUNDING_MS,
+      keptMs >= keepMs / (1 + driftBound) - ROUNDING_MS,
       "keep time",
       () => `${lock} is granted ${keptMs} ms after it was released with a keep time of ${keepMs} ms`,
     );
@@ -114,7 +114,7 @@ export class NamedLockChecks {
 
   /** With two partition counts, one key would belong to two locks. */
   #checkPartitionCount(grant: Hold): void {
-    if (!this.#scene.honest) return;
+    if (!this.#context.clocksInBound) return;
     for (const { hold } of this.#locks.values()) {
       check(
         hold.of === null || hold.of === grant.of || !this.isActive(hold),

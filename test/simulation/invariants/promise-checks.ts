@@ -1,6 +1,6 @@
 /**
- * Promises and waits, compared with a model of L2 to L7 that sees only what goes in and out of a node. It does not
- * cover a group of one, which makes promises to nobody.
+ * Compares promises and waits with a reference model of rules L2 to L7 (docs/internals/lease.md) that sees only a
+ * node's inputs and effects. A group of one is not covered, because it makes no promises to other nodes.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
 import { majoritySize } from "../../../src/lease/majority.ts";
@@ -8,20 +8,20 @@ import type { Input } from "../../../src/raft/effect.ts";
 import type { Handover, VoteReply } from "../../../src/raft/message.ts";
 import { isMemberOf } from "../../../src/raft/entry.ts";
 import { type Append, isAppend } from "../appends.ts";
-import type { Observed } from "./checks.ts";
+import type { ObservedStep } from "./checks.ts";
 import type { Life } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
-/** How this node came to lead a term, or tries to. */
+/** The election through which this node leads, or is trying to lead, a term. */
 interface Campaign {
   readonly term: Term;
   readonly voters: readonly MemberId[];
-  /** Of each who has voted for it, on this node's CLOCK_MONOTONIC. */
+  /** The promise expiry of each voter that granted its vote, on this node's CLOCK_MONOTONIC. */
   readonly promisedUntil: Map<MemberId, number>;
 }
 
 interface Model {
-  /** On this node's CLOCK_MONOTONIC. */
+  /** The expiry of this node's own promise, on its CLOCK_MONOTONIC. */
   deadline: number;
   round: { readonly term: Term; readonly number: number } | null;
   campaign: Campaign | null;
@@ -30,83 +30,100 @@ interface Model {
 export class PromiseChecks {
   readonly #models = new WeakMap<Life, Model>();
 
-  /** L4: what a life before may have promised counts from now on. Who founds a group knows what it has promised. */
-  starts(life: Life): void {
-    const { largestPromiseMs } = life.machine.disk.hardState;
-    const before = largestPromiseMs > 0 ? this.#models.get(life) : undefined;
-    const isRestart = !life.node.replicas.isChanging;
-    const deadline = before?.deadline ?? life.clock.monotonic() + (isRestart ? largestPromiseMs : 0);
-    this.#models.set(life, { deadline, round: null, campaign: null });
+  /**
+   * After a restart, the longest promise that the previous process may have made counts from now (L4). A node that
+   * bootstraps a group without restarting knows its exact promise.
+   */
+  onCoreStart(sidecar: Life): void {
+    const { largestPromiseMs } = sidecar.machine.disk.hardState;
+    const before = largestPromiseMs > 0 ? this.#models.get(sidecar) : undefined;
+    const isRestart = !sidecar.node.replicas.isChanging;
+    const deadline = before?.deadline ?? sidecar.clock.monotonic() + (isRestart ? largestPromiseMs : 0);
+    this.#models.set(sidecar, { deadline, round: null, campaign: null });
   }
 
-  /** A node that was removed, or whose group is over, takes no promise into a group that it bootstraps later. */
-  leftGroup(life: Life): void {
-    this.#models.delete(life);
+  /** A node that was removed, or whose group has ended, carries no promise into a group that it bootstraps later. */
+  onLeaveGroup(sidecar: Life): void {
+    this.#models.delete(sidecar);
   }
 
-  /** Until when it stands by a leader, on its CLOCK_MONOTONIC; null before it is in a group. */
-  deadlineOf(life: Life): number | null {
-    return this.#models.get(life)?.deadline ?? null;
+  /** The expiry of the node's promise, on its CLOCK_MONOTONIC; null if the node is not in a group. */
+  deadlineOf(sidecar: Life): number | null {
+    return this.#models.get(sidecar)?.deadline ?? null;
   }
 
-  stepped(life: Life, observed: Observed): void {
-    const model = this.#models.get(life);
+  onStep(sidecar: Life, step: ObservedStep): void {
+    const model = this.#models.get(sidecar);
     if (model === undefined) return;
-    const { position } = life.machine;
-    const { input, effects, before, view, now } = observed;
-    const self = life.node.self?.id;
+    const { position } = sidecar.machine;
+    const { input, effects, before, view, now } = step;
+    const self = sidecar.node.self?.id;
     if (self === undefined) return;
-    if (view.term !== before?.term) this.#campaigns(model, self, observed);
-    else if (input.kind === "message" && input.message.kind === "handover") this.#takesOver(model, self, observed);
-    else this.#hearsBallot(model, observed);
+    if (view.term !== before?.term) this.#onNewTerm(model, self, step);
+    else if (input.kind === "message" && input.message.kind === "handover") this.#onHandover(model, self, step);
+    else this.#onVoteReply(model, step);
     for (const { to, message } of effects.send) {
       if (message.kind === "voteReply") this.#checkReply(position, model, message, now.monotonicMs);
-      // The last message to a removed member opens no round; it has the number of the last one.
-      if (isAppend(message) && isMemberOf(view.configuration, to.id)) this.#opensRound(model, message, now.monotonicMs);
-      if (message.kind === "handover") this.#checkHandover(life, model, message, view.commitIndex, now.monotonicMs);
-      if (message.kind === "appendReply" && message.accepted) this.#accepts(model, input, now.monotonicMs);
+      // The final message to a removed member reuses the last round number and opens no round.
+      if (isAppend(message) && isMemberOf(view.configuration, to.id)) this.#onRound(model, message, now.monotonicMs);
+      if (message.kind === "handover") this.#checkHandover(sidecar, model, message, view.commitIndex, now.monotonicMs);
+      if (message.kind === "appendReply" && message.accepted) this.#onAccept(model, input, now.monotonicMs);
     }
-    if (effects.events.some(({ kind }) => kind === "holding")) this.#checkWait(life, model, observed, "wait", "holds");
+    if (effects.events.some(({ kind }) => kind === "holding")) this.#checkWait(sidecar, model, step, "wait", "holds");
     const ownChange = effects.persist?.entries.some(({ kind, term }) => kind === "config" && term === view.term);
     if (ownChange === true && view.role === "leader") {
-      this.#checkWait(life, model, observed, "change", "changes the members");
+      this.#checkWait(sidecar, model, step, "change", "changes the members");
     }
   }
 
   /**
-   * L5. A claim may be appended, and even committed, while its leader waits: it binds nobody. What counts is the moment
-   * from which an application may act on it.
+   * A new leader must wait until the earlier promises of a majority have expired (L5). Its claim may be appended and
+   * even committed during the wait; only the moment from which an application may act matters.
    */
-  #checkWait(life: Life, { campaign }: Model, { view, now }: Observed, rule: "wait" | "change", act: string): void {
-    const who = `n${life.machine.position} ${act} in t${view.term}`;
-    check(life.mirror?.termAt(view.commitIndex) === view.term, rule, () => `${who} before it has committed anything`);
-    check(campaign !== null && campaign.term === view.term, rule, () => `${who} without a campaign`);
-    check(isWaitOver(campaign, now.monotonicMs), rule, () => `${who} at ${now.monotonicMs}; ${promisesOf(campaign)}`);
+  #checkWait(
+    sidecar: Life,
+    { campaign }: Model,
+    { view, now }: ObservedStep,
+    rule: "wait" | "change",
+    act: string,
+  ): void {
+    const subject = `n${sidecar.machine.position} ${act} in t${view.term}`;
+    check(
+      sidecar.mirror?.termAt(view.commitIndex) === view.term,
+      rule,
+      () => `${subject} before it has committed anything`,
+    );
+    check(campaign !== null && campaign.term === view.term, rule, () => `${subject} without a campaign`);
+    check(
+      isWaitOver(campaign, now.monotonicMs),
+      rule,
+      () => `${subject} at ${now.monotonicMs}; ${promisesOf(campaign)}`,
+    );
   }
 
-  /** L5: a new term in which this node is a candidate, or was one for a moment. */
-  #campaigns(model: Model, self: MemberId, { view }: Observed): void {
+  /** Starts tracking a new term in which this node is or briefly was a candidate (L5). */
+  #onNewTerm(model: Model, self: MemberId, { view }: ObservedStep): void {
     model.campaign = null;
     if (view.role !== "candidate" && view.role !== "leader") return;
     const voters = view.configuration.voters.map(({ id }) => id);
     model.campaign = { term: view.term, voters, promisedUntil: new Map([[self, model.deadline]]) };
   }
 
-  /** L7: who hands over has waited for both. */
-  #takesOver(model: Model, self: MemberId, { view, now }: Observed): void {
+  /** After a handover no wait is needed, because the previous leader has already completed it (L7). */
+  #onHandover(model: Model, self: MemberId, { view, now }: ObservedStep): void {
     if (view.role !== "leader") return;
     model.campaign = { term: view.term, voters: [self], promisedUntil: new Map([[self, now.monotonicMs]]) };
   }
 
-  /** Also after it has won. */
-  #hearsBallot({ campaign }: Model, { input, now }: Observed): void {
+  /** Records a granted vote, including one that arrives after the election is won. */
+  #onVoteReply({ campaign }: Model, { input, now }: ObservedStep): void {
     if (campaign === null || input.kind !== "message" || input.message.kind !== "voteReply") return;
     const { term, granted, remainingMs } = input.message;
     if (!granted || term !== campaign.term || campaign.promisedUntil.has(input.from.id)) return;
     campaign.promisedUntil.set(input.from.id, now.monotonicMs + remainingMs);
   }
 
-  /** L5: exactly what was promised. Less would be unsafe, more a needless wait. */
+  /** A vote must report exactly the remaining promise (L5). Less is unsafe, and more causes a needless wait. */
   #checkReply(position: number, model: Model, { remainingMs }: VoteReply, nowMs: number): void {
     const expectedMs = Math.max(0, model.deadline - nowMs);
     check(
@@ -116,36 +133,39 @@ export class PromiseChecks {
     );
   }
 
-  /** L7: the next leader waits for nobody, and its first claim for no commit. */
+  /**
+   * The successor neither waits nor needs a commit before its first claim (L7), so the leader must have finished its
+   * own wait and committed its whole log.
+   */
   #checkHandover({ machine, mirror }: Life, model: Model, message: Handover, committed: number, nowMs: number): void {
     const { campaign } = model;
     const { term, lastIndex } = message;
-    const who = `n${machine.position} hands t${term} over`;
+    const subject = `n${machine.position} hands t${term} over`;
     const waited = campaign?.term === term && isWaitOver(campaign, nowMs);
-    check(waited, "handover", () => `${who} at ${nowMs}; ${promisesOf(campaign)}`);
+    check(waited, "handover", () => `${subject} at ${nowMs}; ${promisesOf(campaign)}`);
     const all = mirror?.lastIndex === lastIndex && committed === lastIndex;
     check(
       all,
       "handover",
-      () => `${who} at ${lastIndex}, its log ends at ${mirror?.lastIndex}, ${committed} committed`,
+      () => `${subject} at ${lastIndex}, its log ends at ${mirror?.lastIndex}, ${committed} committed`,
     );
   }
 
-  /** L3. */
-  #opensRound(model: Model, { term, round, leaseDurationMs }: Append, nowMs: number): void {
+  /** A leader makes a promise to itself when it opens a round (L3). */
+  #onRound(model: Model, { term, round, leaseDurationMs }: Append, nowMs: number): void {
     if (model.round !== null && model.round.term === term && round <= model.round.number) return;
     model.round = { term, number: round };
     model.deadline = Math.max(model.deadline, nowMs + leaseDurationMs);
   }
 
-  /** L2. */
-  #accepts(model: Model, input: Input, nowMs: number): void {
+  /** A follower makes a promise when it accepts an append (L2). */
+  #onAccept(model: Model, input: Input, nowMs: number): void {
     if (input.kind !== "message" || !isAppend(input.message)) return;
     model.deadline = Math.max(model.deadline, nowMs + input.message.leaseDurationMs);
   }
 }
 
-/** L5: nobody of some majority stands by an earlier leader any more. */
+/** Whether the promises of a majority to earlier leaders have expired (L5). */
 function isWaitOver(campaign: Campaign | null, nowMs: number): boolean {
   if (campaign === null) return false;
   const { voters, promisedUntil } = campaign;

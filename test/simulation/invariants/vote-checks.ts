@@ -1,28 +1,30 @@
 /**
- * Elections, as the Raft paper promises them (figure 3 and 5.2), across restarts. Only what was said or saved counts.
+ * Checks Election Safety and one vote per term, across restarts (Raft paper, figure 3 and section 5.2). Only votes that
+ * were sent or persisted count.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
 import type { Member } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import type { Observed } from "./checks.ts";
+import type { ObservedStep } from "./checks.ts";
 import type { Life } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 export class VoteChecks {
-  /** The last one to lead, by group and term. */
+  /** The most recent leader, by group and term. */
   readonly #leaders = new Map<string, MemberId>();
   readonly #votes = new Map<MemberId, Map<Term, MemberId>>();
 
   /** How often a node became leader. */
   elections = 0;
 
-  stepped(life: Life, { input, before, view }: Observed): void {
-    const { position } = life.machine;
-    const self = life.node.self?.id;
+  onStep(sidecar: Life, { input, before, view }: ObservedStep): void {
+    const { position } = sidecar.machine;
+    const self = sidecar.node.self?.id;
     if (view.role === "leader" && self !== undefined && (before?.role !== "leader" || before.term !== view.term)) {
-      const key = `${life.groupId}${view.term}`;
+      const key = `${sidecar.groupId}${view.term}`;
       const known = this.#leaders.get(key);
-      // L7: by the word of the one who led, given once. A lone voter may crash before its disk knows that it led.
+      // A term may change leaders only through a handover from its current leader (L7). The same node may win a term
+      // again, because a single voter can crash before it has persisted its election.
       const isHandedOver = input.kind === "message" && input.message.kind === "handover" && input.from.id === known;
       check(
         known === undefined || known === self || isHandedOver,
@@ -34,23 +36,23 @@ export class VoteChecks {
     }
   }
 
-  /** A vote exists once it is durable; one that a crash kept from the disk was told to nobody. */
-  persisted({ machine }: Life): void {
+  /** A vote exists once it is durable. A vote that was lost in a crash was never sent. */
+  onPersist({ machine }: Life): void {
     const { hardState, identity } = machine.disk;
     const { term, votedFor } = hardState;
     if (votedFor !== null && identity !== null) this.#vote(machine.position, identity.id, term, votedFor);
   }
 
-  /** Durable before it is said (figure 2, "updated on stable storage before responding"). */
-  sends({ machine }: Life, to: Member, message: Message): void {
+  /** The term and the vote must be durable before a message reports them (Raft paper, figure 2). */
+  onSend({ machine }: Life, to: Member, message: Message): void {
     const { hardState, identity, snapshot } = machine.disk;
     if (message.kind === "preVoteRequest" || message.kind === "preVoteReply" || identity === null) return;
-    // Who has just joined has the term of the snapshot, which is on its disk, and has never voted.
+    // A node that has just joined has never voted, and its term is that of its durable snapshot.
     const known = Math.max(hardState.term, snapshot?.term ?? 0);
     check(
       known >= message.term,
       "durability",
-      () => `n${machine.position} speaks of t${message.term}, its disk of t${known}`,
+      () => `n${machine.position} sends t${message.term}, but its disk has t${known}`,
     );
     if (message.kind !== "voteRequest" && (message.kind !== "voteReply" || !message.granted)) return;
     const candidate = message.kind === "voteRequest" ? identity.id : to.id;
@@ -58,7 +60,7 @@ export class VoteChecks {
     check(
       hardState.term > message.term || hardState.votedFor === candidate,
       "durability",
-      () => `n${machine.position} tells of a vote in t${message.term} that is not on its disk`,
+      () => `n${machine.position} sends a vote in t${message.term} that is not on its disk`,
     );
   }
 

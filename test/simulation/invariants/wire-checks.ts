@@ -4,11 +4,11 @@
  */
 import * as v from "valibot";
 import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
-import { NOBODY, type Spectator } from "../spectator.ts";
+import { NO_SPECTATOR, type Spectator } from "../spectator.ts";
 import { check } from "../violation.ts";
 
 export const WIRE_CHECKS: Spectator = {
-  ...NOBODY,
+  ...NO_SPECTATOR,
   sent(from, _to, message) {
     const { issues } = v.safeParse(MESSAGE_SCHEMAS[message.kind], message, { abortEarly: true });
     if (issues === undefined) return;

@@ -1,18 +1,18 @@
 /**
- * The clock port of one life of a node: its machine's clocks, and its timers. Timers are often late; each rings once,
- * unless it was cancelled or its life has ended.
+ * The clock port of one sidecar process: its machine's clocks and its timers. A timer may be late, and fires exactly
+ * once unless it is cancelled or the process exits.
  */
 import { type HolderMs, monotonicMs, type MonotonicMs, type Now } from "../../../src/base/types.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { Life } from "../node-process.ts";
-import type { Surroundings } from "../environment.ts";
+import type { Environment } from "../environment.ts";
 
-/** No timer of Node is more exact; it also keeps rounding from waking a node a moment too early for ever. */
+/** Finer than any Node.js timer. It prevents an endless loop in which rounding wakes a node slightly too early. */
 const TIMER_STEP_MS = 0.02;
 
-/** A reading that knows whose it is, so that a step that was made with it can be told from those of other nodes. */
-export interface Reading extends Now {
-  readonly life: Life;
+/** A clock reading tagged with its process, so that probe.ts can attribute a core step to that process. */
+export interface ClockReading extends Now {
+  readonly sidecar: Life;
 }
 
 interface Timer {
@@ -21,33 +21,33 @@ interface Timer {
 }
 
 export class SimulatedClock implements Clock {
-  readonly #life: Life;
-  readonly #around: Surroundings;
+  readonly #sidecar: Life;
+  readonly #env: Environment;
   #timers: Timer[] = [];
   #alarmAtMs = Infinity;
   #version = 0;
 
-  constructor(life: Life, around: Surroundings) {
-    this.#life = life;
-    this.#around = around;
+  constructor(sidecar: Life, env: Environment) {
+    this.#sidecar = sidecar;
+    this.#env = env;
   }
 
-  now(): Reading {
-    const { machine } = this.#life;
-    const { nowMs } = this.#around.agenda;
+  now(): ClockReading {
+    const { machine } = this.#sidecar;
+    const { nowMs } = this.#env.scheduler;
     return {
       monotonicMs: monotonicMs(machine.clock.monotonic(nowMs)),
       holderMs: machine.clock.holder(nowMs),
-      life: this.#life,
+      sidecar: this.#sidecar,
     };
   }
 
   monotonic(): MonotonicMs {
-    return monotonicMs(this.#life.machine.clock.monotonic(this.#around.agenda.nowMs));
+    return monotonicMs(this.#sidecar.machine.clock.monotonic(this.#env.scheduler.nowMs));
   }
 
   holder(): HolderMs {
-    return this.#life.machine.clock.holder(this.#around.agenda.nowMs);
+    return this.#sidecar.machine.clock.holder(this.#env.scheduler.nowMs);
   }
 
   toMonotonicNs(instant: MonotonicMs): bigint {
@@ -55,29 +55,29 @@ export class SimulatedClock implements Clock {
   }
 
   wallSeconds(): number {
-    return this.#life.machine.clock.wallSeconds(this.#around.agenda.nowMs);
+    return this.#sidecar.machine.clock.wallSeconds(this.#env.scheduler.nowMs);
   }
 
   wakeAt(at: MonotonicMs, callback: () => void): () => void {
-    if (this.#life.ended) return () => undefined;
+    if (this.#sidecar.ended) return () => undefined;
     const timer = { at, callback };
     this.#timers.push(timer);
-    this.#plan();
+    this.#schedule();
     return () => {
       this.#timers = this.#timers.filter((other) => other !== timer);
     };
   }
 
-  /** How many timers there are. */
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.length;
   }
 
-  /** Plans are made in true time: they do not outlive a pause or a change of the clock's rate. */
-  planAgain(): void {
+  /** The wake-up is scheduled in true time, so it must be recomputed after a pause or a change of the clock rate. */
+  reschedule(): void {
     this.#alarmAtMs = Infinity;
     this.#version += 1;
-    this.#plan();
+    this.#schedule();
   }
 
   end(): void {
@@ -85,36 +85,39 @@ export class SimulatedClock implements Clock {
     this.#version += 1;
   }
 
-  /** An alarm that is too early, because its timer was cancelled, is left to ring for nothing. */
-  #plan(): void {
-    const { agenda, chance, swarm, stormy, tally } = this.#around;
-    if (this.#timers.length === 0 || this.#life.machine.paused) return;
+  /** Schedules one wake-up for the earliest timer. If that timer is cancelled, the wake-up is merely spurious. */
+  #schedule(): void {
+    const { scheduler, prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    if (this.#timers.length === 0 || this.#sidecar.machine.paused) return;
     let first = Infinity;
     for (const { at } of this.#timers) first = Math.min(first, at);
-    let atMs = Math.max(agenda.nowMs + TIMER_STEP_MS, this.#life.machine.clock.whenMonotonic(first, agenda.nowMs));
+    let atMs = Math.max(
+      scheduler.nowMs + TIMER_STEP_MS,
+      this.#sidecar.machine.clock.whenMonotonic(first, scheduler.nowMs),
+    );
     if (atMs >= this.#alarmAtMs) return;
-    if (stormy && swarm.lateTimerMs > 0) {
-      atMs += chance.exponential(swarm.lateTimerMs);
-      tally.lateTimer += 1;
+    if (isFaultPhase && swarm.lateTimerMs > 0) {
+      atMs += prng.exponential(swarm.lateTimerMs);
+      counters.lateTimer += 1;
       if (atMs >= this.#alarmAtMs) return;
     }
     this.#version += 1;
     const version = this.#version;
     this.#alarmAtMs = atMs;
-    agenda.at(atMs, () => {
-      if (version === this.#version) this.ring();
+    scheduler.at(atMs, () => {
+      if (version === this.#version) this.fireDueTimers();
     });
   }
 
-  /** Also called by a machine that goes on after a pause. */
-  ring(): void {
+  /** Fires all due timers. A machine also calls this when it resumes from a pause. */
+  fireDueTimers(): void {
     this.#alarmAtMs = Infinity;
     this.#version += 1;
-    if (this.#life.machine.paused) return;
+    if (this.#sidecar.machine.paused) return;
     const now = this.monotonic();
     const due = this.#timers.filter(({ at }) => at <= now);
     if (due.length > 0) this.#timers = this.#timers.filter(({ at }) => at > now);
     for (const { callback } of due) callback();
-    this.#plan();
+    this.#schedule();
   }
 }

@@ -1,73 +1,74 @@
 /**
- * The connection of one life of a node to the group lease. Requests may be late, get lost, or take effect after the
- * node has given up, and the API server may be away for one node or for all.
+ * One sidecar process's connection to the group lease. A request may be delayed, be lost, or take effect after it has
+ * timed out, and the API server may be unreachable from one node or from all.
  */
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../../src/ports/group-lease.ts";
 import { AWAY, type Journey } from "./memory-group-lease.ts";
 import type { Life } from "../node-process.ts";
-import type { Surroundings } from "../environment.ts";
+import type { Environment } from "../environment.ts";
 
 export class SimulatedGroupLease implements GroupLeaseStore {
-  readonly #life: Life;
-  readonly #around: Surroundings;
+  readonly #sidecar: Life;
+  readonly #env: Environment;
   readonly #store: GroupLeaseStore;
   /** Whether the request that is being sent would bootstrap a new group. */
   #isBootstrap = false;
 
-  constructor(life: Life, around: Surroundings) {
-    this.#life = life;
-    this.#around = around;
-    this.#store = around.groupLease.connect((request) => {
-      const journey = journeyOf(life, around, request === "write" && this.#isBootstrap);
-      around.spectator.asked(life.machine.position, request, journey);
-      return journey;
+  constructor(sidecar: Life, env: Environment) {
+    this.#sidecar = sidecar;
+    this.#env = env;
+    this.#store = env.groupLease.connect((request) => {
+      const timing = timingOf(sidecar, env, request === "write" && this.#isBootstrap);
+      env.spectator.asked(sidecar.machine.position, request, timing);
+      return timing;
     });
   }
 
   read(): Promise<GroupObject | null> {
-    return this.#heard(this.#store.read());
+    return this.#whenAwake(this.#store.read());
   }
 
   write(record: GroupRecord, version: string | null): Promise<string | null> {
-    const { object } = this.#around.groupLease;
-    const isNewGroup = record.groupId !== this.#life.groupId && record.groupId !== object?.record?.groupId;
+    const { object } = this.#env.groupLease;
+    const isNewGroup = record.groupId !== this.#sidecar.groupId && record.groupId !== object?.record?.groupId;
     this.#isBootstrap = isNewGroup && version === (object?.version ?? null);
-    return this.#heard(this.#store.write(record, version));
+    return this.#whenAwake(this.#store.write(record, version));
   }
 
   close(): void {
     this.#store.close();
   }
 
-  async #heard<T>(answer: Promise<T>): Promise<T> {
-    await Promise.allSettled([answer]);
-    await new Promise<void>((resolve) => this.#life.machine.whenAwake(this.#life, resolve));
-    return answer;
+  async #whenAwake<T>(response: Promise<T>): Promise<T> {
+    await Promise.allSettled([response]);
+    await new Promise<void>((resolve) => this.#sidecar.machine.whenAwake(this.#sidecar, resolve));
+    return response;
   }
 }
 
-function journeyOf({ machine }: Life, around: Surroundings, isBootstrap: boolean): Journey {
-  const { chance, stormy, swarm, tally, api } = around;
-  if (machine.journey !== null) return machine.journey;
-  const patienceMs = swarm.groupLeaseMs / 20;
-  if (api.isAway || api.cutOff.has(machine.position)) return { ...AWAY, patienceMs };
-  const wayMs = (): number => Math.min(chance.exponential(patienceMs / 20), patienceMs / 3);
-  if (isBootstrap) around.risky("bootstrapWrite", machine);
-  if (isBootstrap && stormy && chance.happens(swarm.bootstrapFault)) {
-    tally.bootstrapResponseLost += 1;
+function timingOf({ machine }: Life, env: Environment, isBootstrap: boolean): Journey {
+  const { prng, stormy: isFaultPhase, swarm, counters, api } = env;
+  if (machine.apiTiming !== null) return machine.apiTiming;
+  const timeoutMs = swarm.groupLeaseMs / 20;
+  if (api.isAway || api.cutOff.has(machine.position)) return { ...AWAY, patienceMs: timeoutMs };
+  const oneWayMs = (): number => Math.min(prng.exponential(timeoutMs / 20), timeoutMs / 3);
+  if (isBootstrap) env.onRiskyMoment("bootstrapWrite", machine);
+  if (isBootstrap && isFaultPhase && prng.happens(swarm.bootstrapFault)) {
+    counters.bootstrapResponseLost += 1;
     // A response is often lost because the connection has failed, and then the next requests fail as well.
-    if (chance.happens(0.7)) around.cutFromApi(machine);
-    return { thereMs: wayMs(), backMs: Infinity, patienceMs };
+    if (prng.happens(0.7)) env.cutFromApi(machine);
+    return { thereMs: oneWayMs(), backMs: Infinity, patienceMs: timeoutMs };
   }
-  if (!stormy || !chance.happens(swarm.apiFault)) return { thereMs: wayMs(), backMs: wayMs(), patienceMs };
-  const fault = chance.pick(["apiLost", "apiAnswerLost", "apiLate"] as const);
-  tally[fault] += 1;
+  if (!isFaultPhase || !prng.happens(swarm.apiFault))
+    return { thereMs: oneWayMs(), backMs: oneWayMs(), patienceMs: timeoutMs };
+  const fault = prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const);
+  counters[fault] += 1;
   switch (fault) {
     case "apiLost":
-      return { ...AWAY, patienceMs };
-    case "apiAnswerLost":
-      return { thereMs: wayMs(), backMs: Infinity, patienceMs };
+      return { ...AWAY, patienceMs: timeoutMs };
+    case "apiResponseLost":
+      return { thereMs: oneWayMs(), backMs: Infinity, patienceMs: timeoutMs };
     case "apiLate":
-      return { thereMs: patienceMs + chance.exponential(swarm.groupLeaseMs / 2), backMs: 0, patienceMs };
+      return { thereMs: timeoutMs + prng.exponential(swarm.groupLeaseMs / 2), backMs: 0, patienceMs: timeoutMs };
   }
 }

@@ -1,7 +1,7 @@
-/** What the group lease in memory can be told to do to a request. The rest is in its contract. */
+/** Fault injection in the in-memory group lease. The contract tests cover its normal behavior. */
 import { describe, expect, it } from "vitest";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
-import { ANSWER_LOST, type Journey, MemoryGroupLease, PROMPT } from "./memory-group-lease.ts";
+import { RESPONSE_LOST, type Journey, MemoryGroupLease, PROMPT } from "./memory-group-lease.ts";
 
 const RECORD: GroupRecord = {
   groupId: "a".repeat(32),
@@ -12,14 +12,14 @@ const RECORD: GroupRecord = {
   holder: null,
 };
 
-describe("a group lease in memory", () => {
-  it("writes though the answer is lost", async () => {
+describe("MemoryGroupLease", () => {
+  it("applies a write whose response is lost", async () => {
     const lease = new MemoryGroupLease();
-    await expect(lease.connect(() => ANSWER_LOST).write(RECORD, null)).rejects.toThrow("no answer");
+    await expect(lease.connect(() => RESPONSE_LOST).write(RECORD, null)).rejects.toThrow("request timed out");
     expect(lease.object?.record).toEqual(RECORD);
   });
 
-  it("lands a write late, unless somebody else was first", async () => {
+  it("applies a write after its timeout unless another write came first", async () => {
     for (const isOvertaken of [false, true]) {
       const due = new Map<number, () => void>();
       const lease = new MemoryGroupLease((delayMs, action) => void due.set(delayMs, action));
@@ -34,7 +34,7 @@ describe("a group lease in memory", () => {
     }
   });
 
-  it("refuses to read another program's object", async () => {
+  it("rejects a read of an object that belongs to another program", async () => {
     const lease = new MemoryGroupLease();
     lease.put("foreign");
     await expect(lease.connect(() => PROMPT).read()).rejects.toMatchObject({ code: "group_lease_foreign" });

@@ -1,29 +1,29 @@
 /**
- * The group lease in memory: one object that many stores read and write. The test decides when a request takes effect,
- * is lost or fails.
+ * An in-memory group lease: one versioned object that many stores read and write. The caller controls when each request
+ * takes effect, is lost or times out.
  */
 import { TenureError } from "../../../src/base/errors.ts";
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../../src/ports/group-lease.ts";
 
-/** What happens to one request. `Infinity` in one of the first two: it is lost on that way. */
+/** The timing of one request. A delay of `Infinity` means that the request or the response is lost. */
 export interface Journey {
-  /** From the pod to the object. The write takes effect even if the pod has given up. */
+  /** The delay until the request takes effect, which it does even after the timeout. */
   readonly thereMs: number;
-  /** From the object back to the pod. */
+  /** The delay of the response. */
   readonly backMs: number;
-  /** Without an answer until then, the request is rejected. */
+  /** The request is rejected if no response has arrived by then. */
   readonly patienceMs: number;
 }
 
 export const PROMPT: Journey = { thereMs: 0, backMs: 0, patienceMs: 0 };
-/** The API server is away: nothing arrives. */
+/** The request never reaches the API server. */
 export const AWAY: Journey = { thereMs: Infinity, backMs: 0, patienceMs: 0 };
-/** A write happens, and the pod never learns of it. */
-export const ANSWER_LOST: Journey = { thereMs: 0, backMs: Infinity, patienceMs: 0 };
+/** The request takes effect, but the pod receives no response. */
+export const RESPONSE_LOST: Journey = { thereMs: 0, backMs: Infinity, patienceMs: 0 };
 
 export type After = (delayMs: number, action: () => void) => void;
 
-const AT_ONCE: After = (_delayMs, action) => queueMicrotask(action);
+const WITHOUT_DELAY: After = (_delayMs, action) => queueMicrotask(action);
 
 export class MemoryGroupLease {
   readonly #after: After;
@@ -32,17 +32,16 @@ export class MemoryGroupLease {
   #writes = 0;
   #installation = 0;
 
-  /** @param after calls `action` back once `delayMs` have passed; if left out, delays count as nothing */
-  constructor(after: After = AT_ONCE) {
+  /** @param after runs `action` after `delayMs`; by default, delays are ignored */
+  constructor(after: After = WITHOUT_DELAY) {
     this.#after = after;
   }
 
-  /** The object as it is now. */
   get object(): GroupObject | null {
     return this.#object;
   }
 
-  /** Somebody else writes it, whatever its version; null empties it, "foreign" is another program's election. */
+  /** Overwrites the object unconditionally. Null clears the record; "foreign" simulates another program's Lease. */
   put(record: GroupRecord | null | "foreign"): string {
     this.#writes += 1;
     this.#isForeign = record === "foreign";
@@ -61,16 +60,16 @@ export class MemoryGroupLease {
     this.#installation += 1;
   }
 
-  /** The store of one pod. `travel` is asked once for each request. */
-  connect(travel: (request: "read" | "write") => Journey = () => PROMPT): GroupLeaseStore {
+  /** Creates the store of one pod. `timingOf` is called once for each request. */
+  connect(timingOf: (request: "read" | "write") => Journey = () => PROMPT): GroupLeaseStore {
     let isClosed = false;
-    const ask = <T>(request: "read" | "write", land: () => T): Promise<T> => {
+    const submit = <T>(request: "read" | "write", apply: () => T): Promise<T> => {
       if (isClosed) return Promise.reject(unavailable("the store is closed"));
-      return this.#send(travel(request), land);
+      return this.#send(timingOf(request), apply);
     };
     return {
-      read: () => ask("read", () => this.#read()),
-      write: (record, version) => ask("write", () => this.#write(record, version)),
+      read: () => submit("read", () => this.#read()),
+      write: (record, version) => submit("write", () => this.#write(record, version)),
       close: () => void (isClosed = true),
     };
   }
@@ -84,27 +83,27 @@ export class MemoryGroupLease {
     return version === (this.#object?.version ?? null) ? this.put(record) : null;
   }
 
-  #send<T>({ thereMs, backMs, patienceMs }: Journey, land: () => T): Promise<T> {
+  #send<T>({ thereMs: requestMs, backMs: responseMs, patienceMs: timeoutMs }: Journey, apply: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    const isAnswered = thereMs + backMs <= patienceMs;
+    const respondsInTime = requestMs + responseMs <= timeoutMs;
     const installation = this.#installation;
     const arrive = (): void => {
       if (installation !== this.#installation) return;
-      let answer: () => void;
+      let respond: () => void;
       try {
-        const result = land();
-        answer = () => resolve(result);
+        const result = apply();
+        respond = () => resolve(result);
       } catch (error) {
-        answer = () => reject(error);
+        respond = () => reject(error);
       }
-      if (isAnswered) this.#after(backMs, answer);
+      if (respondsInTime) this.#after(responseMs, respond);
     };
-    if (thereMs < Infinity) this.#after(thereMs, arrive);
-    if (!isAnswered) this.#after(patienceMs, () => reject(unavailable("no answer")));
+    if (requestMs < Infinity) this.#after(requestMs, arrive);
+    if (!respondsInTime) this.#after(timeoutMs, () => reject(unavailable("request timed out")));
     return promise;
   }
 }
 
-function unavailable(why: string): TenureError {
-  return new TenureError("group_lease_unavailable", why);
+function unavailable(reason: string): TenureError {
+  return new TenureError("group_lease_unavailable", reason);
 }

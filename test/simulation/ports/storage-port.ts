@@ -1,8 +1,8 @@
 /**
- * A disk, and the storage port of one life of a node on it.
+ * A simulated disk, and the storage port through which one sidecar process uses it.
  *
- * When a promise resolves, its change is durable. A change that was under way at a crash is kept or lost as a whole.
- * After its first failure a storage does nothing more. Torn records and checksums are tested with src/storage.
+ * A write is durable once its promise resolves. A write that is in flight during a crash is kept or lost atomically.
+ * After its first failure, the storage rejects all writes. Torn records and checksums are tested with src/storage.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
@@ -10,22 +10,22 @@ import { type LogIndex, logIndex, type Term, term } from "../../../src/base/type
 import type { Append, HardState, Identity, Snapshot, Storage, StoredState } from "../../../src/ports/storage.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import type { Life } from "../node-process.ts";
-import type { Surroundings } from "../environment.ts";
+import type { Environment } from "../environment.ts";
 import { check } from "../violation.ts";
 
 const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 
-/** What has become durable, and nothing else: all that a restart gets to see. */
+/** The durable state, which is all that survives a restart. */
 export class Disk {
   identity: Identity | null = null;
   snapshot: Snapshot | null = null;
   hardState: HardState = NO_STATE;
   /** Contiguous, from the snapshot's index + 1 on. */
   entries: Entry[] = [];
-  /** A flipped bit: to be read by nobody before somebody has repaired it. */
+  /** Whether the disk is corrupt, so that loading it fails until it is repaired. */
   damaged = false;
-  /** What a crash may keep or lose. */
-  underWay: (() => void) | null = null;
+  /** Applies the write in flight, which a crash may keep or lose. */
+  inFlight: (() => void) | null = null;
 
   get baseIndex(): number {
     return this.snapshot?.index ?? 0;
@@ -35,7 +35,7 @@ export class Disk {
     return logIndex(this.baseIndex + this.entries.length);
   }
 
-  /** Null where the disk has nothing; the terms behind a snapshot are forgotten. */
+  /** Returns null for an index that is beyond the log or compacted. */
   termAt(index: LogIndex): Term | null {
     if (index === this.baseIndex) return this.snapshot?.term ?? null;
     return this.entries[index - this.baseIndex - 1]?.term ?? null;
@@ -44,11 +44,11 @@ export class Disk {
   append({ hardState, truncateAfter, entries }: Append): void {
     if (hardState !== undefined) this.hardState = hardState;
     if (truncateAfter !== undefined) {
-      assert(truncateAfter >= this.baseIndex && truncateAfter <= this.lastIndex, "a truncation lies in the log");
+      assert(truncateAfter >= this.baseIndex && truncateAfter <= this.lastIndex, "a truncation must be within the log");
       this.entries.length = truncateAfter - this.baseIndex;
     }
     for (const entry of entries) {
-      assert(entry.index === this.lastIndex + 1, "a log on disk has no gaps");
+      assert(entry.index === this.lastIndex + 1, "the log on disk must have no gaps");
       this.entries.push(entry);
     }
   }
@@ -60,21 +60,21 @@ export class Disk {
   }
 }
 
-type Fate = "kept" | "full" | "syncFails";
+type WriteOutcome = "kept" | "full" | "syncFails";
 
 export class SimulatedStorage implements Storage {
-  readonly #life: Life;
+  readonly #sidecar: Life;
   #disk: Disk;
-  readonly #around: Surroundings;
+  readonly #env: Environment;
   #loaded = false;
   #busy = false;
   #closed = false;
   #failure: TenureError | null = null;
 
-  constructor(life: Life, disk: Disk, around: Surroundings) {
-    this.#life = life;
+  constructor(sidecar: Life, disk: Disk, env: Environment) {
+    this.#sidecar = sidecar;
     this.#disk = disk;
-    this.#around = around;
+    this.#env = env;
   }
 
   get failed(): boolean {
@@ -86,12 +86,12 @@ export class SimulatedStorage implements Storage {
   }
 
   async load(): Promise<StoredState> {
-    check(!this.#loaded, "storage", () => `n${this.#life.machine.position} loads twice`);
-    await this.#later();
+    check(!this.#loaded, "storage", () => `n${this.#sidecar.machine.position} loads twice`);
+    await this.#diskDelay();
     const { damaged, identity, snapshot, hardState, entries } = this.#disk;
     if (damaged) {
-      this.#around.tally.unreadable += 1;
-      this.#failure = new TenureError("storage_corrupt", "a bit has flipped");
+      this.#env.counters.unreadable += 1;
+      this.#failure = new TenureError("storage_corrupt", "simulated disk corruption");
       throw this.#failure;
     }
     this.#loaded = true;
@@ -101,27 +101,27 @@ export class SimulatedStorage implements Storage {
   saveIdentity(identity: Identity): Promise<void> {
     return this.#write(() => {
       this.#disk.identity = identity;
-      this.#around.members.born(this.#life.machine, this.#disk, identity.id);
+      this.#env.members.register(this.#sidecar.machine, this.#disk, identity.id);
     });
   }
 
   saveSnapshot(snapshot: Snapshot): Promise<void> {
     return this.#write(() => {
       this.#disk.replaceSnapshot(snapshot);
-      this.#around.checks.savedSnapshot(this.#life, snapshot);
+      this.#env.checks.onSnapshot(this.#sidecar, snapshot);
     });
   }
 
   append(batch: Append): Promise<void> {
     return this.#write(() => {
       this.#disk.append(batch);
-      this.#around.checks.persisted(this.#life);
+      this.#env.checks.onPersist(this.#sidecar);
     });
   }
 
   wipe(): Promise<void> {
     return this.#write(() => {
-      this.#disk = this.#life.machine.wipe();
+      this.#disk = this.#sidecar.machine.wipe();
     });
   }
 
@@ -131,49 +131,49 @@ export class SimulatedStorage implements Storage {
   }
 
   async #write(apply: () => void): Promise<void> {
-    const { machine } = this.#life;
-    check(this.#loaded, "amnesiac", () => `n${machine.position} writes to a disk that it has not read`);
+    const { machine } = this.#sidecar;
+    check(this.#loaded, "disk identity", () => `n${machine.position} writes to a disk that it has not read`);
     check(!this.#closed, "storage", () => `n${machine.position} writes to a storage that it has closed`);
     check(!this.#busy, "storage", () => `n${machine.position} overlaps two calls to its storage`);
     if (this.#failure !== null) throw this.#failure;
-    if (this.#life.ended || machine.crashesHere("crashBeforePersist")) return never();
+    if (this.#sidecar.ended || machine.maybeCrash("crashBeforePersist")) return never();
     this.#busy = true;
-    const fate = this.#fate();
-    if (fate !== "full") this.#disk.underWay = apply;
-    await this.#later();
-    this.#disk.underWay = null;
+    const outcome = this.#drawOutcome();
+    if (outcome !== "full") this.#disk.inFlight = apply;
+    await this.#diskDelay();
+    this.#disk.inFlight = null;
     this.#busy = false;
-    if (fate === "kept") apply();
-    else this.#fail(fate, apply);
-    if (machine.crashesHere("crashBeforeSend")) return never();
+    if (outcome === "kept") apply();
+    else this.#fail(outcome, apply);
+    if (machine.maybeCrash("crashBeforeSend")) return never();
   }
 
-  #fate(): Fate {
-    const { chance, swarm, stormy } = this.#around;
-    if (!stormy || !chance.happens(swarm.diskFault)) return "kept";
-    return chance.pick(["full", "syncFails"] as const);
+  #drawOutcome(): WriteOutcome {
+    const { prng, swarm, stormy: isFaultPhase } = this.#env;
+    if (!isFaultPhase || !prng.happens(swarm.diskFault)) return "kept";
+    return prng.pick(["full", "syncFails"] as const);
   }
 
-  #fail(fate: "full" | "syncFails", apply: () => void): never {
-    const { chance, tally } = this.#around;
-    tally[fate] += 1;
-    // After a failed sync nobody knows what is on the disk.
-    if (fate === "syncFails" && chance.happens(0.5)) apply();
+  #fail(outcome: "full" | "syncFails", apply: () => void): never {
+    const { prng, counters } = this.#env;
+    counters[outcome] += 1;
+    // After a failed sync, the write may or may not be on the disk.
+    if (outcome === "syncFails" && prng.happens(0.5)) apply();
     this.#failure =
-      fate === "full"
-        ? new TenureError("storage_unreadable", "no space is left")
-        : new TenureError("storage_sync_failed", "a sync has failed");
+      outcome === "full"
+        ? new TenureError("storage_unreadable", "no space left on device")
+        : new TenureError("storage_sync_failed", "sync failed");
     throw this.#failure;
   }
 
-  /** As long as a sync takes. Never, for a process that has ended; later, for one that stands still. */
-  #later(): Promise<void> {
-    const { agenda, chance, swarm, stormy, tally } = this.#around;
-    const { machine } = this.#life;
-    const syncMs = machine.syncMs?.() ?? chance.exponential(stormy ? swarm.diskMs : Math.min(swarm.diskMs, 1));
-    if (syncMs > 0.2 * swarm.unitMs) tally.slowDisk += 1;
+  /** Waits for one disk operation. It resolves late if the process is paused, and never if the process has exited. */
+  #diskDelay(): Promise<void> {
+    const { scheduler, prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    const { machine } = this.#sidecar;
+    const syncMs = machine.syncMs?.() ?? prng.exponential(isFaultPhase ? swarm.diskMs : Math.min(swarm.diskMs, 1));
+    if (syncMs > 0.2 * swarm.unitMs) counters.slowDisk += 1;
     return new Promise((resolve) => {
-      agenda.after(syncMs, () => machine.whenAwake(this.#life, resolve));
+      scheduler.after(syncMs, () => machine.whenAwake(this.#sidecar, resolve));
     });
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The transport port of one life of a node: connections to peers by name, over the simulated network.
+ * The transport port of one sidecar process: connections to peers by name, over the simulated network.
  *
- * A message reaches only the incarnation that it was sent to, under the group id that both ends agreed on. In an
- * ordered world, what was sent to an ended life or before a new handshake is lost, as with real connections. Other
- * worlds also lose, double and reorder messages across restarts, which is harsher than the port allows.
+ * A message reaches only the incarnation to which it was sent, under the group ID that both ends negotiated. On an
+ * ordered network, messages sent to an exited process or before a new handshake are lost, as with TCP. An unordered
+ * network also drops, duplicates and reorders messages across restarts, which is harsher than the port's contract.
  */
 import type { MemberId } from "../../../src/base/types.ts";
 import { hostPort, parseHostPort } from "../../../src/base/host-port.ts";
@@ -22,11 +22,11 @@ import {
   MIN_REVISION_SHARES,
 } from "../../../src/ports/transport.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
-import { positionAt } from "../directory.ts";
+import { positionAt } from "../dns.ts";
 import type { Life } from "../node-process.ts";
-import type { Surroundings } from "../environment.ts";
+import type { Environment } from "../environment.ts";
 
-const ASK_TIMEOUT_MS = 1_000;
+const PROBE_TIMEOUT_MS = 1_000;
 
 interface Connection {
   readonly peer: Member;
@@ -36,9 +36,9 @@ interface Connection {
 }
 
 export class SimulatedTransport implements Transport {
-  readonly life: Life;
+  readonly sidecar: Life;
   readonly address: string;
-  readonly #around: Surroundings;
+  readonly #env: Environment;
   readonly #position: number;
   readonly #connections = new Map<string, Connection>();
   readonly #dialling = new Set<string>();
@@ -48,11 +48,11 @@ export class SimulatedTransport implements Transport {
   #handlers: TransportHandlers | null = null;
   #epoch = 0;
 
-  constructor(life: Life, around: Surroundings) {
-    this.life = life;
-    this.#around = around;
-    this.#position = life.machine.position;
-    this.address = life.machine.address;
+  constructor(sidecar: Life, env: Environment) {
+    this.sidecar = sidecar;
+    this.#env = env;
+    this.#position = sidecar.machine.position;
+    this.address = sidecar.machine.address;
   }
 
   get local(): LocalPeer | null {
@@ -60,10 +60,10 @@ export class SimulatedTransport implements Transport {
   }
 
   start(local: LocalPeer, handlers: TransportHandlers): Promise<void> {
-    if (this.life.ended) return new Promise(() => undefined);
+    if (this.sidecar.ended) return new Promise(() => undefined);
     this.#local = local;
     this.#handlers = handlers;
-    this.#around.listening[this.#position] = this;
+    this.#env.listeners[this.#position] = this;
     for (const { name } of this.#peers) this.#dialLater(name, 0);
     return Promise.resolve();
   }
@@ -72,7 +72,7 @@ export class SimulatedTransport implements Transport {
     this.#local = local;
     this.#epoch += 1;
     for (const name of this.#connections.keys()) this.#disconnect(name, 0);
-    for (const other of this.#around.listening) other?.forget(this);
+    for (const other of this.#env.listeners) other?.forget(this);
   }
 
   setPeers(peers: readonly Member[]): void {
@@ -81,36 +81,38 @@ export class SimulatedTransport implements Transport {
     for (const { name } of peers) this.#dialLater(name, 0);
   }
 
-  /** There and back, or nothing within a second. */
+  /** Probes an address. Resolves to null after a timeout if no compatible peer is reachable there. */
   ask(address: PeerAddress): Promise<ProbeResult | null> {
     return new Promise((resolve) => {
-      this.#soon(() => {
+      this.#afterLatency(() => {
         const to = this.#reach(address);
         const other = to?.local ?? null;
         if (hostPort(address) === this.address) return resolve(null);
-        if (this.#handlers === null || to === null || other === null || !this.#suits(other)) {
-          this.#around.agenda.after(ASK_TIMEOUT_MS, () => this.life.machine.whenAwake(this.life, () => resolve(null)));
+        if (this.#handlers === null || to === null || other === null || !this.#isCompatible(other)) {
+          this.#env.scheduler.after(PROBE_TIMEOUT_MS, () =>
+            this.sidecar.machine.whenAwake(this.sidecar, () => resolve(null)),
+          );
           return;
         }
         const member = { ...other.self, address: to.address };
-        this.#met(to);
-        to.#soon(() => to.#met(this));
-        this.#soon(() => resolve({ kind: "peer", member, groupId: other.groupId }));
+        this.#onPeerFound(to);
+        to.#afterLatency(() => to.#onPeerFound(this));
+        this.#afterLatency(() => resolve({ kind: "peer", member, groupId: other.groupId }));
       });
     });
   }
 
   sendTo(name: string, message: MembershipMessage): boolean {
     const connection = this.#connections.get(name);
-    if (connection === undefined || this.life.ended) return false;
-    return this.#pass(connection, message);
+    if (connection === undefined || this.sidecar.ended) return false;
+    return this.#transmit(connection, message);
   }
 
   send(to: Member, message: Message): boolean {
     const connection = this.#connections.get(to.name);
     if (connection === undefined || connection.peer.id !== to.id || connection.groupId === null) return false;
-    if (this.life.ended || this.life.machine.mayFailInStep()) return false;
-    return this.#pass(connection, message);
+    if (this.sidecar.ended || this.sidecar.machine.mayFailInStep()) return false;
+    return this.#transmit(connection, message);
   }
 
   connectedId(name: string): MemberId | null {
@@ -122,25 +124,25 @@ export class SimulatedTransport implements Transport {
     return Promise.resolve();
   }
 
-  /** The process is gone, or its port is closed; the others notice soon. */
+  /** Closes the listener. Peers notice after one network delay. */
   end(): void {
     this.#handlers = null;
     this.#connections.clear();
-    const { listening } = this.#around;
-    if (listening[this.#position] !== this) return;
-    listening[this.#position] = null;
-    for (const other of listening) other?.forget(this);
+    const { listeners } = this.#env;
+    if (listeners[this.#position] !== this) return;
+    listeners[this.#position] = null;
+    for (const other of listeners) other?.forget(this);
   }
 
-  /** Nothing gets through to this machine any more. */
-  silence(position: number): void {
+  /** Closes the connections to a machine that has become unresponsive. */
+  timeOut(position: number): void {
     for (const [name, { to }] of this.#connections) if (to.#position === position) this.#disconnect(name, 0);
   }
 
-  /** The other end has gone, or says something else of itself. */
+  /** Closes the connections to a transport that has exited or changed its identity. */
   forget(gone: SimulatedTransport): void {
     for (const [name, { to }] of this.#connections) {
-      if (to === gone) this.#soon(() => this.#connections.get(name)?.to === gone && this.#disconnect(name, 0));
+      if (to === gone) this.#afterLatency(() => this.#connections.get(name)?.to === gone && this.#disconnect(name, 0));
     }
   }
 
@@ -153,18 +155,18 @@ export class SimulatedTransport implements Transport {
     return this.#peers.some((peer) => peer.name === name);
   }
 
-  #suits({ group, groupId }: LocalPeer): boolean {
+  #isCompatible({ group, groupId }: LocalPeer): boolean {
     const own = this.#local?.groupId ?? null;
     return group === this.#local?.group && (groupId === null || own === null || groupId === own);
   }
 
-  /** Who listens at this address, if messages go there and back. */
+  /** The transport that listens at this address, provided that it is reachable in both directions. */
   #reach(address: PeerAddress): SimulatedTransport | null {
-    const { listening, network } = this.#around;
+    const { listeners, network } = this.#env;
     const position = positionAt(address);
-    const to = position === null ? null : (listening[position] ?? null);
+    const to = position === null ? null : (listeners[position] ?? null);
     if (position === null || to === null || to.address !== hostPort(address)) return null;
-    if (to.life.machine.paused || to.#handlers === null) return null;
+    if (to.sidecar.machine.paused || to.#handlers === null) return null;
     return network.isOpen(this.#position, position) && network.isOpen(position, this.#position) ? to : null;
   }
 
@@ -173,8 +175,8 @@ export class SimulatedTransport implements Transport {
     return found.find((other) => other?.local?.self.name === name) ?? null;
   }
 
-  /** Only one of them asked who is there: an existing connection under that name stays. */
-  #met(other: SimulatedTransport): void {
+  /** Records a peer that was found through a probe. An existing connection under its name takes precedence. */
+  #onPeerFound(other: SimulatedTransport): void {
     const [address, self] = [parseHostPort(other.address), other.local?.self];
     if (address === null || self === undefined) return;
     const connected = this.connectedId(self.name);
@@ -183,34 +185,34 @@ export class SimulatedTransport implements Transport {
     this.#dialBack(self.name);
   }
 
-  #soon(action: () => void): void {
-    const { agenda, chance, network } = this.#around;
-    agenda.after(network.settings.latencyMs + chance.exponential(network.settings.jitterMs), () => {
-      if (!this.life.ended) this.life.machine.whenAwake(this.life, action);
+  #afterLatency(action: () => void): void {
+    const { scheduler, prng, network } = this.#env;
+    scheduler.after(network.settings.latencyMs + prng.exponential(network.settings.jitterMs), () => {
+      if (!this.sidecar.ended) this.sidecar.machine.whenAwake(this.sidecar, action);
     });
   }
 
   #dialLater(name: string, attempt: number): void {
     if (this.#handlers === null || this.#connections.has(name) || this.#dialling.has(name)) return;
-    const { agenda, chance, stormy, swarm } = this.#around;
-    const longestMs = stormy ? PEER_BACKOFF_MAX_MS : Math.min(PEER_BACKOFF_MAX_MS, swarm.unitMs / 8);
+    const { scheduler, prng, stormy: isFaultPhase, swarm } = this.#env;
+    const longestMs = isFaultPhase ? PEER_BACKOFF_MAX_MS : Math.min(PEER_BACKOFF_MAX_MS, swarm.unitMs / 8);
     const backoffMs = attempt === 0 ? 0 : Math.min(longestMs, PEER_BACKOFF_MIN_MS * 2 ** (attempt - 1));
     this.#dialling.add(name);
-    agenda.after(backoffMs * chance.between(0.5, 1), () =>
-      this.#soon(() => {
+    scheduler.after(backoffMs * prng.between(0.5, 1), () =>
+      this.#afterLatency(() => {
         if (!this.#dialling.delete(name)) return;
         if (!this.#dial(name)) this.#dialLater(name, attempt + 1);
       }),
     );
   }
 
-  /** The other end has just dialled here, so it can be reached, and is the one with this name. */
-  #calledBy(other: SimulatedTransport): void {
+  /** An inbound connection proves that the peer is reachable and currently owns its name. */
+  #onInbound(other: SimulatedTransport): void {
     const self = other.local?.self;
-    if (self === undefined || this.#around.listening[other.#position] !== other) return;
+    if (self === undefined || this.#env.listeners[other.#position] !== other) return;
     const connection = this.#connections.get(self.name);
     if (connection !== undefined && connection.to !== other) this.#disconnect(self.name, 0);
-    this.#met(other);
+    this.#onPeerFound(other);
   }
 
   #dialBack(name: string): void {
@@ -219,14 +221,14 @@ export class SimulatedTransport implements Transport {
     this.#dialLater(name, 0);
   }
 
-  /** One attempt. True when it is over: connected, or no longer wanted. */
+  /** Makes one connection attempt. Returns false if a retry is needed. */
   #dial(name: string): boolean {
     const [handlers, local] = [this.#handlers, this.#local];
     if (handlers === null || local === null || !this.#wants(name) || this.#connections.has(name)) return true;
     const to = this.#find(name);
     const other = to?.local ?? null;
     if (to === null || other === null || to === this) return false;
-    if (!this.#suits(other)) {
+    if (!this.#isCompatible(other)) {
       handlers.fault("peer_group", name, "belongs to another group");
       return false;
     }
@@ -234,7 +236,7 @@ export class SimulatedTransport implements Transport {
     const peer = { ...other.self, address: to.address };
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
     handlers.connected(peer, groupId, other.version, MIN_REVISION_SHARES);
-    to.#soon(() => to.#calledBy(this));
+    to.#afterLatency(() => to.#onInbound(this));
     return true;
   }
 
@@ -244,22 +246,22 @@ export class SimulatedTransport implements Transport {
     if (this.#wants(name)) this.#dialLater(name, attempt);
   }
 
-  #pass(connection: Connection, message: PeerMessage): boolean {
+  #transmit(connection: Connection, message: PeerMessage): boolean {
     const local = this.#local;
     if (local === null) return false;
-    const { machine } = this.life;
-    this.#around.checks.sends(this.life, connection.peer, message);
+    const { machine } = this.sidecar;
+    this.#env.checks.onSend(this.sidecar, connection.peer, message);
     const copy = { ...message };
     const from = { ...local.self, address: this.address };
     const to = connection.to.#position;
     const send = (): void => {
-      const arrivalMs = this.#around.network.send(this.#position, to, () => {
-        this.#around.listening[to]?.receive(from, copy, connection);
+      const arrivalMs = this.#env.network.send(this.#position, to, () => {
+        this.#env.listeners[to]?.receive(from, copy, connection);
       });
-      this.#around.spectator.sent(this.#position, to, message, arrivalMs);
+      this.#env.spectator.sent(this.#position, to, message, arrivalMs);
     };
-    // A process that was stopped between two messages says the second one when it goes on.
-    if (machine.paused) machine.whenAwake(this.life, send);
+    // A process that was paused between two messages sends the second one when it resumes.
+    if (machine.paused) machine.whenAwake(this.sidecar, send);
     else send();
     return true;
   }
@@ -267,14 +269,14 @@ export class SimulatedTransport implements Transport {
   receive(from: Member, message: PeerMessage, { peer, groupId, to, toEpoch }: Connection): void {
     if (this.#local === null || peer.id !== this.#local.self.id) return;
     const isOther = to !== this || toEpoch !== this.#epoch;
-    if (isOther && this.#around.network.settings.ordered) return;
+    if (isOther && this.#env.network.settings.ordered) return;
     if (groupId !== null && groupId !== this.#local.groupId) return;
-    if (isOther) this.#around.tally.acrossLives += 1;
-    this.life.machine.whenAwake(this.life, () =>
+    if (isOther) this.#env.counters.acrossRestarts += 1;
+    this.sidecar.machine.whenAwake(this.sidecar, () =>
       this.#handlers?.message(from, message, groupId, MIN_REVISION_TWO_VOTERS),
     );
   }
 }
 
-/** How long a link must be closed before a connection over it is given up. */
-export const SILENCE_MS = PEER_SILENCE_MS;
+/** How long a link must be cut before the connections over it time out. */
+export const CONNECTION_TIMEOUT_MS = PEER_SILENCE_MS;

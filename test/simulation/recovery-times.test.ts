@@ -1,6 +1,6 @@
 /**
- * Every time in the table of docs/concepts/failure-modes.md is measured in the simulated world, with the settings that
- * a sidecar has by default.
+ * Measures every time in the table of docs/concepts/failure-modes.md in the simulator, with the sidecar's default
+ * settings.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,16 +14,16 @@ const DEFAULTS = {
   timing: { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: D / 5 },
   applicationTimeoutMs: 10 * D,
 };
-/** Until everybody votes who will, and the group lease has its length. */
+/** Long enough for all voters to be promoted and for the group lease to reach its final duration. */
 const SETTLED_MS = 70_000;
-/** What messages add, and the pauses between two looks at the group lease. */
+/** Allowances for message latency and for the interval between reads of the group lease. */
 const TOLERANCE_MS = 50;
 const TOLERANCE = 0.01;
-const AT_ONCE_MS = 100;
+const IMMEDIATE_MS = 100;
 const LONGEST_MS = 700_000;
 
 /** Returns the time without a leader in ms or, for a "No interruption for" cell, how long leadership continues. */
-type Play = (world: NodeWorld, size: number) => Promise<number>;
+type Scenario = (world: NodeWorld, size: number) => Promise<number>;
 
 async function settled(size: number, agedMs = 0): Promise<NodeWorld> {
   const world = await NodeWorld.formed(size, DEFAULTS);
@@ -36,7 +36,7 @@ async function untilHeld(world: NodeWorld, fromMs = world.clock.nowMs): Promise<
   return world.clock.nowMs - fromMs;
 }
 
-/** New pods, where none is left. */
+/** Starts new pods after all old ones are gone. */
 async function replace(world: NodeWorld, size: number): Promise<void> {
   for (let nth = 0; nth < size; nth += 1) await world.add(size + nth, DEFAULTS);
 }
@@ -45,15 +45,15 @@ async function killAll(world: NodeWorld, ordinals: readonly number[]): Promise<v
   for (const ordinal of ordinals) await world.kill(ordinal, "lost");
 }
 
-/** By the first words of their rows. */
-const PLAYS: Readonly<Record<string, Play>> = {
+/** Keyed by the beginning of the table row. */
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "The leader's pod shuts down gracefully": async (world, size) => {
     const holder = world.leader();
     let isGone = false;
     const fromMs = world.clock.nowMs;
     void world.leave(holder).then(() => (isGone = true));
     if (size > 1) return untilHeld(world, fromMs + (await endOfHold(world, holder)));
-    await world.until("it has left", () => isGone);
+    await world.until("the holder has shut down", () => isGone);
     await world.kill(holder, "lost");
     await replace(world, 1);
     return untilHeld(world);
@@ -93,7 +93,7 @@ const PLAYS: Readonly<Record<string, Play>> = {
   "All pods shut down gracefully": async (world, size) => {
     const ordinals = world.ordinals();
     for (const ordinal of ordinals) void world.leave(ordinal);
-    await world.until("all have left", () => ordinals.every((ordinal) => world.hasLeft(ordinal)));
+    await world.until("all pods have shut down", () => ordinals.every((ordinal) => world.hasLeft(ordinal)));
     await killAll(world, ordinals);
     await replace(world, size);
     return untilHeld(world);
@@ -101,22 +101,22 @@ const PLAYS: Readonly<Record<string, Play>> = {
   "The API server is unavailable": async (world) => {
     const fromMs = world.clock.nowMs;
     for (const ordinal of world.ordinals()) world.reachGroupLease(ordinal, AWAY);
-    await world.until("nobody holds", () => world.holders().length === 0, LONGEST_MS);
+    await world.until("no pod holds the lock", () => world.holders().length === 0, LONGEST_MS);
     return world.clock.nowMs - fromMs;
   },
 };
 
-/** 0: it has passed the lock on at once. */
+/** Returns the time until the holder releases the lock; 0 if it does so immediately. */
 async function endOfHold(world: NodeWorld, holder: number): Promise<number> {
   const fromMs = world.clock.nowMs;
-  await world.until("it holds no more", () => !world.holders().includes(holder));
+  await world.until("the holder has released the lock", () => !world.holders().includes(holder));
   return world.clock.nowMs - fromMs;
 }
 
 interface Cell {
   readonly row: string;
   readonly size: number;
-  readonly says: string;
+  readonly text: string;
 }
 
 /** The cells of the first table under the heading "Recovery times". */
@@ -126,22 +126,22 @@ function cellsOfPage(): readonly Cell[] {
   const sizes = textsOf(head).map((text) => Number.parseInt(text, 10));
   return rows.flatMap((line) => {
     const [row = "", ...cells] = textsOf(line);
-    return cells.flatMap((says, nth) => (says === "Not applicable" ? [] : [{ row, says, size: sizes[nth + 1] ?? 0 }]));
+    return cells.flatMap((text, nth) => (text === "Not applicable" ? [] : [{ row, text, size: sizes[nth + 1] ?? 0 }]));
   });
 }
 
-/** Without the addresses of links. */
+/** Splits a table row into cells and strips link targets. */
 function textsOf(line: string): readonly string[] {
   const cells = line.split("|").slice(1, -1);
   return cells.map((cell) => cell.replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, "$1").trim());
 }
 
-function timeIn(says: string): number {
-  const { number, unit } = /(?<number>\d+) (?<unit>s|min)\b/u.exec(says)?.groups ?? {};
+function timeIn(text: string): number {
+  const { number, unit } = /(?<number>\d+) (?<unit>s|min)\b/u.exec(text)?.groups ?? {};
   if (number !== undefined) return Number(number) * (unit === "s" ? 1_000 : 60_000);
-  if (says === "No interruption") return 0;
-  if (/^(?:Milliseconds|Until the replacements? starts?)$/u.test(says)) return AT_ONCE_MS;
-  throw new Error(`the table cell "${says}" states no time`);
+  if (text === "No interruption") return 0;
+  if (/^(?:Milliseconds|Until the replacements? starts?)$/u.test(text)) return IMMEDIATE_MS;
+  throw new Error(`the table cell "${text}" states no time`);
 }
 
 describe("the documented recovery times", () => {
@@ -149,23 +149,23 @@ describe("the documented recovery times", () => {
 
   it("have one simulated scenario for each row", () => {
     const rows = [...new Set(cells.map(({ row }) => row))];
-    const plays = Object.keys(PLAYS);
-    expect(rows.filter((row) => !plays.some((play) => row.startsWith(play)))).toEqual([]);
-    expect(plays.filter((play) => !rows.some((row) => row.startsWith(play)))).toEqual([]);
+    const scenarios = Object.keys(SCENARIOS);
+    expect(rows.filter((row) => !scenarios.some((scenario) => row.startsWith(scenario)))).toEqual([]);
+    expect(scenarios.filter((scenario) => !rows.some((row) => row.startsWith(scenario)))).toEqual([]);
   });
 
-  it.each(cells)("$row, $size: $says", async ({ row, size, says }) => {
-    const [, play] = Object.entries(PLAYS).find(([name]) => row.startsWith(name)) ?? [];
+  it.each(cells)("$row, $size: $text", async ({ row, size, text }) => {
+    const [, scenario] = Object.entries(SCENARIOS).find(([name]) => row.startsWith(name)) ?? [];
     const measured: number[] = [];
-    // At several points of the cycle in which leases are renewed.
+    // Inject the failure at several points in the renewal cycle.
     for (const agedMs of [0, 13_700, 31_300, 54_900])
-      measured.push((await play?.(await settled(size, agedMs), size)) ?? Infinity);
-    const stated = timeIn(says);
+      measured.push((await scenario?.(await settled(size, agedMs), size)) ?? Infinity);
+    const stated = timeIn(text);
     const [least, most] = [Math.min(...measured), Math.max(...measured)];
-    if (says.startsWith("No interruption for"))
+    if (text.startsWith("No interruption for"))
       expect(least, `${measured.join(" ")} ms`).toBeGreaterThanOrEqual(stated);
     else expect(most, `${measured.join(" ")} ms`).toBeLessThanOrEqual(stated * (1 + TOLERANCE) + TOLERANCE_MS);
-    // A bound that is far off would say nothing.
-    if (stated > AT_ONCE_MS) expect(most, `${measured.join(" ")} ms`).toBeGreaterThan(stated / 2);
+    // The documented bound must also be reasonably tight.
+    if (stated > IMMEDIATE_MS) expect(most, `${measured.join(" ")} ms`).toBeGreaterThan(stated / 2);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Every incarnation that ever was: where it lived, what its disk had, and when that was emptied. The disk of a dead one
- * is kept, because what it said still counts.
+ * A registry of every incarnation, with its machine and disk. The disk of a dead incarnation is retained, because its
+ * past acknowledgements still count toward commits.
  */
 import type { MemberId } from "../../src/base/types.ts";
 import type { Machine } from "./machine.ts";
@@ -9,18 +9,18 @@ import type { Disk } from "./ports/storage-port.ts";
 export interface Incarnation {
   readonly machine: Machine;
   readonly disk: Disk;
-  /** When its disk was emptied, in true time; null while it can come back. */
+  /** The true time at which its disk was wiped; null while it can still restart. */
   diedAtMs: number | null;
 }
 
-export class Members {
+export class IncarnationRegistry {
   readonly #byId = new Map<MemberId, Incarnation>();
 
-  born(machine: Machine, disk: Disk, id: MemberId): void {
+  register(machine: Machine, disk: Disk, id: MemberId): void {
     this.#byId.set(id, { machine, disk, diedAtMs: null });
   }
 
-  died(id: MemberId, atMs: number): void {
+  markDead(id: MemberId, atMs: number): void {
     const incarnation = this.#byId.get(id);
     if (incarnation !== undefined) incarnation.diedAtMs = atMs;
   }

@@ -1,0 +1,71 @@
+/** Simulated DNS for the headless Service. A lookup may time out or return an empty, partial or stale list. */
+import { TenureError } from "../../src/base/errors.ts";
+import { hostPort } from "../../src/base/host-port.ts";
+import type { PeerAddress } from "../../src/ports/discovery.ts";
+import type { Chance } from "./prng.ts";
+import type { Swarm, Counters } from "./swarm.ts";
+
+const PORT = 7_400;
+const HOST = /^10\.\d+\.\d+\.(?<position>\d+)$/;
+
+/** Each successive pod on a machine has a different address. */
+export function addressAt(position: number, pod: number): string {
+  return hostPort(peerAddressOf(position, pod));
+}
+
+function peerAddressOf(position: number, pod: number): PeerAddress {
+  return { host: `10.${(pod >> 8) & 255}.${pod & 255}.${position}`, port: PORT };
+}
+
+export function positionAt({ host }: PeerAddress): number | null {
+  const position = HOST.exec(host)?.groups?.["position"];
+  return position === undefined ? null : Number(position);
+}
+
+export class SimulatedDns {
+  /** The replica count. Machines at positions below it are listed. */
+  size: number;
+  /** A terminating pod stays listed until it exits, because the Service also publishes pods that are not ready. */
+  isTerminating: (position: number) => boolean = () => false;
+  /** The number of the pod that currently runs on a machine. */
+  podAt: (position: number) => number = () => 1;
+  readonly #machines: number;
+  readonly #prng: Chance;
+  readonly #swarm: Swarm;
+  readonly #counters: Counters;
+  /** The number of lookups so far. */
+  questions = 0;
+  /** Set by tests to make every lookup return no addresses. */
+  isEmpty = false;
+  /** Whether lookups may fail. False in the liveness phase. */
+  faulty = true;
+
+  constructor(machines: number, prng: Chance, swarm: Swarm, counters: Counters) {
+    this.#machines = machines;
+    this.size = swarm.replicas;
+    this.#prng = prng;
+    this.#swarm = swarm;
+    this.#counters = counters;
+  }
+
+  addresses(): Promise<readonly PeerAddress[]> {
+    this.questions += 1;
+    if (this.isEmpty) return Promise.resolve([]);
+    const prng = this.#prng;
+    const all = Array.from({ length: this.#machines }, (_, position) => peerAddressOf(position, this.podAt(position)));
+    const listed = all.filter((_, position) => position < this.size || this.isTerminating(position));
+    if (!this.faulty || !prng.happens(this.#swarm.dnsFault)) return Promise.resolve(listed);
+    const fault = prng.pick(["dnsSilent", "dnsEmpty", "dnsPartial", "dnsStale"] as const);
+    this.#counters[fault] += 1;
+    switch (fault) {
+      case "dnsSilent":
+        return Promise.reject(new TenureError("discovery_failed", "the DNS server did not respond"));
+      case "dnsEmpty":
+        return Promise.resolve([]);
+      case "dnsPartial":
+        return Promise.resolve(listed.filter(() => prng.happens(0.5)));
+      case "dnsStale":
+        return Promise.resolve(all);
+    }
+  }
+}
