@@ -1,4 +1,4 @@
-/** The fuzzing loop: coverage leads it, a seed repeats it, findings are shrunk, and a hang is noticed. */
+/** Tests the fuzzing engine: coverage guidance, determinism, shrinking and hang detection. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,9 +7,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bytesMutator } from "./engine/bytes.ts";
 import { fuzz, type Result } from "./engine/loop.ts";
-import { faultOf, shrink } from "./engine/shrink.ts";
+import { failureOf, shrink } from "./engine/shrink.ts";
 import { Finding, type Target } from "./engine/target.ts";
-import { fromLine, readInputs, toLine } from "./engine/texts.ts";
+import { fromLine, readInputs, toLine } from "./engine/corpus-file.ts";
 
 const SEARCH = join(import.meta.dirname, "fixtures", "search.ts");
 const DEADLINE_MS = 60_000;
@@ -30,13 +30,13 @@ const picky: Target = {
   },
 };
 
-describe("the loop", () => {
-  it("finds by coverage what it does not find blindly", { timeout: DEADLINE_MS }, () => {
+describe("fuzz", () => {
+  it("finds with coverage guidance a failure that it misses without", { timeout: DEADLINE_MS }, () => {
     expect(searched("coverage", "200000")).toMatchObject({ found: ["lock"] });
     expect(searched("blind", "200000")).toMatchObject({ found: [], kept: 1 });
   });
 
-  it("does the same for the same seed, and not for another", async () => {
+  it("is deterministic for a seed, and differs between seeds", async () => {
     const target: Target = { ...picky, run: toLine };
     const isOver = (inputs: number): boolean => inputs >= 200;
     const run = (seed: number): Promise<Result> => fuzz({ target, seed, corpus: [], coverage: null, isOver });
@@ -46,14 +46,14 @@ describe("the loop", () => {
     expect((await run(2)).fresh).not.toEqual(first.fresh);
   });
 
-  it("tells a fault once, as short as it gets", async () => {
+  it("reports each failure once, with a minimal input", async () => {
     const isOver = (inputs: number): boolean => inputs >= 20_000;
-    const { faults } = await fuzz({ target: picky, seed: 3, corpus: [], coverage: null, isOver });
-    expect(faults.map(({ fault }) => fault)).toEqual(["Finding: both bytes"]);
-    expect([...(faults[0]?.input ?? [])].sort((a, b) => a - b)).toEqual([0, 0xff]);
+    const { failures } = await fuzz({ target: picky, seed: 3, corpus: [], coverage: null, isOver });
+    expect(failures.map(({ message }) => message)).toEqual(["Finding: both bytes"]);
+    expect([...(failures[0]?.input ?? [])].sort((a, b) => a - b)).toEqual([0, 0xff]);
   });
 
-  it("shrinks to the same fault, not to another", async () => {
+  it("preserves the original failure while shrinking", async () => {
     const target: Target = {
       ...picky,
       run(input) {
@@ -64,12 +64,12 @@ describe("the loop", () => {
     };
     const short = await shrink(target, Buffer.from("what is this! it is a mark"), "Finding: a mark");
     expect(short.length).toBe(3);
-    expect(await faultOf(target, short)).toBe("Finding: a mark");
+    expect(await failureOf(target, short)).toBe("Finding: a mark");
   });
 });
 
-describe("a file of inputs", () => {
-  it("has every byte back", () => {
+describe("the corpus file format", () => {
+  it("round-trips every byte", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const line = toLine(Buffer.from(bytes));
@@ -81,13 +81,13 @@ describe("a file of inputs", () => {
     );
   });
 
-  it("is empty where there is none", () => {
+  it("reads a missing file as empty", () => {
     expect(readInputs(join(tmpdir(), "tenure-fuzz-no-such-file.txt"))).toEqual([]);
   });
 });
 
 describe("the watchdog", () => {
-  it("ends a run whose input does not end, and writes the input down", { timeout: DEADLINE_MS }, () => {
+  it("kills a run that hangs and saves the input", { timeout: DEADLINE_MS }, () => {
     const { signal, stderr } = spawnSync(process.execPath, [SEARCH, "hang"], { encoding: "utf8" });
     expect(signal).toBe("SIGKILL");
     const path = / --replay (\S+)/u.exec(stderr)?.[1] ?? expect.fail(stderr);

@@ -1,20 +1,18 @@
 /**
- * `npm run verify -- fuzz`: feeds bytes to all code that reads some, and keeps those that reach more of it. `--help`
- * has the options.
+ * `npm run verify -- fuzz` runs coverage-guided fuzzing on all parsers of external input. `--help` lists the options.
  *
- * If a promise is broken, the exit status is 1, the shrunk input is in a file, and the command that replays it is
- * printed.
+ * If an invariant is violated, it writes the shrunk input to a file, prints the replay command and exits with status 1.
  */
 import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { readOptions } from "../support/options.ts";
 import { Coverage } from "./engine/coverage.ts";
-import { fuzz, type FoundFault, type Progress } from "./engine/loop.ts";
-import { minimized } from "./engine/minimize.ts";
-import { faultOf } from "./engine/shrink.ts";
+import { fuzz, type Failure, type Progress } from "./engine/loop.ts";
+import { minimizeCorpus } from "./engine/minimize.ts";
+import { failureOf } from "./engine/shrink.ts";
 import type { Target } from "./engine/target.ts";
-import { readInputs, toLine, writeInputs } from "./engine/texts.ts";
+import { readInputs, toLine, writeInputs } from "./engine/corpus-file.ts";
 import { startWatchdog } from "./engine/watchdog.ts";
 import { isTargetName, TARGET_NAMES, TARGETS, type TargetName } from "./targets/index.ts";
 
@@ -25,36 +23,36 @@ const DEFAULT_SECONDS = 30;
 const { values, number, refuse } = readOptions({
   name: "fuzz",
   about: `
-Feeds changed inputs to whatever reads bytes from outside, keeps those that reach or answer something new, and writes
-down, shrunk, each that breaks a promise.
+Feeds mutated inputs to the parsers of external input, keeps those that reach new code or produce a new outcome, and
+shrinks and saves each input that violates an invariant.
 
 Targets: ${TARGET_NAMES.join(", ")}.
 `,
   options: {
-    target: { type: "string", takes: "NAME", default: "all", about: "one of them" },
+    target: { type: "string", takes: "NAME", default: "all", about: "one of the targets above" },
     seconds: {
       type: "string",
       takes: "S",
-      about: `how long for each target; ${DEFAULT_SECONDS} unless that or --inputs is said`,
+      about: `time for each target (default: ${DEFAULT_SECONDS}, or unlimited with --inputs)`,
     },
-    inputs: { type: "string", takes: "N", about: "end after so many, if that is sooner; without end unless said" },
-    seed: { type: "string", takes: "S", default: "1", about: "of the changes" },
-    "no-coverage": { type: "boolean", default: false, about: "go by answers alone, which is faster" },
-    keep: { type: "boolean", default: false, about: "add what was worth keeping to the corpus" },
+    inputs: { type: "string", takes: "N", about: "stop after this many inputs; unlimited by default" },
+    seed: { type: "string", takes: "S", default: "1", about: "seed of the mutations" },
+    "no-coverage": { type: "boolean", default: false, about: "use only outcomes as feedback, which is faster" },
+    keep: { type: "boolean", default: false, about: "add the newly kept inputs to the corpus" },
     minimize: {
       type: "boolean",
       default: false,
-      about: "write the smallest corpus that still reaches and answers all that it does now",
+      about: "reduce the corpus while preserving its coverage and outcomes",
     },
-    replay: { type: "string", takes: "FILE", about: "the inputs of this file, once" },
+    replay: { type: "string", takes: "FILE", about: "run the inputs in this file once" },
   },
-  exit: "0 if no promise was broken, 1 if one was",
+  exit: "0 if no invariant was violated, otherwise 1",
 });
 
 function namesOf(given: string): readonly TargetName[] {
   if (given === "all") return TARGET_NAMES;
   if (isTargetName(given)) return [given];
-  return refuse(`there is no target "${given}"`);
+  return refuse(`unknown target "${given}"`);
 }
 
 const names = namesOf(values.target);
@@ -72,22 +70,22 @@ function regressionsOf(name: string): string {
 }
 
 function isCounted(target: Target): (path: string) => boolean {
-  return (path) => target.covers.some((beginning) => relative(ROOT, path).startsWith(beginning));
+  return (path) => target.covers.some((prefix) => relative(ROOT, path).startsWith(prefix));
 }
 
-function tell(name: string, { input, fault }: FoundFault, at: number): void {
+function reportFailure(name: string, { input, message }: Failure, at: number): void {
   const directory = join(tmpdir(), "tenure-fuzz");
   mkdirSync(directory, { recursive: true });
   const path = join(directory, `${name}-${process.pid}-${at}.txt`);
   writeInputs(path, [input]);
-  console.log(`\n${name} BROKE A PROMISE: ${fault}`);
+  console.log(`\n${name} FAILED: ${message}`);
   console.log(`  input   ${toLine(input).slice(0, 400)}`);
   console.log(`  replay  npm run verify -- fuzz --target ${name} --replay ${path}\n`);
   process.exitCode = 1;
 }
 
 async function campaign(name: TargetName): Promise<void> {
-  // Not counted before the target is there: `covers` decides later what of it is.
+  // Coverage must start before the target is loaded, so the filter is set afterward from `covers`.
   let counts: (path: string) => boolean = () => false;
   const coverage = values["no-coverage"] ? null : new Coverage((path) => counts(path));
   await coverage?.start();
@@ -97,14 +95,14 @@ async function campaign(name: TargetName): Promise<void> {
   const startMs = performance.now();
   const untilMs = startMs + 1_000 * forSeconds;
   let reportedMs = startMs;
-  const line = ({ inputs, kept, answers, findings }: Progress): string => {
+  const line = ({ inputs, kept, outcomes, findings }: Progress): string => {
     const seconds = (performance.now() - startMs) / 1_000;
-    const share = coverage === null ? "not measured" : `${(100 * coverage.share).toFixed(1)} %`;
+    const covered = coverage === null ? "not measured" : `${(100 * coverage.fraction).toFixed(1)} %`;
     const { user, system } = process.cpuUsage();
     const cpuSeconds = (user + system) / 1e6;
     const rate = `${(inputs / seconds).toFixed(0)}/s, ${(inputs / cpuSeconds).toFixed(0)} per CPU second`;
-    const found = `${answers} answers, ${kept} kept, ${findings} findings`;
-    return `${name}: ${inputs} inputs in ${seconds.toFixed(0)} s (${rate}), blocks reached ${share}, ${found}`;
+    const found = `${outcomes} outcomes, ${kept} kept, ${findings} findings`;
+    return `${name}: ${inputs} inputs in ${seconds.toFixed(0)} s (${rate}), blocks reached ${covered}, ${found}`;
   };
   const watchdog = startWatchdog(name);
   const result = await fuzz({
@@ -112,7 +110,7 @@ async function campaign(name: TargetName): Promise<void> {
     seed,
     corpus,
     coverage,
-    watch: (input) => (input === null ? watchdog.rest() : watchdog.watch(input)),
+    watch: (input) => (input === null ? watchdog.idle() : watchdog.watch(input)),
     isOver: (inputs) => inputs >= limit || performance.now() >= untilMs,
     progress: (progress) => {
       if (performance.now() - reportedMs < REPORT_EVERY_MS) return;
@@ -120,7 +118,7 @@ async function campaign(name: TargetName): Promise<void> {
       console.log(line(progress));
     },
   });
-  for (const [at, found] of result.faults.entries()) tell(name, found, at);
+  for (const [at, found] of result.failures.entries()) reportFailure(name, found, at);
   console.log(
     `${line(result)}, seed ${seed}, slowest ${result.slowestMs.toFixed(1)} ms: ${toLine(result.slowest).slice(0, 80)}`,
   );
@@ -133,9 +131,9 @@ async function campaign(name: TargetName): Promise<void> {
 async function replay(name: TargetName, path: string): Promise<void> {
   const target = await TARGETS[name]();
   for (const input of readInputs(path)) {
-    const fault = await faultOf(target, input);
-    console.log(fault ?? `fine: ${await target.run(input)}`);
-    if (fault !== null) process.exitCode = 1;
+    const message = await failureOf(target, input);
+    console.log(message ?? `ok: ${await target.run(input)}`);
+    if (message !== null) process.exitCode = 1;
   }
   await target.close?.();
 }
@@ -147,9 +145,9 @@ async function minimize(name: TargetName): Promise<void> {
   const target = await TARGETS[name]();
   counts = isCounted(target);
   const inputs = readInputs(corpusOf(name));
-  const fewer = await minimized(target, inputs, coverage);
+  const fewer = await minimizeCorpus(target, inputs, coverage);
   writeInputs(corpusOf(name), fewer);
-  console.log(`${name}: ${inputs.length} inputs became ${fewer.length}`);
+  console.log(`${name}: reduced ${inputs.length} inputs to ${fewer.length}`);
   await target.close?.();
   coverage.stop();
 }

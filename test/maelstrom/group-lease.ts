@@ -1,9 +1,9 @@
-/** The group lease of nodes under Maelstrom: a key of its service lin-kv, in the place of the Kubernetes API server. */
+/** The group lease under Maelstrom, stored in one key of its lin-kv service instead of the Kubernetes API server. */
 import { TenureError } from "../../src/base/errors.ts";
 import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../src/ports/group-lease.ts";
 import type { Body, Network } from "./network.ts";
 
-/** The version of the object is its whole text, and no two writes have the same. */
+/** The object's version is its whole text, which a write counter makes unique. */
 export class MaelstromGroupLease implements GroupLeaseStore {
   readonly close = (): void => undefined;
   readonly #network: Network;
@@ -14,7 +14,7 @@ export class MaelstromGroupLease implements GroupLeaseStore {
   }
 
   async read(): Promise<GroupObject | null> {
-    const { type, value } = await this.#ask({ type: "read" });
+    const { type, value } = await this.#request({ type: "read" });
     const version = String(value);
     return type === "read_ok" ? { version, record: JSON.parse(version) as GroupRecord } : null;
   }
@@ -23,12 +23,12 @@ export class MaelstromGroupLease implements GroupLeaseStore {
     this.#writes += 1;
     const text = JSON.stringify({ ...record, write: `${this.#network.self} ${this.#writes}` });
     const swap = { type: "cas", from: version, to: text, create_if_not_exists: version === null };
-    return (await this.#ask(swap)).type === "cas_ok" ? text : null;
+    return (await this.#request(swap)).type === "cas_ok" ? text : null;
   }
 
-  async #ask(body: object): Promise<Body> {
-    const answer = await this.#network.ask("lin-kv", { ...body, key: "group lease" });
-    if (answer === null) throw new TenureError("group_lease_unavailable", "lin-kv does not answer");
-    return answer;
+  async #request(body: object): Promise<Body> {
+    const response = await this.#network.request("lin-kv", { ...body, key: "group lease" });
+    if (response === null) throw new TenureError("group_lease_unavailable", "lin-kv did not respond");
+    return response;
   }
 }

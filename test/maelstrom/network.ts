@@ -1,32 +1,32 @@
-/** Maelstrom's network: lines of JSON on standard input and output, each from one node or service to another. */
+/** Maelstrom's network: JSON lines on standard input and output, each from one node or service to another. */
 import { EventEmitter, once } from "node:events";
 import type { LocalPeer, PeerMessage } from "../../src/ports/transport.ts";
 
-const PATIENCE_MS = 500;
+const REQUEST_TIMEOUT_MS = 500;
 
-/** What comes in: the fields of Maelstrom, then those that only these nodes know. */
+/** A message body: Maelstrom's fields, followed by those that only tenure's nodes use. */
 export interface Body extends Partial<Record<"key" | "value" | "from" | "to", number | string | undefined>> {
   readonly type: string;
   readonly msg_id?: number;
   readonly in_reply_to?: number;
   readonly node_id?: string;
   readonly node_ids?: readonly string[];
-  /** A request that another node has passed on. */
+  /** Whether another node has forwarded this request. */
   readonly isForwarded?: boolean;
-  /** Who speaks: what the handshake says on a real connection. */
-  readonly who?: LocalPeer;
-  /** For the incarnation `to` alone. */
+  /** The sender's identity, which a real connection establishes in its handshake. */
+  readonly sender?: LocalPeer;
+  /** A peer message, addressed only to the incarnation `to`. */
   readonly message?: PeerMessage;
 }
 
 export class Network {
   /** This node's name. */
   readonly self: string;
-  /** Of every node of the test. */
+  /** The names of all nodes. */
   readonly nodes: readonly string[];
   #sent = 0;
-  /** Each answer is an event under the number of its question. */
-  readonly #answers = new EventEmitter().setMaxListeners(0);
+  /** Each response is emitted under the message ID of its request. */
+  readonly #responses = new EventEmitter().setMaxListeners(0);
 
   constructor(self: string, nodes: readonly string[]) {
     this.self = self;
@@ -39,18 +39,18 @@ export class Network {
     return this.#sent;
   }
 
-  /** Null: no answer in time. */
-  async ask(dest: string, body: object): Promise<Body | null> {
-    const signal = AbortSignal.timeout(PATIENCE_MS);
+  /** Resolves to null on timeout. */
+  async request(dest: string, body: object): Promise<Body | null> {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
     try {
-      const [answer] = (await once(this.#answers, String(this.send(dest, body)), { signal })) as [Body];
-      return answer;
+      const [response] = (await once(this.#responses, String(this.send(dest, body)), { signal })) as [Body];
+      return response;
     } catch {
       return null;
     }
   }
 
-  answered(question: number, answer: Body): void {
-    this.#answers.emit(String(question), answer);
+  onResponse(requestId: number, response: Body): void {
+    this.#responses.emit(String(requestId), response);
   }
 }

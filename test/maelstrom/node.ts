@@ -1,9 +1,9 @@
 /**
- * tenure's own node under Maelstrom, which cuts and slows the network and then checks what clients saw
+ * The production node under Maelstrom, which partitions and delays the network and then checks the client history
  * (docs/internals/verification.md).
  *
- * The holder serves the workload lin-kv. It reads a value once in its tenure, answers from memory, and writes without
- * compare-and-swap. So two holders at once lose updates, and Maelstrom's checker sees it.
+ * The holder serves the lin-kv workload. It reads each value once per tenure, responds from its cache, and writes
+ * without compare-and-swap. Two simultaneous holders would therefore lose updates, which Maelstrom's checker detects.
  */
 import { randomBytes } from "node:crypto";
 import { createInterface } from "node:readline";
@@ -17,12 +17,12 @@ import { type Body, Network } from "./network.ts";
 import { MaelstromTransport } from "./transport.ts";
 
 const LEASE_MS = Number(process.env["LEASE_MS"] ?? 1_500);
-/** A write leaves only while this much of the lease is left: more than it takes on its way. */
-const ROOM_MS = LEASE_MS / 4;
+/** A write is sent only while this much of the lease remains, which exceeds the network latency. */
+const WRITE_MARGIN_MS = LEASE_MS / 4;
 
 const failure = (code: number, text: string): object => ({ type: "error", code, text });
 
-/** What the holder knows of its clients' values, and how many ids it gave: for one tenure alone. */
+/** The cached values and the number of IDs generated, valid for one tenure. */
 interface Memory {
   readonly token: number;
   ids: number;
@@ -34,8 +34,8 @@ class Server {
   readonly transport: MaelstromTransport;
   readonly #lock: NodeApplication;
   #memory: Memory = { token: 0, ids: 0, values: new Map() };
-  /** The last operation on each key: they run one at a time. */
-  readonly #turns = new Map<Body["key"], Promise<object>>();
+  /** The last operation on each key, used to serialize operations. */
+  readonly #lastOperations = new Map<Body["key"], Promise<object>>();
 
   private constructor(network: Network, transport: MaelstromTransport, lock: NodeApplication) {
     this.network = network;
@@ -70,7 +70,7 @@ class Server {
       },
     });
     const server = new Server(network, transport, new NodeApplication(node));
-    // Its questions are answered while it starts.
+    // Not awaited, because the responses to its startup requests must be processed meanwhile.
     void node.start();
     return server;
   }
@@ -79,50 +79,50 @@ class Server {
     const { token, name } = this.#lock.leader();
     if (token === null) {
       if (name === null || request.isForwarded === true) return failure(11, "no holder is known here");
-      const answer = await this.network.ask(name, { ...request, isForwarded: true });
-      return answer ?? failure(13, "the holder does not answer");
+      const response = await this.network.request(name, { ...request, isForwarded: true });
+      return response ?? failure(13, "the holder did not respond");
     }
     if (token !== this.#memory.token) this.#memory = { token, ids: 0, values: new Map() };
     this.#memory.ids += 1;
     if (request.type === "generate") return { type: "generate_ok", id: `${token}-${this.#memory.ids}` };
-    const turn = (this.#turns.get(request.key) ?? Promise.resolve()).then(() => this.#operate(request));
-    this.#turns.set(request.key, turn);
-    return turn;
+    const operation = (this.#lastOperations.get(request.key) ?? Promise.resolve()).then(() => this.#operate(request));
+    this.#lastOperations.set(request.key, operation);
+    return operation;
   }
 
   async #operate({ type, key, value, from, to = value }: Body): Promise<object> {
     const { token, values } = this.#memory;
-    const old = values.get(key) ?? (await this.network.ask("lin-kv", { type: "read", key: `value ${key}` }));
-    if (old === null || !this.#holds(token, ROOM_MS)) return failure(11, "the lease is nearly over");
+    const old = values.get(key) ?? (await this.network.request("lin-kv", { type: "read", key: `value ${key}` }));
+    if (old === null || !this.#holds(token, WRITE_MARGIN_MS)) return failure(11, "the lease is about to expire");
     values.set(key, old);
     if (type === "read" || (type === "cas" && old.type === "error")) return old;
     if (type === "cas" && old.value !== from) return failure(22, `the value is ${old.value}`);
     values.delete(key);
-    const written = await this.network.ask("lin-kv", { type: "write", key: `value ${key}`, value: to });
-    if (written === null || !this.#holds(token, 0)) return failure(13, "the lease is over");
+    const written = await this.network.request("lin-kv", { type: "write", key: `value ${key}`, value: to });
+    if (written === null || !this.#holds(token, 0)) return failure(13, "the lease has expired");
     values.set(key, { type: "read_ok", value: to });
     return { type: `${type}_ok` };
   }
 
-  #holds(token: number, roomMs: number): boolean {
+  #holds(token: number, marginMs: number): boolean {
     const now = this.#lock.leader();
-    return now.token === token && now.remainingMs >= roomMs;
+    return now.token === token && now.remainingMs >= marginMs;
   }
 }
 
 let server: Server | null = null;
 
 async function received(src: string, body: Body): Promise<void> {
-  const { type, msg_id, in_reply_to, who } = body;
+  const { type, msg_id, in_reply_to, sender } = body;
   if (type === "init") server = await Server.start(body);
   if (server === null) return;
   const { network, transport } = server;
-  if (who !== undefined) transport.received(src, who, body);
-  if (in_reply_to !== undefined) return network.answered(in_reply_to, body);
+  if (sender !== undefined) transport.received(src, sender, body);
+  if (in_reply_to !== undefined) return network.onResponse(in_reply_to, body);
   if (type === "peer") return;
-  const answer =
+  const response =
     type === "init" ? { type: "init_ok" } : type === "hello" ? transport.hello() : await server.serve(body);
-  network.send(src, { ...answer, in_reply_to: msg_id });
+  network.send(src, { ...response, in_reply_to: msg_id });
 }
 
 createInterface({ input: process.stdin }).on("line", (line) => {

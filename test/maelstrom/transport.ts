@@ -1,4 +1,4 @@
-/** The peers of a node under Maelstrom, whose network has no connections: each message says who speaks. */
+/** The transport under Maelstrom. Its network has no connections, so each message carries the sender's identity. */
 import type { MemberId } from "../../src/base/types.ts";
 import {
   MIN_REVISION_TWO_VOTERS,
@@ -14,9 +14,9 @@ import type { Body, Network } from "./network.ts";
 
 const GREET_EVERY_MS = 500;
 
-/** A peer counts as connected once it has said who it is. */
+/** A peer counts as connected once it has identified itself. */
 export class MaelstromTransport implements Transport {
-  /** The port is the node's place in Maelstrom's list. */
+  /** The port is the node's position in Maelstrom's node list. */
   readonly address: string;
   readonly close = (): Promise<void> => Promise.resolve();
   readonly connectedId = (name: string): MemberId | null => this.#connected.get(name)?.self.id ?? null;
@@ -52,8 +52,10 @@ export class MaelstromTransport implements Transport {
   }
 
   async ask({ port }: { readonly port: number }): Promise<ProbeResult | null> {
-    const who = (await this.#network.ask(this.#network.nodes[port - 1] ?? "", this.hello()))?.who;
-    return who !== undefined && this.#suits(who) ? { kind: "peer", member: who.self, groupId: who.groupId } : null;
+    const sender = (await this.#network.request(this.#network.nodes[port - 1] ?? "", this.hello()))?.sender;
+    return sender !== undefined && this.#isCompatible(sender)
+      ? { kind: "peer", member: sender.self, groupId: sender.groupId }
+      : null;
   }
 
   sendTo(name: string, message: PeerMessage): boolean {
@@ -68,33 +70,33 @@ export class MaelstromTransport implements Transport {
   }
 
   hello(): object {
-    return { type: "hello", who: this.#local ?? undefined };
+    return { type: "hello", sender: this.#local ?? undefined };
   }
 
-  received(from: string, who: LocalPeer, { msg_id = 0, message, to }: Body): void {
-    // A connection keeps the order, and Maelstrom does not: a message that was overtaken is lost.
+  received(from: string, sender: LocalPeer, { msg_id = 0, message, to }: Body): void {
+    // Maelstrom may reorder messages but a connection does not, so an overtaken message is dropped.
     if (msg_id < (this.#newest.get(from) ?? 0)) return;
     if (message !== undefined) this.#newest.set(from, msg_id);
-    if (!this.#suits(who)) return void this.#connected.delete(from);
+    if (!this.#isCompatible(sender)) return void this.#connected.delete(from);
     const before = this.#connected.get(from);
-    const isNew = before?.self.id !== who.self.id || before.groupId !== who.groupId;
+    const isNew = before?.self.id !== sender.self.id || before.groupId !== sender.groupId;
     if (isNew && this.#wanted.includes(from)) {
-      this.#connected.set(from, who);
-      this.#handlers?.connected(who.self, this.#agreed(who), who.version, MIN_REVISION_SHARES);
+      this.#connected.set(from, sender);
+      this.#handlers?.connected(sender.self, this.#agreed(sender), sender.version, MIN_REVISION_SHARES);
     }
     if (message === undefined || to !== this.#local?.self.id) return;
-    this.#handlers?.message(who.self, message, this.#agreed(who), MIN_REVISION_TWO_VOTERS);
+    this.#handlers?.message(sender.self, message, this.#agreed(sender), MIN_REVISION_TWO_VOTERS);
   }
 
   #greet(): void {
-    for (const name of this.#wanted) void this.#network.ask(name, this.hello());
+    for (const name of this.#wanted) void this.#network.request(name, this.hello());
   }
 
   #agreed({ groupId }: LocalPeer): string | null {
     return groupId === this.#local?.groupId ? groupId : null;
   }
 
-  #suits(who: LocalPeer): boolean {
-    return who.groupId === null || this.#local?.groupId === null || this.#agreed(who) !== null;
+  #isCompatible(sender: LocalPeer): boolean {
+    return sender.groupId === null || this.#local?.groupId === null || this.#agreed(sender) !== null;
   }
 }

@@ -10,8 +10,8 @@
  * Checked: a group has a holder only while no other group has one.
  *
  * Abstractions:
- * - Spans are stored as remaining ticks. Holders have the slowest clock and waiting pods the fastest. The drift margin
- *   makes the two equal, so a duration of T is relied on for at most T ticks and waited for at least T ticks.
+ * - Durations are stored as remaining ticks. Holders have the slowest clock and waiting pods the fastest. The drift
+ *   margin makes the two equal, so a duration of T is relied on for at most T ticks and waited for at least T ticks.
  * - A group relies on a write from the moment it is applied. G2 allows less (group-lease.pml).
  * - A holder is the leader or the holder of a named lock. Its deadline is at most GRANT ticks away, and never after the
  *   end of the group lease (G4, N3).
@@ -122,7 +122,7 @@ proctype Pod(byte i) {
   :: d_step {
       group[i] == 0 && created[i] == 0 && request[i] == 0 && group[1 - i] != 0 ->
       group[i] = group[1 - i]; printf("pod %d joins group %d\n", i, group[i]) }
-  /* The old pod may run on behind a partition, and with it its group: see HOLD. */
+  /* The old pod and its group may keep running behind a partition; see HOLD. */
   :: d_step {
       group[i] != 0 || created[i] != 0 ->
       printf("a new pod takes the place of pod %d\n", i);

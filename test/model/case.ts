@@ -1,4 +1,4 @@
-/** A question to a model, and short forms of them. */
+/** The definition of a model-checking case, and builders for each model. */
 
 export type Model =
   | "lease"
@@ -10,18 +10,18 @@ export type Model =
   | "long-grants"
   | "token-ceiling";
 
-/** `holds`: searched to the end without a fault. `refuted`: a run breaks it. */
+/** `holds`: an exhaustive search found no violation. `refuted`: there is a counterexample. */
 export type Verdict = "holds" | "refuted";
 
 export interface Case {
   readonly name: string;
   readonly model: Model;
   readonly expected: Verdict;
-  /** Names for the preprocessor, with a value if they have one. */
+  /** Preprocessor definitions, as NAME or NAME=value. */
   readonly switches: readonly string[];
-  /** In the sample that `npm test` runs: a few seconds each. */
+  /** Included in the sample that `npm test` runs. Such a case takes a few seconds. */
   readonly sample?: true;
-  /** Takes minutes; left out unless asked for. */
+  /** Takes minutes, and is skipped unless requested. */
   readonly long?: true;
 }
 

@@ -1,26 +1,26 @@
 /*
  * The lease, claim and handover rules L1 to L7 of docs/internals/lease.md, for the model checker Spin: three voters,
- * every order of their steps, every loss and delay of messages, within the bounds below.
+ * with every interleaving and every loss and delay of messages within the bounds below.
  *
- * Time is abstract. In each step of Time, each clock advances by 1 (slow) or by 2 (fast): rates that differ by a factor
- * of 2 are a drift bound of 1/3. So D = 2 SPAN and U = D (1 - 1/3) / (1 + 1/3) = SPAN. Any number of other steps fits
- * between two steps of Time. A span is kept as what is left of it, on the clock of the node that measures it: the lease
- * of a round on the leader's, also while the round and its reply are on their way.
+ * Time is abstract. In each step of Time, each clock advances by 1 (slow) or 2 (fast), which is a drift bound of 1/3.
+ * So D = 2 SPAN and U = D (1 - 1/3) / (1 + 1/3) = SPAN. Any number of other steps fits between two steps of Time.
+ * Durations are stored as remaining ticks on the clock of the node that measures them. The lease of a round runs on the
+ * leader's clock, also while the round and its reply are in flight.
  *
- * Every d_step is one atomic step of one node, but for a vote, which is one step of the voter and of who counts it. That
- * allows more than the protocol: a vote that travels makes the wait longer only. One reply completes a majority. The
- * third voter's vote may come while the winner waits. It counts whatever log that voter has, which allows more, too.
+ * Every d_step is an atomic step of one node, except that a vote is cast and counted in one step. This allows more than
+ * the protocol, because a delayed vote only lengthens the wait. One reply completes a majority. The third voter's vote
+ * may arrive during the winner's wait, and counts regardless of that voter's log, which also allows more.
  *
- * A message is lost when a later one takes its place. Appends of a leader that handed over still arrive. That followers
- * drop those of older rounds is left out: nothing here depends on it.
+ * A message is lost when a later one replaces it. Appends from a leader that has handed over may still arrive.
+ * Followers do not drop appends of older rounds here, because no checked property depends on that.
  *
- * Checked: no two applications ever have a deadline ahead of them (`tell`), nor two processes of one (`hold`); tokens
- * rise (`hold`); a term has one leader at a time (`obey`), and no entry has another's index and term (`append`).
+ * Checked: two applications never have a valid deadline at the same time (`tell`), nor do two processes of one
+ * application (`hold`); tokens rise (`hold`); a term has one leader at a time (`obey`); and no two different entries
+ * have the same index and term (`append`).
  *
- * Switches: MUTANT_* breaks one rule and must be refuted; REACH_* asserts that something cannot happen which must be
- * able to.
+ * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible.
  *
- * PreVote, CheckQuorum and priorities are left out, because they matter for stability only.
+ * PreVote, CheckQuorum and priorities are omitted, because they affect only stability.
  */
 #define N 3
 #ifndef TERMS
@@ -30,7 +30,7 @@
 #define ENTRIES 6 /* longest log; at most 7 */
 #endif
 #ifndef BOOTS
-#define BOOTS 0 /* restarts in all */
+#define BOOTS 0 /* total number of restarts */
 #endif
 #ifndef SPAN
 #define SPAN 1 /* U; at most 1 under MUTANT_HOLDER_USES_D, else 3 */
@@ -56,7 +56,7 @@
 #define TERM_AT(log, n) ((n) == 0 -> 0 : ((log) >> (2 * ((n) - 1))) & 3)
 #define LAST_TERM(i) TERM_AT(log[i], length[i])
 
-/* What travels: how many entries, and what is left of the lease that the round can give. 0: nothing. */
+/* A message: its number of entries, and the remaining lease that its round can give. 0 means no message. */
 #define PACK(entries, left) (1 + 4 * (entries) + (left))
 #define SENT_ENTRIES(message) (((message) - 1) / 4)
 #define SENT_LEFT(message) (((message) - 1) % 4)
@@ -64,22 +64,26 @@
 /* Raft */
 byte term[N], leads[N], length[N], commit[N];
 short log[N];
-/* What is left: of the promise (L2 to L4), of the leader's wait (L5), of its lease (L1); and of the shorter one of the
- * two promises that the leader waits for, until all have voted. */
+/*
+ * Remaining ticks of the promise (L2 to L4), the leader's wait (L5) and its lease (L1), and of the shorter of the two
+ * promises that the leader waits for until the third vote arrives.
+ */
 byte promise[N], wait[N], lease[N], shorter[N];
-/* On the way: the newest reply to a leader; a handover, as 1 + what is left of the lease; an append of a leader that
- * has handed over since, as its number of entries. */
+/*
+ * In flight: the latest reply to a leader; a handover, as 1 + the remaining lease; and an append from a leader that has
+ * since handed over, as its number of entries.
+ */
 byte reply[N], handed[N], late[N];
-/* L6 */
+/* The state and the log index of the claim (L6). */
 byte claiming[N], claim[N];
-/* What is left of the newest deadline that the application was given. It outlives the sidecar. */
+/* Remaining ticks of the application's latest deadline. The application outlives the sidecar. */
 byte deadline[N];
 byte lastToken, boots;
-/* For the inside of a step; 0 between steps. */
+/* Temporaries, which are 0 between steps. */
 byte k, n, x;
 #define DONE k = 0; n = 0; x = 0
 
-/* What the application is told, each time it can be more than before. */
+/* Issues a deadline to the application whenever it can be extended. */
 inline tell(i) {
   if
   :: claiming[i] == HELD && lease[i] > deadline[i] ->
@@ -117,7 +121,7 @@ inline stepDown(i) {
   leads[i] = 0; commit[i] = 0; wait[i] = 0; shorter[i] = 0; lease[i] = 0; reply[i] = 0; claiming[i] = NO_CLAIM; claim[i] = 0
 }
 
-/* Also forgets what can have no effect any more, so that states that differ in nothing else are one. */
+/* Also clears state that can no longer matter, so that otherwise equal states are merged. */
 inline adopt(i, newer) {
   if
   :: term[i] < newer ->
@@ -156,7 +160,7 @@ inline adopt(i, newer) {
 #define WAIT(c, v) MAX(promise[c], promise[v])
 #endif
 
-/* L5, L6: the claim goes into the log behind the first entry of the term, and is committed while the leader waits. */
+/* L5, L6: the claim is appended after the first entry of the term, and is committed while the leader waits. */
 inline win(i, v) {
   n = NEXT_TERM(i, v);
   adopt(i, n); adopt(v, n);
@@ -176,7 +180,7 @@ inline win(i, v) {
 #else
 #define SOONEST(i) shorter[i]
 #endif
-/* L5: of three promises, the two that end first are those of a majority. */
+/* L5: of three promises, the two that expire first are those of a majority. */
 inline hearVote(i, v) {
   adopt(v, term[i]);
 #ifdef REACH_SHORTER_WAIT
@@ -186,7 +190,7 @@ inline hearVote(i, v) {
   shorter[i] = wait[i]
 }
 
-/* L2. A prefix of the leader's log stays; a conflict goes, with all behind it. */
+/* L2: the follower keeps a matching prefix, truncates its log at a conflict, and renews its promise. */
 inline accept(f, l, entries) {
   adopt(f, term[l]);
   if
@@ -207,7 +211,7 @@ inline hear(i, message) {
   tell(i)
 }
 
-/* L4. Entries of a leader leave while its disk still writes them: it may lose what is not committed. */
+/* L4. A leader sends entries before they are durable, so a restart may lose its uncommitted entries. */
 inline restart(i) {
   do
   :: leads[i] && length[i] > commit[i] && LAST_TERM(i) == term[i] -> length[i]--; log[i] = PREFIX(log[i], length[i])
@@ -246,7 +250,10 @@ inline restart(i) {
 #define WAIT_OVER(i) (wait[i] == 0)
 #endif
 
-/* L7: the application has stopped. The successor answered just now: an older answer makes its lease shorter only. */
+/*
+ * L7: the application has stopped. The successor is assumed to have just replied, because an older reply would only
+ * shorten its lease.
+ */
 inline handOver(i, v) {
   handed[v] = 1 + lease[i]; late[i] = length[i];
 #ifndef MUTANT_RELEASED_TOO_EARLY
@@ -270,7 +277,7 @@ inline obey(i) {
 #endif
 }
 
-/* The clock of node i advances. A lease that is over takes its claim with it: every step of a leader looks first. */
+/* Advances the clock of node i. An expired lease ends its claim, because a leader checks for expiry in every step. */
 inline pass(i, by) {
   promise[i] = LESS(promise[i], by);
   wait[i] = LESS(wait[i], by);

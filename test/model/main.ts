@@ -1,4 +1,4 @@
-/** `npm run verify -- model`: checks the models with Spin, and prints a table. `--help` has the options. */
+/** `npm run verify -- model` checks the models with Spin and prints a table. `--help` lists the options. */
 import { readOptions } from "../support/options.ts";
 import type { Case } from "./case.ts";
 import { GROUPS } from "./cases.ts";
@@ -7,29 +7,29 @@ import { check, missingTool } from "./spin.ts";
 const { values } = readOptions({
   name: "model",
   about: `
-Checks the rules of both leases, written down for the checker Spin, in every order of steps within small bounds. Broken
-rules must be refuted. Needs Spin and a C compiler: apt-get install spin build-essential.
+Checks the Promela models of the protocol with Spin, over every interleaving within small bounds. Each broken variant of
+a rule must be refuted. Requires Spin and a C compiler: apt-get install spin build-essential.
 `,
   options: {
-    only: { type: "string", takes: "TEXT", default: "", about: "those with this in their names; all unless said" },
-    long: { type: "boolean", default: false, about: "those that take minutes, too" },
-    steps: { type: "boolean", default: false, about: "the steps that refute each broken rule" },
+    only: { type: "string", takes: "TEXT", default: "", about: "run only the cases with this text in their names" },
+    long: { type: "boolean", default: false, about: "include the cases that take minutes" },
+    steps: { type: "boolean", default: false, about: "print each counterexample" },
   },
-  exit: "0 if all is as expected, 1 if not",
+  exit: "0 if every verdict is as expected, otherwise 1",
 });
 
-function asked(one: Case): boolean {
-  return values.only === "" ? values.long || one.long !== true : one.name.includes(values.only);
+function isSelected(modelCase: Case): boolean {
+  return values.only === "" ? values.long || modelCase.long !== true : modelCase.name.includes(values.only);
 }
 
-async function runOne(one: Case): Promise<boolean> {
-  const cell = one.name.padEnd(52);
+async function runOne(modelCase: Case): Promise<boolean> {
+  const cell = modelCase.name.padEnd(52);
   try {
-    const { verdict, states, seconds, steps } = await check(one);
-    const right = verdict === one.expected;
+    const { verdict, states, seconds, steps } = await check(modelCase);
+    const right = verdict === modelCase.expected;
     const length = steps.length > 0 ? `${steps.length} lines` : "";
     const numbers = states.toLocaleString("en").padStart(12) + seconds.toFixed(1).padStart(8) + length.padStart(10);
-    console.log(`  ${cell}${verdict.padEnd(9)}${numbers}${right ? "" : `   EXPECTED: ${one.expected}`}`);
+    console.log(`  ${cell}${verdict.padEnd(9)}${numbers}${right ? "" : `   EXPECTED: ${modelCase.expected}`}`);
     if (values.steps || (verdict === "refuted" && !right)) for (const step of steps) console.log(`      ${step}`);
     return right;
   } catch (error) {
@@ -45,9 +45,9 @@ if (missing !== null) {
 } else {
   let wrong = 0;
   for (const { title, cases } of GROUPS) {
-    const chosen = cases.filter(asked);
+    const chosen = cases.filter(isSelected);
     if (chosen.length > 0) console.log(`\n${title.padEnd(54)}verdict        states seconds       run`);
-    for (const one of chosen) if (!(await runOne(one))) wrong += 1;
+    for (const modelCase of chosen) if (!(await runOne(modelCase))) wrong += 1;
   }
   console.log(wrong === 0 ? "\nall as expected" : `\n${wrong} not as expected`);
   process.exitCode = wrong === 0 ? 0 : 1;

@@ -1,30 +1,29 @@
 /*
- * Changes of membership under a running lease, for the model checker Spin: four members, of whom the FOUNDERS vote at
- * first; each change adds or removes one voter; also the leader itself may be removed.
+ * Membership changes under a valid lease, for the model checker Spin. There are four members, of which FOUNDERS are the
+ * initial voters. Each change adds or removes one voter, possibly the leader itself.
  *
- * Rules: a configuration is effective as soon as it is appended, committed or not; a leader changes it only after an
- * entry of its own term and the last change of voters are committed; the lease is that of a majority of the latest
- * appended configuration; a new leader waits until some majority of its voters has reported promises that are over, and
- * changes no configuration before that.
+ * Rules: a configuration takes effect as soon as it is appended; a leader changes it only after an entry of its own
+ * term and the previous change of voters are committed; the lease requires a majority of the latest configuration; and
+ * a new leader neither holds the lock nor changes the configuration until the reported promises of a majority have
+ * expired.
  *
- * Any leader may remove any voter at any time, heard or silent, and go on with any majority of the rest. A removed voter
- * keeps its log and its promises, may still campaign, and may get appends: it was demoted, or does not know yet that it
- * was removed.
+ * A leader may remove any voter at any time, responsive or not, and continue with any majority of the rest. A removed
+ * voter keeps its log and promises, may still campaign, and may receive appends, as if it had been demoted or had not
+ * yet learned of its removal.
  *
- * Coarser than lease.pml, so that it can be searched: an election is one step (candidate, quorum, reports, noop; votes
- * that come while the leader waits count whatever log the voter has), and
- * so are a handover and the round trip of an append, whose reply may be lost; a leader holds without a claim as soon
- * as its wait is over and a lease runs, which allows more than the protocol. Clocks run at one rate and D = U = SPAN,
- * unless DRIFT is set: then each advances by 1 or 2 in a step of Time, and D = 2 U. Learners get appends and promise,
- * too.
+ * To keep the search feasible, the model is coarser than lease.pml. An election, a handover, and the round trip of an
+ * append (whose reply may be lost) are one step each. Votes that arrive during the leader's wait count regardless of
+ * the voter's log. A leader holds the lock without a claim as soon as its wait is over and its lease is valid, which
+ * allows more than the protocol. Clocks run at one rate and D = U = SPAN, unless DRIFT is set: then each advances by 1
+ * or 2 in a step of Time, and D = 2 U. Learners also receive appends and make promises.
  *
- * Checked: no two applications ever have a deadline ahead of them (`trust`); no committed entry is ever lost
- * or contradicted (`settle`).
+ * Checked: two applications never have a valid deadline at the same time (`trust`), and no committed entry is lost or
+ * contradicted (`settle`).
  *
- * Switches: as in lease.pml. A set of nodes is a number in which node i is bit i, also in what is printed.
+ * The switches are as in lease.pml. A set of nodes is a number in which node i is bit i, also in the output.
  *
- * Claims, tokens and restarts are in lease.pml. A new incarnation is a new member. Catching up before a promotion is left
- * out, because it serves availability, not safety.
+ * Claims, tokens and restarts are modelled in lease.pml. A new incarnation is a new member. Catching up before a
+ * promotion is omitted, because it affects availability but not safety.
  */
 #define N 4
 #ifndef FOUNDERS
@@ -37,7 +36,7 @@
 #define ENTRIES 5 /* longest log; at most 5 */
 #endif
 #ifndef CHANGES
-#define CHANGES 2 /* changes of configuration in all */
+#define CHANGES 2 /* total number of configuration changes */
 #endif
 #ifndef SPAN
 #define SPAN 1
@@ -70,14 +69,14 @@ byte term[N], leads[N], wait[N], length[N], commit[N], voters[N], votersAt[N];
 int log[N];
 byte promise[N], deadline[N];
 byte acked[N * N], match[N * N];
-/* While a leader waits: 1 + what is left of the promise of each who has voted for it. */
+/* During a leader's wait: 1 + the remaining promise of each node that has voted for it. */
 byte reported[N * N];
 byte changes, committedLength;
 int committedLog;
 #ifdef RELAXED_LEASE_OF_COMMITTED
 byte before[N];
 #endif
-/* For the inside of a step; 0 between steps. */
+/* Temporaries, which are 0 between steps. */
 byte k, m, n, x, lease, quorum, next;
 #define DONE k = 0; m = 0; n = 0; x = 0; lease = 0; quorum = 0; next = 0
 
@@ -183,7 +182,7 @@ inline append(i, appointed) {
   length[i]++
 }
 
-/* Smallest quorums only: the other votes come later. */
+/* An election uses only minimal quorums; the other votes arrive later. */
 #define VOTES(v, c, newer, set) (((set) & BIT(v)) == 0 || (term[v] < (newer) && COVERS(c, v)))
 #define CAN_WIN(c, newer, set) \
   (((set) & BIT(c)) != 0 && ((set) & voters[c]) == (set) && SIZE(set) == SIZE(voters[c]) / 2 + 1 && \
@@ -236,11 +235,11 @@ inline win(i, newer, set) {
 #define REMEMBER(l) skip
 #endif
 
-/* Chosen first, so that what follows is compiled once. */
+/* The quorum is chosen in a separate step, so that the election itself is compiled only once. */
 #define ELECTION(newer, set) \
   :: d_step { CAN_WIN(i, newer, set) -> quorum = set; next = newer }
 
-/* The successor has the whole log, all of it committed. It goes on with what is left of the lease. */
+/* The successor has the whole log, which is fully committed, and inherits the remaining lease. */
 #define HANDOVER(l) \
   :: d_step { \
       i != l && leads[l] && wait[l] == 0 && commit[l] == length[l] && (voters[l] & BIT(i)) != 0 && \
@@ -277,7 +276,7 @@ inline win(i, newer, set) {
       configure(i); \
       settle(i); DONE }
 
-/* One that adds or drops learners alone. Nobody waits for it. */
+/* A change that only adds or removes learners. Later changes need not wait for its commit. */
 #define CHANGE_OF_LEARNERS \
   :: d_step { \
       leads[i] && OWN_TERM_COMMITTED(i) && LAST_CHANGE_COMMITTED(i) && WAIT_OVER(i) && changes < CHANGES && \

@@ -1,12 +1,10 @@
-/**
- * A sample of the model checks of `npm run verify -- model`, where Spin and a C compiler are installed.
- */
+/** Runs a sample of the cases of `npm run verify -- model` if Spin and a C compiler are installed. */
 import { describe, expect, it } from "vitest";
 import type { Case } from "./case.ts";
 import { CASES } from "./cases.ts";
 import { check, missingTool, readReport } from "./spin.ts";
 
-/** A minute of one core; a busy machine may take many times as long. */
+/** The sample takes a minute on one core, but a busy machine may be many times slower. */
 const DEADLINE_MS = 1_200_000;
 
 const sampleOf = (expected: Case["expected"]): readonly Case[] =>
@@ -15,11 +13,11 @@ const sampleOf = (expected: Case["expected"]): readonly Case[] =>
 describe("the model", () => {
   const missing = missingTool();
 
-  it.for(sampleOf("holds"))("keeps: $name", { timeout: DEADLINE_MS }, async (one, context) => {
+  it.for(sampleOf("holds"))("holds: $name", { timeout: DEADLINE_MS }, async (one, context) => {
     context.skip(missing !== null, missing ?? "");
     const { verdict, states, steps } = await check(one);
     expect({ verdict, steps }).toEqual({ verdict: "holds", steps: [] });
-    // Far fewer states would mean that the model does next to nothing.
+    // Far fewer states would indicate a vacuous model.
     expect(states).toBeGreaterThan(100_000);
   });
 
@@ -32,14 +30,14 @@ describe("the model", () => {
 
   const counts = "  1.2e+06 states, stored\n";
 
-  it("holds only when the search came to its end", () => {
+  it("holds only if the search was exhaustive", () => {
     expect(readReport(`depth 9, errors: 0\n${counts}`)).toEqual({ verdict: "holds", states: 1_200_000 });
     expect(() => readReport(`Warning: Search not completed\nerrors: 0\n${counts}`)).toThrow("not complete");
     expect(() => readReport(`error: max search depth too small\nerrors: 0\n${counts}`)).toThrow("not complete");
     expect(() => readReport("Killed")).toThrow("did not finish");
   });
 
-  it("is refuted by a broken assertion only", () => {
+  it("is refuted only by a failed assertion", () => {
     const broken = `pan:1: assertion violated (a) (at depth 3)\nWarning: Search not completed\nerrors: 1\n${counts}`;
     expect(readReport(broken).verdict).toBe("refuted");
     expect(() => readReport(`pan:1: invalid end state\nerrors: 1\n${counts}`)).toThrow("not a broken rule");

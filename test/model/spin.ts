@@ -1,8 +1,8 @@
 /**
- * Runs one case: Spin writes the checker as a C program, the C compiler builds it, and it searches.
+ * Runs one case: Spin generates a verifier in C, which is then compiled and run.
  *
- * `holds` needs a search that came to its end with every state stored in full; out of time or memory is an error. The
- * run of a `refuted` case is a shortest one.
+ * `holds` requires an exhaustive search with every state stored in full; running out of time or memory is an error. The
+ * counterexample of a `refuted` case is a shortest one.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { copyFile, mkdtemp, rm } from "node:fs/promises";
@@ -14,24 +14,24 @@ export interface Finding {
   readonly verdict: Verdict;
   readonly states: number;
   readonly seconds: number;
-  /** The shortest run that breaks the rule, one line a step; empty when it holds. */
+  /** The shortest counterexample, one line per step; empty if the rule holds. */
   readonly steps: readonly string[];
 }
 
-/** How to see that each program is there and of use: a C compiler without the headers of the C library is not. */
+/** Commands that test whether each tool is usable. A C compiler without the C library headers is not. */
 const PROBES: readonly (readonly [program: string, ...args: readonly string[]])[] = [
   ["spin", "-V"],
   ["gcc", "-E", "-include", "stdio.h", "-x", "c", "/dev/null"],
 ];
-/** Assertions only, no partial order: every variable is shared. */
+/** Checks only assertions. Partial-order reduction is off, because every variable is shared. */
 const SEARCH = ["-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=8000", "-DVECTORSZ=512"];
 /** The steps are large functions: `-O2` takes longer to compile than it saves. */
 const TO_THE_END = [...SEARCH, "-O1", "-DCOLLAPSE"];
 const SHORTEST = [...SEARCH, "-O0", "-DBFS"];
-/** Slots of the first hash table, as a power of 2, and the deepest path. */
+/** The initial hash table size as a power of 2, and the maximum search depth. */
 const LIMITS = ["-w22", "-m1000000"];
 
-/** Why no model can be checked here, or null. */
+/** Describes the missing tools, or returns null if all are available. */
 export function missingTool(): string | null {
   const works = ([program, ...args]: (typeof PROBES)[number]): boolean =>
     spawnSync(program, args, { stdio: "ignore" }).status === 0;
@@ -63,11 +63,11 @@ function run(program: string, args: readonly string[], cwd: string): Promise<Ran
 
 async function mustRun(program: string, args: readonly string[], cwd: string): Promise<string> {
   const { status, output } = await run(program, args, cwd);
-  if (status !== 0) throw new Error(`${program} ended with ${status}:\n${output.slice(-2_000)}`);
+  if (status !== 0) throw new Error(`${program} exited with ${status}:\n${output.slice(-2_000)}`);
   return output;
 }
 
-/** The searched part of what the checker reports; an error unless the search is known to be complete. */
+/** Parses the verifier's output. Throws unless it shows a failed assertion or an exhaustive search. */
 export function readReport(output: string): { readonly verdict: Verdict; readonly states: number } {
   const errors = Number(/errors: (?<count>\d+)/u.exec(output)?.groups?.["count"] ?? Number.NaN);
   const states = Number(/(?<count>[\d.e+]+) states, stored/u.exec(output)?.groups?.["count"] ?? Number.NaN);
@@ -79,7 +79,7 @@ export function readReport(output: string): { readonly verdict: Verdict; readonl
   return { verdict: errors > 0 ? "refuted" : "holds", states };
 }
 
-/** What the model printed on the way to the fault. */
+/** The lines that the model printed before the failed assertion. */
 function stepsOf(replay: string): readonly string[] {
   const end = replay.search(/^spin: .*assertion violated/mu);
   return replay

@@ -1,28 +1,29 @@
 /*
- * Two voters and the group's object, which breaks the tie (docs/internals/group-lease.md#two-voters), for the model
- * checker Spin: three nodes, of whom one, two or three vote in turn, the lock lease with its promises, and the object with
- * conditional writes.
+ * Two voters with the Lease as the tiebreaker (docs/internals/group-lease.md#two-voters), for the model checker Spin.
+ * It models three nodes, of which one, two or three vote at a time, the leader lease with its promises, and conditional
+ * writes of the Lease.
  *
- * As in membership.pml, a configuration counts as soon as it is appended; a leader changes it by one voter,
- * after an entry of its own term and the configuration before are committed and its own wait is over; the lease is that
- * of a majority of the latest configuration; a new leader waits for the promises of its quorum. An election, and the
- * round trip of an append whose reply may be lost, are one step. Holders need no claim. So more is allowed than in the
- * protocol. LATE: replies of voters, and answers of the object, may also come later.
+ * As in membership.pml, a configuration takes effect as soon as it is appended. A leader changes it by one voter, once
+ * an entry of its own term and the previous configuration are committed and its own wait is over. The lease requires a
+ * majority of the latest configuration, and a new leader waits for the promises of its quorum. An election and the
+ * round trip of an append (whose reply may be lost) are one step each, and holders need no claim, so the model allows
+ * more than the protocol. With LATE, replies from voters and responses from the API server may also be delayed.
  *
- * Time: in each step of Time, each clock advances by 1 or by 2: a drift bound of 1/3. D = 2 SPAN, U = SPAN.
+ * In each step of Time, each clock advances by 1 or 2, which is a drift bound of 1/3. D = 2 SPAN and U = SPAN.
  *
- * The object: the group; the pair; `alone`: the one of the pair that may go on alone, 0 for either. A write whose condition
- * no longer holds is forgotten. A write may land at any time or never, its answer may be late or lost, and several of
- * one node may be on their way. There is no timer: a node may try to found a group whenever the rules let it, also while
- * the other one is well. The wait of T, and what the group lease ends, are in group-lease.pml.
+ * The Lease stores the group, the pair, and `alone`: the voter that holds the tiebreaker, or 0 if either may fail over.
+ * A write whose precondition no longer holds is discarded. A write may be applied at any time or never, its response
+ * may be delayed or lost, and a node may have several in flight. There is no timer: a node may attempt a failover
+ * whenever the rules allow it, even while the other is healthy. The wait of T and the expiry of the group lease are
+ * modelled in group-lease.pml.
  *
- * Checked: no two applications ever have a deadline ahead of them, tokens (group, term) never fall (`trust`), and no
- * committed entry is lost (`settle`, with CHECK_LOG).
+ * Checked: two applications never have a valid deadline at the same time, tokens (group, term) never decrease
+ * (`trust`), and no committed entry is lost (`settle`, with CHECK_LOG).
  *
- * SETBACKS: a container may restart with another release, an earlier one that does not know the rules or today's again.
+ * With SETBACKS, a container may restart with an older version that lacks these rules, or with the current one again.
  *
- * Switches: MUTANT_* breaks one rule and must be refuted; REACH_* asserts that something cannot happen which must be able
- * to; LIVE: see below. A set of nodes is a number in which node i is bit i.
+ * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. LIVE is described
+ * below. A set of nodes is a number in which node i is bit i.
  */
 #ifndef N
 #define N 3
@@ -37,19 +38,19 @@
 #define ENTRIES 4 /* longest log; at most 6 */
 #endif
 #ifndef CHANGES
-#define CHANGES 4 /* changes of voters in all */
+#define CHANGES 4 /* total number of voter changes */
 #endif
 #ifndef BOOTS
-#define BOOTS 0 /* restarts with the directory, in all */
+#define BOOTS 0 /* total number of restarts with the disk */
 #endif
 #ifndef GROUPS
-#define GROUPS 2 /* the first one, and those that survivors found */
+#define GROUPS 2 /* including the first one */
 #endif
 #ifndef SPAN
 #define SPAN 1
 #endif
 #ifndef OLD
-#define OLD 0 /* nodes of a release that knows nothing of pairs, as a set */
+#define OLD 0 /* the set of nodes whose version lacks the two-voter rules */
 #endif
 #define USABLE SPAN
 #define PROMISED (2 * SPAN)
@@ -69,7 +70,7 @@
 #define COVERS(c, v) \
   (LAST_TERM(c) > LAST_TERM(v) || (LAST_TERM(c) == LAST_TERM(v) && length[c] >= length[v]))
 
-/* Raft and the lock lease. `sure`: the node knows that its latest configuration is committed. */
+/* Raft and the leader lease. `sure`: the node knows that its latest configuration is committed. */
 byte group[N], term[N], leads[N], wait[N], length[N], commit[N], voters[N], votersAt[N], sure[N];
 int log[N];
 byte promise[N], deadline[N];
@@ -80,12 +81,12 @@ byte changes, boots, newest;
 byte committedGroup, committedLength;
 int committedLog;
 #endif
-/* The object. */
+/* The Lease. */
 byte objGroup, pair, alone, founded;
-/* Its writes on their way, and whether the answer would still count. */
+/* Writes in flight, and whether their responses would still count. */
 byte founding[N], taking[N], arming[N], counts[N], answered[N], won[N];
 #if BOOTS > 0
-/* The founding on its way, or done, is one of an earlier process: nobody will know that the group is its own. */
+/* The pending or applied bootstrap write belongs to a previous process, so no node will claim that group. */
 byte orphan[N];
 #define IS_ORPHAN(i) orphan[i]
 #define NO_ORPHAN(i) orphan[i] = 0
@@ -96,7 +97,7 @@ byte orphan[N];
 #define MAKE_ORPHAN(i) skip
 #endif
 #ifdef SETBACKS
-/* Runs an earlier release. And the pair, 0 for none, of which this node knows that both follow the rules. */
+/* Whether the node runs an older version, and the pair (0: none) that it knows to follow the rules. */
 byte earlier[N], partners[N];
 #define IS_EARLIER(i) earlier[i]
 #ifdef MUTANT_VOTES_FOR_EARLIER
@@ -106,7 +107,7 @@ byte earlier[N], partners[N];
 #endif
 #define IS_MUTUAL(i) (partners[i] == voters[i])
 #define FORGET_PARTNER(i) if :: sure[i] && partners[i] != voters[i] -> partners[i] = 0 :: else fi
-/* v hears the leader l; l hears v. */
+/* v receives an append from the leader l; l receives the reply from v. */
 #define LEARN_LEADER(v, l) \
   if \
   :: earlier[v] \
@@ -126,22 +127,24 @@ byte earlier[N], partners[N];
 #define LEARN_FOLLOWER(l, v) skip
 #define NO_PARTNER(i) skip
 #endif
-/* R3: since this node leads, its own write has named it alone, and it has sent no other write since. */
+/* R3: in its current leadership, the node's own write gave it the tiebreaker, and it has sent no write since. */
 byte taken[N];
 #ifdef LATE
-/* The newest reply on its way to a leader: from whom, how much of the log it confirms, what its round is still good for. */
+/* The latest reply in flight to a leader: its sender, its match index, and the remaining lease of its round. */
 byte replyFrom[N], replyLength[N], replyLeft[N];
 #define DROP_REPLY(i) replyFrom[i] = 0; replyLength[i] = 0; replyLeft[i] = 0
 #else
 #define DROP_REPLY(i) skip
 #endif
-/* For the inside of a step; 0 between steps. */
+/* Temporaries, which are 0 between steps. */
 byte k, m, n, x, lease, quorum, next;
 #define DONE k = 0; m = 0; n = 0; x = 0; lease = 0; quorum = 0; next = 0
 
-/* LIVE: at any moment at which either of the nodes 0 and 1 may go on, and the other one has no write on its way, that one
- * is lost for good. From then on the survivor does only what R1 and R2 say, at once, and must hold as soon as its own
- * longest promise is over. */
+/*
+ * LIVE: one of nodes 0 and 1 may be lost permanently at any moment at which either may fail over and the lost node has
+ * no write in flight. The survivor then immediately follows only R1 and R2, and must hold the lock as soon as its own
+ * longest promise has expired.
+ */
 #ifdef LIVE
 byte lost, since;
 #define RUNS(i) (lost == 0)
@@ -179,11 +182,11 @@ inline trust(l) {
   if
   :: lease > deadline[l] && wait[l] == 0 ->
 #ifdef REACH_NO_GAP
-    /* The leader of a pair goes on alone before its lease has ended. */
+    /* The leader of a pair becomes the only voter before its lease has expired. */
     assert(!(START == 3 && voters[l] == BIT(l) && group[l] == 1 && deadline[l] > 0));
 #endif
     deadline[l] = lease;
-    /* L3: the round that gives this lease is its own. */
+    /* L3: the leader promises to itself for the round that gives this lease. */
     if :: SIZE(voters[l]) == 1 -> promise[l] = PROMISED :: else fi;
     printf("  %d holds in group %d, term %d, by the replies of %d of the voters %d\n", l, group[l], term[l], m, voters[l]);
 #ifdef REACH_SURVIVOR
@@ -283,7 +286,7 @@ inline win(i, newer, set) {
 #define EACH_QUORUM(step, of) step(of, 1) step(of, 2) step(of, 3)
 #endif
 
-/* The successor has the whole log, all of it committed. It goes on with what is left of the lease. */
+/* The successor has the whole log, which is fully committed, and inherits the remaining lease. */
 #define HANDOVER(l) \
   :: d_step { \
       RUNS(i) && i != l && MAY_LEAD(l, i) && leads[l] && wait[l] == 0 && commit[l] == length[l] && (voters[l] & BIT(i)) != 0 && \
@@ -295,7 +298,7 @@ inline win(i, newer, set) {
       for (k : 0 .. N - 1) { acked[AT(i, k)] = x } \
       trust(i); DONE }
 
-/* LEARNERS: also who does not vote, or not any more, gets appends and promises. */
+/* LEARNERS: nodes that do not vote also receive appends and make promises. */
 #ifdef LEARNERS
 #define HEARS(l, v) true
 #else
@@ -331,7 +334,7 @@ inline win(i, newer, set) {
       HEAR(v, heard); \
       DONE }
 
-/* R3. A pair with a pod of the old release is never named (R5). */
+/* R3. A pair that includes an older version is never recorded in the Lease (R5). */
 #if defined(MUTANT_NO_TAKING)
 #define MAY_LEAVE_PAIR(i) true
 #elif defined(SETBACKS)
@@ -365,7 +368,7 @@ inline win(i, newer, set) {
 #define ONCE(sent) skip
 #endif
 
-/* A write has landed: all others that were based on the version before can only fail. */
+/* A write has been applied, so all other writes that are based on the previous version can only fail. */
 inline landed() {
 #ifdef MUTANT_UNCONDITIONAL
   skip
@@ -374,14 +377,14 @@ inline landed() {
 #endif
 }
 
-/* Forgets the group, and with it the promises made in it. The application may go on until its deadline. */
+/* Forgets the group and the promises made in it. The application may continue until its deadline. */
 inline leave(i) {
   stepDown(i);
   group[i] = 0; term[i] = 0; log[i] = 0; length[i] = 0; voters[i] = 0; votersAt[i] = 0; sure[i] = 0; promise[i] = 0;
   taken[i] = 0; counts[i] = 0; answered[i] = 0; NO_ORPHAN(i); NO_PARTNER(i)
 }
 
-/* R1. The pair of the object is the latest configuration of this node, and the object lets it go on alone. */
+/* R1: the pair in the Lease is this node's latest configuration, and the Lease allows the node to fail over. */
 #if defined(MUTANT_ANY_PAIR)
 #define NAMED(i) (pair != 0 && SIZE(voters[i]) == 2)
 #else
@@ -421,7 +424,10 @@ inline foundGroup(i) {
   n = IS_ORPHAN(i); landed(); if :: n -> MAKE_ORPHAN(i) :: else fi
 }
 
-/* R2. By the answer or by a later read. Until then, this node may have promised again in its old group. */
+/*
+ * R2: the node learns of its bootstrap from the response or a later read. Until then, it may have made further promises
+ * in its old group.
+ */
 inline enterOwn(i) {
   n = won[i]; m = promise[i];
   printf("%d hears that it has founded group %d; it waits for %d\n", i, n, m);
@@ -434,7 +440,7 @@ inline enterOwn(i) {
   trust(i)
 }
 
-/* The answer counts for the leadership and the request that asked; if it is lost, the write is repeated. */
+/* The response counts only for the leadership and the request that caused it. If it is lost, the write is retried. */
 #ifdef LATE
 #define HEARD(i) answered[i] = 1
 #else
@@ -499,7 +505,7 @@ proctype Node(byte i) {
       (won[i] == 0 || IS_ORPHAN(i)) && group[i] != 0 && group[i] < objGroup ->
       printf("%d reads that its group is over\n", i);
       won[i] = 0; leave(i); DONE }
-  /* Whose group is over joins the next one as a new member. */
+  /* A node whose group has ended joins the next one as a new member. */
   :: d_step {
       RUNS(i) && group[i] == 0 && won[i] == 0 && IS_THERE ->
       printf("%d joins group %d\n", i, objGroup);
@@ -545,12 +551,14 @@ proctype Node(byte i) {
       pair = arming[i]; alone = 0;
       landed(); ONCE(arming[i]); DONE }
 #ifdef REBORN
-  /* Who is out by a committed configuration comes back as somebody else: with the leader's log, without a promise. No object
-   * names its new id. */
+  /*
+   * A node that a committed configuration has removed returns as a new incarnation, with the leader's log and no
+   * promise. No version of the Lease names its new ID.
+   */
   REPLACE(0) REPLACE(1)
 #endif
 #if OLD > 0 || defined(SETBACKS)
-  /* In a directory, a renewal by an old release drops what it does not know. At the API server it keeps it. */
+  /* In the file store, a renewal by an older version drops unknown fields. The API server preserves them. */
   :: d_step {
       !IS_NEW(i) && group[i] == objGroup && pair != 0 ->
       printf("%d renews the object, and drops the pair\n", i);
@@ -592,7 +600,7 @@ proctype Node(byte i) {
   :: lost != 0 -> since++; assert(since < PROMISED || HAS_TAKEN_OVER); if :: since > PROMISED -> since = PROMISED :: else fi \
   :: else \
   fi
-/* Who restarts while a write of its own is on its way may have to wait for the end of the group lease. */
+/* A node that restarts with a write in flight may have to wait for the group lease to expire. */
 #if BOOTS > 0 && !defined(LIVE_ALWAYS)
 #define IS_QUIET(i) (taking[SURVIVOR_OF(i)] == 0 && !orphan[SURVIVOR_OF(i)])
 #else

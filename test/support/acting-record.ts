@@ -1,10 +1,11 @@
 /**
- * What workers were told by their sidecars, what they did, and what of it was wrong. The relay before the sidecar and
- * the store write it, so a worker cannot look better than it is. Times are ms on CLOCK_MONOTONIC.
+ * Records the responses that example workers received and the writes that they made, and finds violations. The proxy in
+ * front of the sidecar and the store write the record, so a worker cannot misreport. Times are in ms on
+ * CLOCK_MONOTONIC.
  */
 
-/** An answer of `/leader` or an event of `/watch`, as it was handed to the worker. */
-export interface Told {
+/** A `/leader` response or a `/watch` event, as delivered to the worker. */
+export interface RecordedResponse {
   readonly worker: string;
   readonly atMs: number;
   readonly isLeader: boolean;
@@ -13,55 +14,55 @@ export interface Told {
   readonly deadlineMs: number | null;
 }
 
-/** A write, as the store saw it come. */
+/** A write, as received by the store. */
 export interface Wrote {
   readonly worker: string;
   readonly atMs: number;
   readonly token: number;
-  /** Answered, or given up by the worker; null while it is under way. */
+  /** When the write completed or the worker aborted it; null while it is in flight. */
   endedMs: number | null;
 }
 
-/** "I have stopped." */
-export interface Resigned {
+/** A resignation, by which the worker confirms that it has stopped. */
+export interface RecordedResignation {
   readonly worker: string;
   readonly atMs: number;
-  /** The status of the sidecar's answer. */
+  /** The HTTP status of the sidecar's response. */
   readonly status: number;
 }
 
 export class ActingRecord {
-  readonly told: Told[] = [];
+  readonly told: RecordedResponse[] = [];
   readonly wrote: Wrote[] = [];
-  readonly resigned: Resigned[] = [];
+  readonly resigned: RecordedResignation[] = [];
 
-  /** What workers did wrong, in words. `slackMs`: what sockets and a busy machine may add to an instant. */
+  /** Describes each violation. `slackMs` allows for socket latency and a busy machine. */
   faults(slackMs: number): readonly string[] {
-    return this.wrote.flatMap((write) => this.#faultsOf(write, slackMs));
+    return this.wrote.flatMap((write) => this.#violationsOf(write, slackMs));
   }
 
-  #faultsOf(write: Wrote, slackMs: number): readonly string[] {
+  #violationsOf(write: Wrote, slackMs: number): readonly string[] {
     const { worker, token, atMs } = write;
-    const before = this.told.filter((answer) => answer.worker === worker && answer.atMs <= atMs);
-    const position = before.findLastIndex((answer) => answer.isLeader && answer.token === token);
-    const yes = before[position];
-    if (yes === undefined) return [`${worker} wrote with token ${token}, which it was not given`];
-    const faults: string[] = [];
-    const say = (lateMs: number, what: string): void => {
-      if (lateMs > slackMs) faults.push(`${worker} ${what}, ${Math.round(lateMs)} ms late, with token ${token}`);
+    const before = this.told.filter((response) => response.worker === worker && response.atMs <= atMs);
+    const position = before.findLastIndex((response) => response.isLeader && response.token === token);
+    const grant = before[position];
+    if (grant === undefined) return [`${worker} wrote with token ${token}, which it was not given`];
+    const violations: string[] = [];
+    const reportIfLate = (lateMs: number, what: string): void => {
+      if (lateMs > slackMs) violations.push(`${worker} ${what}, ${Math.round(lateMs)} ms late, with token ${token}`);
     };
-    const no = before.slice(position + 1).find(({ isLeader }) => !isLeader);
-    if (no !== undefined) say(atMs - no.atMs, "wrote after it was told to stop");
-    const { deadlineMs } = yes;
+    const denial = before.slice(position + 1).find(({ isLeader }) => !isLeader);
+    if (denial !== undefined) reportIfLate(atMs - denial.atMs, "wrote after it was told to stop");
+    const { deadlineMs } = grant;
     if (deadlineMs !== null) {
-      say(atMs - deadlineMs, "wrote after its deadline");
-      if (write.endedMs !== null) say(write.endedMs - deadlineMs, "held on to a write after its deadline");
+      reportIfLate(atMs - deadlineMs, "wrote after its deadline");
+      if (write.endedMs !== null) reportIfLate(write.endedMs - deadlineMs, "held on to a write after its deadline");
     }
-    for (const { worker: who, atMs: resignedMs } of this.resigned) {
-      if (who !== worker || resignedMs < yes.atMs) continue;
-      if (atMs > resignedMs) faults.push(`${worker} wrote after it had said that it stopped, with token ${token}`);
-      else say((write.endedMs ?? Infinity) - resignedMs, "ended a write after it had said that it stopped");
+    for (const { worker: resigner, atMs: resignedMs } of this.resigned) {
+      if (resigner !== worker || resignedMs < grant.atMs) continue;
+      if (atMs > resignedMs) violations.push(`${worker} wrote after it had said that it stopped, with token ${token}`);
+      else reportIfLate((write.endedMs ?? Infinity) - resignedMs, "ended a write after it had said that it stopped");
     }
-    return faults;
+    return violations;
   }
 }

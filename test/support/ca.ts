@@ -1,10 +1,8 @@
-/**
- * A private CA and certificates for tests, as an issuer would put them into TENURE_TLS_DIR. Every call makes new keys.
- */
+/** A private CA and certificates for tests, in the layout of TENURE_TLS_DIR. Every call generates new keys. */
 import { mkdir, rename, writeFile } from "node:fs/promises";
 import type { webcrypto } from "node:crypto";
 import { join } from "node:path";
-import "reflect-metadata"; // the library below resolves its parts through it, and expects its user to bring it
+import "reflect-metadata"; // a polyfill that @peculiar/x509 requires its user to load
 import * as x509 from "@peculiar/x509";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
@@ -24,20 +22,20 @@ export interface TestCa extends IssuedCertificate {
 }
 
 export interface IssueOptions {
-  /** The subject alternative names; empty: none at all. */
+  /** The subject alternative names. An empty list omits the extension. */
   readonly dnsNames: readonly string[];
   /** Default: an hour ago. */
   readonly notBefore?: Date;
   /** Default: in an hour. */
   readonly notAfter?: Date;
-  /** Which uses the certificate names. Default: both. */
+  /** The extended key usages. Default: both. */
   readonly serverAuth?: boolean;
   readonly clientAuth?: boolean;
-  /** To show that tenure ignores it. */
+  /** Lets tests show that tenure ignores the common name. */
   readonly commonName?: string;
 }
 
-/** Valid from an hour ago to in an hour, unless `period` says otherwise. `root`: it is an intermediate CA below it. */
+/** Creates a CA that is valid from an hour ago for two hours by default. With `root`, it is an intermediate CA. */
 export async function makeCa(
   name = "tenure test CA",
   period: { readonly notBefore?: Date; readonly notAfter?: Date } = {},
@@ -89,8 +87,8 @@ export async function issue(ca: TestCa, options: IssueOptions): Promise<IssuedCe
 }
 
 /**
- * Writes `tls.crt`, `tls.key` and `ca.crt`, each replaced by a rename so that a reader never sees half a file. `ca` may
- * be several: a bundle, as during the rotation of a CA.
+ * Writes `tls.crt`, `tls.key` and `ca.crt`, each through an atomic rename. `ca` may be a list, which is written as a
+ * bundle, as during a CA rotation.
  */
 export async function writeTlsDir(
   directory: string,

@@ -1,6 +1,6 @@
 /**
- * A few cores joined by a network in memory, under one clock that only the test moves. The test delivers, drops or
- * holds each message, and can crash a member and start it again from its disk.
+ * A cluster of Raft cores on an in-memory network with a manual clock. The test delivers, drops or delays each message,
+ * and can crash a member and restart it from its disk.
  */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, logIndex, type Member, memberId, monotonicMs, type Now, term } from "../../src/base/types.ts";
@@ -18,7 +18,7 @@ export interface ClusterOptions {
   readonly clockDrift?: number;
   readonly priorities?: readonly number[];
   readonly seed?: number;
-  /** State that members start with, by position; an empty log where absent. */
+  /** The initial state of each member, by position. The default is an empty log. */
   readonly stored?: readonly (StoredMember | undefined)[];
 }
 
@@ -41,7 +41,7 @@ export interface Logged {
 
 export const TOKEN_BASE = 1_000_000;
 
-/** The member at a position: named m0, m1 …, with an id that is easy to read in a trace. */
+/** The member at a position: named m0, m1 and so on, with an ID that is easy to read in a trace. */
 export function memberAt(position: number): Member {
   return { id: memberId(String(position).padStart(32, "0")), name: `m${position}` };
 }
@@ -51,7 +51,7 @@ export class Cluster {
   readonly options: Required<Omit<ClusterOptions, "stored" | "priorities">> & ClusterOptions;
   readonly #cores: (Core | null)[] = [];
   readonly #disks: Disk[] = [];
-  /** How often each has crashed. */
+  /** The number of crashes of each member. */
   readonly #crashes: number[] = [];
   nowMs = 0;
   inFlight: InFlight[] = [];
@@ -91,7 +91,7 @@ export class Cluster {
   }
 
   disk(position: number): Disk {
-    return present(this.#disks[position], `there is a disk ${position}`);
+    return present(this.#disks[position], `m${position} must have a disk`);
   }
 
   start(position: number): void {
@@ -103,7 +103,7 @@ export class Cluster {
       self: memberAt(position),
       timing: { leaseDurationMs, clockDrift, heartbeatIntervalMs },
       priority: priorities?.[position] ?? 0,
-      // Each process draws its own.
+      // Each restart gets a different seed.
       seed: seed * 1_000 + position + 1_000_000 * (this.#crashes[position] ?? 0),
       base: start,
       tokenBase: TOKEN_BASE,
@@ -156,16 +156,16 @@ export class Cluster {
 
   deliver(flight: InFlight): void {
     const position = this.members.findIndex((member) => member.id === flight.to.id);
-    assert(position >= 0, "messages go to members");
+    assert(position >= 0, "the recipient must be a member");
     if (this.isRunning(position)) this.step(position, { kind: "message", from: flight.from, message: flight.message });
   }
 
-  /** Delivers everything in flight, and what that causes, in order. */
+  /** Delivers all messages in flight and the messages that they trigger, in FIFO order. */
   settle(): void {
     for (let flight = this.inFlight.shift(); flight !== undefined; flight = this.inFlight.shift()) this.deliver(flight);
   }
 
-  /** Moves time to `atMs`. Every core wakes when it asked to, and messages arrive at once. */
+  /** Advances time to `atMs`. Each core ticks at its requested wake-up time, and messages have no latency. */
   runUntil(atMs: number): void {
     for (;;) {
       this.settle();
@@ -174,7 +174,7 @@ export class Cluster {
       const wakes = this.members
         .map((_, position) => ({ position, at: wakeOf(position) }))
         .toSorted((a, b) => a.at - b.at);
-      const first = present(wakes[0], "a cluster has members");
+      const first = present(wakes[0], "the cluster must have a member");
       if (first.at > atMs) break;
       this.nowMs = Math.max(this.nowMs, first.at);
       this.step(first.position, { kind: "tick" });
@@ -186,7 +186,7 @@ export class Cluster {
     this.runUntil(this.nowMs + durationMs);
   }
 
-  /** The positions of those that hold the lock now. */
+  /** The positions of the members that currently hold the lock. */
   holders(): readonly number[] {
     return [...this.members.keys()].filter(
       (position) => this.isRunning(position) && this.core(position).view(this.now).held !== null,
@@ -197,6 +197,6 @@ export class Cluster {
     const leaders = [...this.members.keys()].filter(
       (position) => this.isRunning(position) && this.core(position).view(this.now).role === "leader",
     );
-    return present(leaders.at(-1), "there is a leader");
+    return present(leaders.at(-1), "a leader must exist");
   }
 }

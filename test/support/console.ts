@@ -1,13 +1,13 @@
-/** What a piece of work prints on the console, without colours. One at a time: the console is everybody's. */
+/** Captures the console output of a function, without colors. Calls must not overlap, because the console is global. */
 import { stripVTControlCharacters } from "node:util";
 
-export interface Printed<T> {
+export interface CapturedOutput<T> {
   readonly result: T;
   readonly out: string;
   readonly err: string;
 }
 
-export async function printedBy<T>(work: () => Promise<T>): Promise<Printed<T>> {
+export async function printedBy<T>(work: () => Promise<T>): Promise<CapturedOutput<T>> {
   const { log, error } = console;
   let [out, err] = ["", ""];
   console.log = (text: string) => void (out += `${text}\n`);

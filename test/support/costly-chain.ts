@@ -1,11 +1,11 @@
 /**
- * A certificate chain that is as slow to check as its bytes allow: its RSA keys have exponents as long as their moduli.
- * No signature in it is right, but OpenSSL checks each of them.
+ * A certificate chain that is as expensive to verify as its size allows: its RSA exponents are as long as the moduli.
+ * All signatures are invalid, but OpenSSL checks each of them.
  */
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import type { IssuedCertificate } from "./ca.ts";
 
-/** The longest modulus for which OpenSSL takes an exponent of any length. */
+/** The longest modulus for which OpenSSL accepts an exponent of any length. */
 const MODULUS_BYTES = 384;
 const INTEGER = 0x02;
 const BIT_STRING = 0x03;
@@ -24,7 +24,7 @@ const VALIDITY = tagged(
   tagged(UTC_TIME, Buffer.from("490101000000Z")),
 );
 
-/** A leaf with a key of its own, below `length` such CAs of 1.3 KB each. */
+/** A leaf certificate with a real key, under `length` expensive CAs of 1.3 KB each. */
 export function costlyChain(length: number): IssuedCertificate {
   const { publicKey, privateKey } = generateKeyPairSync("ec", {
     namedCurve: "P-256",

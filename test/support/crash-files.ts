@@ -1,22 +1,22 @@
 /**
- * A directory in memory that can lose power, in the place of src/storage/files.ts.
+ * An in-memory replacement for src/storage/files.ts that can simulate power loss.
  *
- * After a power loss a file has any prefix of its unsynced writes; the last of them may be cut, or end in zeros from a
- * sector boundary on. The directory has any prefix of its unsynced renames, or, without a journal, any of them. A
- * failed sync marks its pages as clean, as Linux does: readers still see them, and no later sync writes them.
+ * After a power loss, a file retains any prefix of its unsynced writes. The last one may be torn: truncated, or zeroed
+ * from a sector boundary. The directory retains any prefix of its unsynced renames or, without a journal, any subset. A
+ * failed sync marks its pages clean, as Linux does: readers still see them, but no later sync writes them.
  */
 import { syncFailed, unreadable } from "../../src/storage/failures.ts";
 import type { Files, OpenFile } from "../../src/storage/files.ts";
 
 const SECTOR_BYTES = 512;
 
-/** Picks a whole number from 0 to `max`; decides how much of what was not synced reached the disk. */
+/** Picks an integer from 0 to `max`, which determines how much unsynced data reached the disk. */
 export type Luck = (max: number) => number;
 
 export const NOTHING_SURVIVES: Luck = () => 0;
 export const EVERYTHING_SURVIVES: Luck = (max) => max;
 
-/** Draws from `picks`, over and over. */
+/** Cycles through `picks`. */
 export function luckOf(picks: readonly number[]): Luck {
   let at = 0;
   return (max) => (picks[at++ % picks.length] ?? 0) % (max + 1);
@@ -37,7 +37,7 @@ type Names = Map<string, Node>;
 
 export type Step = "create" | "write" | "sync" | "rename" | "remove" | "syncDirectory";
 
-/** What happens at each step of the storage: it works, it fails, or the power is lost. */
+/** Decides whether each file operation succeeds, fails or is interrupted by a power loss. */
 export type Script = (step: Step, name: string, count: number) => "go" | "fail" | "powerCut";
 
 export class CrashDisk {
@@ -45,7 +45,7 @@ export class CrashDisk {
   #durableNames: Names = new Map();
   #unsyncedNames: ((names: Names) => void)[] = [];
 
-  /** The files as a process sees them: through the page cache. */
+  /** The files as a process sees them through the page cache. */
   contents(): ReadonlyMap<string, Buffer> {
     return new Map([...this.#names].map(([name, node]) => [name, Buffer.from(node.cached)]));
   }
@@ -60,25 +60,25 @@ export class CrashDisk {
     return disk;
   }
 
-  /** What a machine finds on this disk after its power was lost. The disk itself stays as it is. */
-  afterPowerLoss(luck: Luck, order: "journal" | "none" = "journal"): CrashDisk {
+  /** Returns a copy of this disk as it would be after a power loss. */
+  afterPowerLoss(pick: Luck, order: "journal" | "none" = "journal"): CrashDisk {
     const names = new Map(this.#durableNames);
     const changes = this.#unsyncedNames;
     const kept =
-      order === "journal" ? changes.slice(0, luck(changes.length)) : changes.filter(() => luck(1_000) % 2 === 1);
+      order === "journal" ? changes.slice(0, pick(changes.length)) : changes.filter(() => pick(1_000) % 2 === 1);
     for (const change of kept) change(names);
-    return CrashDisk.of(new Map([...names].map(([name, node]) => [name, survivor(node, luck)])));
+    return CrashDisk.of(new Map([...names].map(([name, node]) => [name, survivor(node, pick)])));
   }
 
-  /** The files for one process. `script` decides what happens at each step. */
+  /** Opens the directory for one process. `script` injects faults into its operations. */
   open(script: Script = () => "go"): Files {
     let count = 0;
     let dead = false;
     const step = (kind: Step, name: string): void => {
-      const fate = dead ? "powerCut" : script(kind, name, count);
+      const outcome = dead ? "powerCut" : script(kind, name, count);
       count += 1;
-      dead ||= fate === "powerCut";
-      if (fate === "go") return;
+      dead ||= outcome === "powerCut";
+      if (outcome === "go") return;
       const cause = new Error(dead ? "the power is off" : "a fault was injected");
       throw kind === "sync" || kind === "syncDirectory" ? syncFailed(name, cause) : unreadable(kind, name, cause);
     };
@@ -147,18 +147,18 @@ export class CrashDisk {
   }
 }
 
-function survivor(node: Node, luck: Luck): Buffer {
-  const whole = luck(node.unsynced.length);
+function survivor(node: Node, pick: Luck): Buffer {
+  const whole = pick(node.unsynced.length);
   let bytes = node.durable;
   for (const write of node.unsynced.slice(0, whole)) bytes = written(bytes, write);
   const torn = node.unsynced[whole];
-  return torn === undefined ? bytes : written(bytes, tear(torn, luck));
+  return torn === undefined ? bytes : written(bytes, tear(torn, pick));
 }
 
-/** The beginning of a write: cut at any byte, or at full length with nothing behind a sector boundary. */
-function tear({ position, bytes }: Write, luck: Luck): Write {
-  const kept = luck(bytes.length);
-  if (luck(1) === 0) return { position, bytes: bytes.subarray(0, kept) };
+/** Tears a write: either truncates it at any byte, or keeps its length and zeroes it from a sector boundary. */
+function tear({ position, bytes }: Write, pick: Luck): Write {
+  const kept = pick(bytes.length);
+  if (pick(1) === 0) return { position, bytes: bytes.subarray(0, kept) };
   const boundary = Math.floor((position + kept) / SECTOR_BYTES) * SECTOR_BYTES;
   const zeroed = Buffer.from(bytes);
   zeroed.fill(0, Math.max(0, boundary - position));

@@ -1,6 +1,6 @@
 /**
- * A disk in memory for one core. Writes are durable at once. A snapshot replaces the log up to its index; what follows
- * stays only if the log has the snapshot's last entry (Raft paper, figure 13, step 6).
+ * An in-memory disk for one core, on which writes are immediately durable. A snapshot replaces the log up to its index.
+ * Later entries are kept only if the log contains the snapshot's last entry (Raft paper, figure 13, step 6).
  */
 import type { Effects, HardState } from "../../src/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
@@ -9,7 +9,7 @@ export interface Disk {
   readonly hardState: HardState;
   /** The entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** Null: the log starts with the group. */
+  /** Null until the first compaction. */
   readonly snapshot: CoreSnapshot | null;
 }
 
@@ -21,6 +21,6 @@ export function written(disk: Disk, { persist, snapshot }: Pick<Effects, "persis
   const entries = [...kept, ...(persist?.entries ?? [])];
   if (snapshot === null) return { hardState, entries, snapshot: disk.snapshot };
   const known = entries.find((entry) => entry.index === snapshot.index)?.term;
-  const behind = known === snapshot.term ? entries.filter((entry) => entry.index > snapshot.index) : [];
-  return { hardState, entries: behind, snapshot };
+  const later = known === snapshot.term ? entries.filter((entry) => entry.index > snapshot.index) : [];
+  return { hardState, entries: later, snapshot };
 }

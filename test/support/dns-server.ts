@@ -1,12 +1,12 @@
 /**
- * A small DNS server on loopback, over UDP and TCP, that can fail in the ways real ones do. An answer above 512 bytes
- * is cut over UDP and whole over TCP (RFC 1035). The demo uses this file too, so it knows no test framework.
+ * A small DNS server on loopback, over UDP and TCP, with realistic failure modes. A response above 512 bytes is
+ * truncated over UDP and complete over TCP (RFC 1035). The demo uses this file too, so it must not import Vitest.
  */
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from "node:dgram";
 import { createServer, isIPv6, type Server, type Socket as TcpSocket } from "node:net";
 import { decode, encode, TRUNCATED_RESPONSE, type Answer, type Packet, type Question } from "dns-packet";
 
-/** `empty` knows no name; `poisoned` adds many foreign records to the right ones. */
+/** `empty` returns NXDOMAIN for every name; `poisoned` adds many unrelated records to the correct ones. */
 export const DNS_MODES = [
   "normal",
   "empty",
@@ -43,13 +43,13 @@ export interface DnsPeer {
 export interface DnsServer {
   /** `ip:port`, for UDP and TCP. */
   readonly address: string;
-  /** What a headless service of a StatefulSet publishes: replaces the records of this service. */
+  /** Replaces the records of a service with those that a StatefulSet's headless Service would publish. */
   setPeers(service: string, peers: readonly DnsPeer[]): void;
   /** Replaces all records that did not come from `setPeers`. */
   set(records: readonly DnsRecord[]): void;
-  /** For these types of question; all of them when none is named. */
+  /** Sets the mode for the given query types, by default for all of them. */
   setMode(mode: DnsMode, types?: readonly DnsType[]): void;
-  /** Questions received so far (a cut answer asked for again over TCP counts twice). */
+  /** The number of queries received. A truncated query that is repeated over TCP counts twice. */
   queries(type?: DnsType): number;
   close(): Promise<void>;
 }
@@ -61,7 +61,7 @@ const TTL_SECONDS = 3_600;
 const AUTHORITATIVE = 0x0400;
 const RCODES = { servfail: 2, empty: 3, refused: 5 } as const;
 
-/** Starts the server at a free port of 127.0.0.1. */
+/** Starts the server on a free port of 127.0.0.1. */
 export async function startDnsServer(): Promise<DnsServer> {
   const { udp, tcp, port } = await bind();
   const ofPeers = new Map<string, readonly DnsRecord[]>();
@@ -86,8 +86,8 @@ export async function startDnsServer(): Promise<DnsServer> {
     const answers = answersOf(records, question, mode);
     if (answers === null) return encode({ ...reply, flags: AUTHORITATIVE | RCODES.empty });
     const whole = encode({ ...reply, answers });
-    const cut = !overTcp && (mode === "truncated" || whole.length > MAX_UDP_BYTES);
-    return cut ? encode({ ...reply, flags: AUTHORITATIVE | TRUNCATED_RESPONSE }) : whole;
+    const isTruncated = !overTcp && (mode === "truncated" || whole.length > MAX_UDP_BYTES);
+    return isTruncated ? encode({ ...reply, flags: AUTHORITATIVE | TRUNCATED_RESPONSE }) : whole;
   }
 
   udp.on("message", (packet: Buffer, from: RemoteInfo) => {
@@ -137,13 +137,14 @@ function recordsOf(service: string, peer: DnsPeer): readonly DnsRecord[] {
   ];
 }
 
-/** Null: no such name. An empty list: the name exists, the type does not. */
+/** Returns null if the name does not exist, and an empty list if it has no records of this type. */
 function answersOf(records: readonly DnsRecord[], question: Question, mode: DnsMode): Answer[] | null {
   const name = question.name.toLowerCase();
   const ofName = records.filter((record) => record.name.toLowerCase() === name);
   const right = ofName.filter((record) => record.type === question.type).map(answerOf);
   if (mode !== "poisoned") return ofName.length === 0 ? null : right;
-  // Foreign names can be told from right ones, so they come first. Foreign addresses cannot, so they come last.
+  // Unrelated names can be distinguished from correct ones, so they come first. Unrelated addresses cannot, so they
+  // come last.
   return question.type === "SRV" ? [...flood(question), ...right] : [...right, ...flood(question)];
 }
 
@@ -152,7 +153,7 @@ function answerOf(record: DnsRecord): Answer {
   return { type: "SRV", name: record.name, ttl: TTL_SECONDS, data: { priority: 0, weight: 0, ...record.data } };
 }
 
-/** As many foreign records as one answer holds: more than a thousand for a name of usual length. */
+/** As many unrelated records as fit in one response: more than a thousand for a typical name. */
 function flood(question: Question): Answer[] {
   const { name } = question;
   const answers: Answer[] = [];
@@ -166,7 +167,9 @@ function flood(question: Question): Answer[] {
   return answers;
 }
 
-/** UDP and TCP at the same port: the kernel picks a free one for UDP, which TCP may find taken. */
+/**
+ * Binds UDP and TCP to the same port. It retries, because the port that the kernel picks for UDP may be in use for TCP.
+ */
 async function bind(): Promise<{ udp: UdpSocket; tcp: Server; port: number }> {
   for (let tries = 0; tries < 20; tries += 1) {
     const udp = createSocket("udp4");

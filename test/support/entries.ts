@@ -1,4 +1,4 @@
-/** Log entries, hard states, configurations and changes of members in short form. */
+/** Concise builders for log entries, hard states, configurations and membership changes. */
 import { holderMs, logIndex, monotonicMs, type Now, term } from "../../src/base/types.ts";
 import type { HardState, MemberChange } from "../../src/raft/effect.ts";
 import type { ClaimEntry, ConfigEntry, Configuration, Entry, NoopEntry, ReleaseEntry } from "../../src/raft/entry.ts";
@@ -39,7 +39,7 @@ export function votersOf(size: number): Configuration {
   return configurationOf([...Array(size).keys()]);
 }
 
-/** The state that a log starts from: by default the formation of the group. */
+/** The base of a log; by default, the state at bootstrap. */
 export function baseOf(configuration: Configuration, index = 0, baseTerm = 0): LogBase {
   return { index: logIndex(index), term: term(baseTerm), configuration };
 }
@@ -48,7 +48,7 @@ export function hardStateOf(atTerm: number, votedFor: number | null = null, larg
   return { term: term(atTerm), votedFor: votedFor === null ? null : memberAt(votedFor).id, largestPromiseMs };
 }
 
-/** Both clocks; the holder clock is the same unless it is given. */
+/** A reading of both clocks. The holder clock equals the monotonic clock by default. */
 export function nowOf(ms: number, holder = ms): Now {
   return { monotonicMs: monotonicMs(ms), holderMs: holderMs(holder) };
 }

@@ -1,15 +1,15 @@
-/** The workers of examples/, each started as a user would. If a language is missing on this machine, it is named. */
+/** Starts the workers in examples/ as a user would, and detects missing language toolchains. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
 
 const EXAMPLES = join(import.meta.dirname, "..", "..", "examples");
-/** The Go worker is compiled from what is here: no download, no other toolchain. */
+/** Compiles the Go worker offline, without downloading modules or a toolchain. */
 const OFFLINE_GO = { GOFLAGS: "-mod=mod", GOPROXY: "off", GOTOOLCHAIN: "local" };
 
 export interface Language {
   readonly name: string;
   readonly needs: readonly string[];
-  /** Builds what is needed in this directory, and returns the command that starts the worker. */
+  /** Builds the worker in `directory` if necessary, and returns the command that starts it. */
   command(directory: string): readonly string[];
 }
 
@@ -34,7 +34,7 @@ function compileGo(directory: string): readonly string[] {
   return [binary];
 }
 
-/** The first program that this machine does not have; null when it has all. */
+/** Returns the first program that is not installed, or null if all are. */
 export function missingProgram(programs: readonly string[]): string | null {
   const isMissing = (program: string): boolean =>
     spawnSync("/bin/sh", ["-c", 'command -v "$0"', program], { stdio: "ignore" }).status !== 0;
@@ -68,7 +68,7 @@ export class ExampleWorker {
     });
   }
 
-  /** What it printed. */
+  /** The combined standard output and standard error so far. */
   get output(): string {
     return this.#output;
   }

@@ -1,6 +1,6 @@
 /**
- * An `Application` with its `Overview` that answers as a test says. As in the real one, `leader()` is computed at each
- * call, and past the deadline it says no.
+ * A fake `Application` and `Overview` whose state the test controls. As in production, `leader()` is evaluated on each
+ * call and denies leadership after the deadline.
  */
 import { TenureError } from "../../src/base/errors.ts";
 import { fencingToken, memberId, term } from "../../src/base/types.ts";
@@ -15,25 +15,25 @@ import type {
 } from "../../src/ports/application.ts";
 
 export interface FakeApplication extends Application, Overview {
-  /** Holds the lock for `remainingMs` from now; a change. Default: a minute. */
+  /** Becomes the holder for `remainingMs`, by default one minute, and increments the index. */
   hold(token: number, remainingMs?: number): void;
-  /** Holds no lock, and knows this holder; a change. */
+  /** Becomes a follower of `holder` and increments the index. */
   follow(holder: string | null, reason?: Reason): void;
-  /** Prolongs the lease; no change of the index. */
+  /** Extends the lease without changing the index. */
   renew(remainingMs: number): void;
-  /** From now on every question and order fails with this; null ends it. */
+  /** Makes every query and command fail with this error; null restores normal behavior. */
   breakWith(error: Error | null): void;
   /** Notifies the listeners without a change. */
   notify(): void;
-  /** Called for each resignation instead of the usual answer. */
+  /** Replaces the default handling of resignations. */
   onResign(handler: (to: string | null, token: number | null) => Promise<void>): void;
-  /** The same for each transfer; by default, a transfer resigns. */
+  /** Replaces the default handling of transfers, which is to resign. */
   onTransfer(handler: (to: string | null) => Promise<void>): void;
-  /** How many listeners there are. */
+  /** The number of subscribed listeners. */
   listeners(): number;
-  /** How often `leader()` was asked. */
+  /** The number of calls to `leader()`. */
   asked(): number;
-  /** What the API said of processes: `worker connects`, `worker asks`, `worker waits`, and their ends. */
+  /** A log of the client activity that the API reported: connections, requests, waits, and their ends. */
   readonly heard: readonly string[];
 }
 
@@ -42,19 +42,19 @@ const SELF = "app-1";
 
 export function createFakeApplication(): FakeApplication {
   const listeners = new Set<() => void>();
-  const heard: string[] = [];
-  const hear = (client: string | null, begins: string, ends: string): (() => void) => {
-    heard.push(`${client ?? "somebody"} ${begins}`);
-    return () => void heard.push(`${client ?? "somebody"} ${ends}`);
+  const calls: string[] = [];
+  const record = (client: string | null, begins: string, ends: string): (() => void) => {
+    calls.push(`${client ?? "somebody"} ${begins}`);
+    return () => void calls.push(`${client ?? "somebody"} ${ends}`);
   };
   let index = 0;
-  let asked = 0;
+  let leaderCalls = 0;
   let token: number | null = null;
   let deadlineMs = 0;
   let holder: string | null = null;
   let reason: Reason = "starting";
   let eligible = true;
-  let broken: Error | null = null;
+  let failure: Error | null = null;
   let resign = async (to: string | null, _token: number | null): Promise<void> => {
     if (token === null) throw new TenureError("not_holder", `${SELF} does not hold the lock`);
     if (to !== null && !NAMES.includes(to)) throw new TenureError("unknown_target", `${to} is no voter of the group`);
@@ -74,9 +74,9 @@ export function createFakeApplication(): FakeApplication {
     notify();
   };
   const check = (): void => {
-    if (broken !== null) throw broken;
+    if (failure !== null) throw failure;
   };
-  const answer = (): LeaderResponse => {
+  const response = (): LeaderResponse => {
     const nowMs = performance.now();
     const isLeader = token !== null && nowMs < deadlineMs;
     return {
@@ -95,16 +95,16 @@ export function createFakeApplication(): FakeApplication {
   };
   return {
     leader(client = null) {
-      asked += 1;
-      heard.push(`${client ?? "somebody"} asks`);
+      leaderCalls += 1;
+      calls.push(`${client ?? "somebody"} asks`);
       check();
-      return answer();
+      return response();
     },
-    standing: answer,
+    standing: response,
     ready: () => false,
-    connects: (client) => hear(client, "connects", "has left"),
-    waits: (client) => hear(client, "waits", "waits no more"),
-    heard,
+    connects: (client) => record(client, "connects", "has left"),
+    waits: (client) => record(client, "waits", "waits no more"),
+    heard: calls,
     onChange(listener) {
       listeners.add(listener);
       return () => {
@@ -133,11 +133,11 @@ export function createFakeApplication(): FakeApplication {
     },
     cluster() {
       check();
-      return clusterAnswer(answer());
+      return clusterResponse(response());
     },
     history() {
       check();
-      return historyAnswer();
+      return historyResponse();
     },
     hold: (newToken, remainingMs = 60_000) =>
       change(() => {
@@ -157,7 +157,7 @@ export function createFakeApplication(): FakeApplication {
     },
     notify,
     breakWith(error) {
-      broken = error;
+      failure = error;
     },
     onResign(handler) {
       resign = handler;
@@ -166,7 +166,7 @@ export function createFakeApplication(): FakeApplication {
       transfer = handler;
     },
     listeners: () => listeners.size,
-    asked: () => asked,
+    asked: () => leaderCalls,
   };
 }
 
@@ -178,8 +178,8 @@ function idOf(name: string): ReturnType<typeof memberId> {
   return memberId(Buffer.from(name.padEnd(16, "_")).toString("hex"));
 }
 
-function clusterAnswer(standing: LeaderResponse): ClusterResponse {
-  const { self, group, name: holder } = standing;
+function clusterResponse(status: LeaderResponse): ClusterResponse {
+  const { self, group, name: holder } = status;
   return {
     group,
     groupId: "00112233445566778899aabbccddeeff",
@@ -194,7 +194,7 @@ function clusterAnswer(standing: LeaderResponse): ClusterResponse {
     leaseDurationMs: 2_000,
     groupLease: { leftMs: 287_000, trouble: null },
     trouble: holder === null ? "no majority of the voters is connected" : null,
-    standing,
+    standing: status,
     members: NAMES.map((name) => ({
       name,
       id: idOf(name),
@@ -210,7 +210,7 @@ function clusterAnswer(standing: LeaderResponse): ClusterResponse {
   };
 }
 
-function historyAnswer(): HistoryResponse {
+function historyResponse(): HistoryResponse {
   const past = (name: string, token: number, end: PastTenure["end"], firstSeenMs: number | null) => ({
     name,
     id: idOf(name),

@@ -1,4 +1,4 @@
-/** `NamedLocks` of one pod without a group: a lock goes to the process that asks first, and others wait. */
+/** A fake `NamedLocks` for one pod without a group. Locks are granted in request order. */
 import { TenureError } from "../../src/base/errors.ts";
 import { fencingToken, term } from "../../src/base/types.ts";
 import type {
@@ -11,21 +11,21 @@ import type {
 } from "../../src/ports/named-locks.ts";
 
 export interface FakeLocks extends NamedLocks {
-  /** Nobody can say who has a lock, for this reason; null: somebody can. */
+  /** Makes every holder unknown, with this reason; null restores normal behavior. */
   knowNothing(why: LockReason | null): void;
-  /** From now on every question fails with this; null ends it. */
+  /** Makes every request fail with this error; null restores normal behavior. */
   breakWith(error: Error | null): void;
-  /** Another pod has the lock; null: it has given it back. */
+  /** Assigns the lock to another pod; null releases it. */
   giveTo(name: string, pod: string | null): void;
-  /** What the API said of processes. */
+  /** A log of the client activity that the API reported. */
   readonly heard: readonly string[];
 }
 
 interface Lock {
   holder: { readonly pod: string; readonly client: string | null; readonly token: number } | null;
   index: number;
-  readonly line: (string | null)[];
-  readonly listeners: Map<(news: LockNotification) => void, string | null>;
+  readonly queue: (string | null)[];
+  readonly listeners: Map<(notification: LockNotification) => void, string | null>;
 }
 
 const SELF = "app-1";
@@ -33,28 +33,28 @@ const HELD_MS = 4_000;
 
 export function createFakeLocks(): FakeLocks {
   const locks = new Map<string, Lock>();
-  const heard: string[] = [];
+  const calls: string[] = [];
   let tokens = 70;
   let unknown: LockReason | null = null;
-  let broken: Error | null = null;
+  let failure: Error | null = null;
   const find = (name: string): Lock => {
-    const lock = locks.get(name) ?? { holder: null, index: 1, line: [], listeners: new Map() };
+    const lock = locks.get(name) ?? { holder: null, index: 1, queue: [], listeners: new Map() };
     locks.set(name, lock);
     return lock;
   };
-  const tell = ({ holder, listeners }: Lock): void => {
+  const notify = ({ holder, listeners }: Lock): void => {
     for (const [listener, client] of listeners) {
-      const hasIt = holder?.pod === SELF && holder.client === client;
-      queueMicrotask(() => listener(hasIt ? "turn" : "change"));
+      const isGrantee = holder?.pod === SELF && holder.client === client;
+      queueMicrotask(() => listener(isGrantee ? "turn" : "change"));
     }
   };
-  const give = (lock: Lock, pod: string | null, client: string | null = null): void => {
+  const grant = (lock: Lock, pod: string | null, client: string | null = null): void => {
     lock.holder = pod === null ? null : { pod, client, token: (tokens += 1) };
-    if (pod === null && lock.line.length > 0) return give(lock, SELF, lock.line.shift() ?? null);
+    if (pod === null && lock.queue.length > 0) return grant(lock, SELF, lock.queue.shift() ?? null);
     lock.index += 1;
-    tell(lock);
+    notify(lock);
   };
-  const answer = (lock: Lock, client: string | null): LockResponse => {
+  const responseFor = (lock: Lock, client: string | null): LockResponse => {
     const holder = unknown === null ? lock.holder : null;
     const isLeader = holder?.pod === SELF && holder.client === client;
     const reason = holder === null ? "free" : holder.pod === SELF ? "other-process" : "follower";
@@ -73,29 +73,29 @@ export function createFakeLocks(): FakeLocks {
     };
   };
   const check = (): void => {
-    if (broken !== null) throw broken;
+    if (failure !== null) throw failure;
   };
   return {
-    heard,
+    heard: calls,
     ask({ name, client, wants }: LockRequest) {
       check();
       const lock = find(name);
-      heard.push(`${client ?? "somebody"} ${wants === "lock" ? "asks for" : "looks at"} ${name}`);
-      const isWaiting = lock.line.includes(client) || (lock.holder?.pod === SELF && lock.holder.client === client);
+      calls.push(`${client ?? "somebody"} ${wants === "lock" ? "asks for" : "looks at"} ${name}`);
+      const isWaiting = lock.queue.includes(client) || (lock.holder?.pod === SELF && lock.holder.client === client);
       if (wants === "lock" && !isWaiting) {
-        lock.line.push(client);
-        if (lock.holder === null && unknown === null) give(lock, null);
+        lock.queue.push(client);
+        if (lock.holder === null && unknown === null) grant(lock, null);
       }
-      return { answer: answer(lock, client), isAnswered: unknown === null };
+      return { answer: responseFor(lock, client), isAnswered: unknown === null };
     },
-    /** The first process that asks has one lock of the set, and nobody gets more. */
+    /** The first client to request a share gets one partition, and all others get none. */
     share({ name, client }) {
       check();
       const [set = "", of = ""] = name.split("\n");
       const lock = find(name);
-      heard.push(`${client ?? "somebody"} asks for ${set} of ${of}`);
-      if (lock.holder === null && unknown === null) give(lock, SELF, client);
-      const { token, remainingMs, deadlineMonotonicNs, index } = answer(lock, client);
+      calls.push(`${client ?? "somebody"} asks for ${set} of ${of}`);
+      if (lock.holder === null && unknown === null) grant(lock, SELF, client);
+      const { token, remainingMs, deadlineMonotonicNs, index } = responseFor(lock, client);
       const reason: ShareReason = token === null ? "waiting" : "holder";
       const about = { self: SELF, group: "app", term: term(12), remainingMs, deadlineMonotonicNs, reason, index };
       const has = token === null ? [] : [{ name: `${set}0`, token, wanted: false }];
@@ -107,44 +107,44 @@ export function createFakeLocks(): FakeLocks {
       return () => void find(name).listeners.delete(changed);
     },
     suspend({ name, client }) {
-      heard.push(`${client ?? "somebody"} is suspended for ${name}`);
+      calls.push(`${client ?? "somebody"} is suspended for ${name}`);
     },
     leave({ name, client }) {
-      heard.push(`${client ?? "somebody"} leaves ${name}`);
-      const { line } = find(name);
-      if (line.includes(client)) line.splice(line.indexOf(client), 1);
+      calls.push(`${client ?? "somebody"} leaves ${name}`);
+      const { queue } = find(name);
+      if (queue.includes(client)) queue.splice(queue.indexOf(client), 1);
     },
     resign(name, client, token, keepMs) {
       check();
       const lock = find(name);
-      const isHis = lock.holder?.pod === SELF && lock.holder.client === client;
-      if (!isHis || (token !== null && token !== lock.holder?.token)) {
+      const isHolder = lock.holder?.pod === SELF && lock.holder.client === client;
+      if (!isHolder || (token !== null && token !== lock.holder?.token)) {
         throw new TenureError("not_holder", `this process does not have the lock "${name}"`);
       }
-      heard.push(`${client ?? "somebody"} gives back ${name}, kept for ${keepMs} ms`);
-      give(lock, null);
+      calls.push(`${client ?? "somebody"} gives back ${name}, kept for ${keepMs} ms`);
+      grant(lock, null);
     },
     list() {
       check();
       const held = [...locks].flatMap(([name, { holder }]) =>
         holder?.pod === SELF ? [{ name, token: fencingToken(holder.token), client: holder.client }] : [],
       );
-      const all = [...locks].map(([name, { holder, line }]) => ({
+      const all = [...locks].map(([name, { holder, queue }]) => ({
         name,
         holder: holder?.pod ?? null,
         token: holder === null ? null : fencingToken(holder.token),
         keptMs: 0,
-        waiting: line.length === 0 ? [] : [{ name: SELF, waitedMs: 1_000 }],
+        waiting: queue.length === 0 ? [] : [{ name: SELF, waitedMs: 1_000 }],
       }));
       return { group: "app", self: SELF, leader: SELF, held, waiting: [], locks: all };
     },
     knowNothing(why) {
       unknown = why;
-      for (const lock of locks.values()) tell(lock);
+      for (const lock of locks.values()) notify(lock);
     },
     breakWith(error) {
-      broken = error;
+      failure = error;
     },
-    giveTo: (name, pod) => give(find(name), pod),
+    giveTo: (name, pod) => grant(find(name), pod),
   };
 }

@@ -1,11 +1,9 @@
-/**
- * The frames of test/compat/golden/wire.json, in its order, and the decoder that each of them is for.
- */
+/** The frames of test/compat/golden/wire.json, in file order, and their decoders. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import { decodeAcceptorFrame, decodeAnswer, decodeDiallerFrame, decodeHello } from "../../src/transport/codec.ts";
 
-/** By what was sent: one half of the handshake, or a later frame of one end. */
+/** By frame class: the two halves of the handshake, and later frames from the dialing or the accepting end. */
 export const DECODERS = {
   hello: decodeHello,
   answer: decodeAnswer,

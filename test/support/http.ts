@@ -1,6 +1,6 @@
 /**
- * HTTP as a client sees it: one request on a connection of its own, or bare bytes. `fetch` can neither set Host nor
- * tell a broken answer from a refused connection.
+ * Low-level HTTP clients: one request per connection, or raw bytes. `fetch` can neither set the Host header nor
+ * distinguish a broken response from a refused connection.
  */
 import { once } from "node:events";
 import { request, type IncomingHttpHeaders } from "node:http";
@@ -21,7 +21,7 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Rejects when the connection is refused or breaks before the answer is whole. */
+/** Rejects if the connection is refused or breaks before the response is complete. */
 export function ask({ port, socketPath, method = "GET", path, headers, body }: Ask): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const where = socketPath === undefined ? { host: "127.0.0.1", port } : { socketPath };
@@ -38,35 +38,35 @@ export function ask({ port, socketPath, method = "GET", path, headers, body }: A
   });
 }
 
-/** The JSON of an answer, unchecked: a test compares it whole. */
-export function json(answer: Answer): unknown {
-  return JSON.parse(answer.text);
+/** Parses a response body without validating it. */
+export function json(response: Answer): unknown {
+  return JSON.parse(response.text);
 }
 
 export interface Wire {
   readonly socket: Socket;
-  /** All that came so far. */
+  /** Everything received so far. */
   received(): string;
-  /** Resolves with all that came, as soon as it matches. Rejects when the connection ends before. */
+  /** Resolves with everything received as soon as it matches. Rejects if the connection closes first. */
   until(pattern: RegExp): Promise<string>;
-  /** Resolves with all that came, once the other end has closed. */
+  /** Resolves with everything received once the peer has closed the connection. */
   ended(): Promise<string>;
 }
 
-/** A connection that sends just what it is given. */
+/** Opens a TCP connection that sends exactly the given bytes. */
 export async function wire(port: number, send = ""): Promise<Wire> {
   const socket = createConnection(port, "127.0.0.1");
   let text = "";
   let isEnded = false;
-  const look = new Set<() => void>();
+  const waiters = new Set<() => void>();
   socket.on("data", (chunk: Buffer) => {
     text += chunk.toString();
-    for (const check of look) check();
+    for (const check of waiters) check();
   });
-  socket.on("error", () => {}); // a reset is an end as well
+  socket.on("error", () => {}); // a reset is followed by "close"
   socket.once("close", () => {
     isEnded = true;
-    for (const check of look) check();
+    for (const check of waiters) check();
   });
   await once(socket, "connect");
   socket.write(send);
@@ -74,11 +74,11 @@ export async function wire(port: number, send = ""): Promise<Wire> {
     new Promise((resolve, reject) => {
       const check = (): void => {
         if (!isDone() && !isLost()) return;
-        look.delete(check);
+        waiters.delete(check);
         if (isDone()) resolve(text);
         else reject(new Error(`the connection ended after ${JSON.stringify(text)}`));
       };
-      look.add(check);
+      waiters.add(check);
       check();
     });
   return {
@@ -97,7 +97,7 @@ export async function wire(port: number, send = ""): Promise<Wire> {
   };
 }
 
-/** Resolves when `condition` holds; looks at every turn of the event loop. The test's timeout is the bound. */
+/** Polls until `condition` holds. Only the test's timeout bounds the wait. */
 export async function eventually(condition: () => boolean): Promise<void> {
   while (!condition()) {
     await new Promise((resolve) => {

@@ -1,6 +1,6 @@
 /**
- * A small Kubernetes API server: HTTPS with a token, single objects of any kind, and a conflict when `resourceVersion`
- * or `uid` is not the object's. Its `root` holds the files that a pod finds below /var/run/secrets.
+ * A minimal Kubernetes API server: HTTPS with a bearer token, individual objects of any kind, and a conflict when
+ * `resourceVersion` or `uid` does not match. The pod's service account files are written to var/run/secrets in `root`.
  */
 import { randomUUID } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -17,21 +17,21 @@ export interface KubernetesObject {
 }
 
 export interface KubernetesServer {
-  /** What a pod has in its environment. */
+  /** The variables that Kubernetes sets in a pod. */
   readonly env: { readonly KUBERNETES_SERVICE_HOST: string; readonly KUBERNETES_SERVICE_PORT: string };
   /** By path, such as `/api/v1/namespaces/test/secrets/app`. Tests may change them. */
   readonly objects: Map<string, KubernetesObject>;
-  /** Each request that came with a good token, such as `GET /api/v1/…`. */
+  /** Every authenticated request, such as `GET /api/v1/…`. */
   readonly requests: string[];
   /** Connections accepted so far. */
   readonly connections: () => number;
-  /** Answers a request instead of the server when it returns true. */
+  /** Handles a request instead of the server by returning true. */
   intercept: (request: IncomingMessage, response: ServerResponse) => boolean;
-  /** How long each request waits before the server looks at it, as in the queue of a busy one. */
+  /** How long each request is queued before it is handled, as on a busy server. */
   queueMs: number;
-  /** From now on only this token is accepted. The pod's file gets it too, unless `file` is false. */
+  /** Rotates the accepted token. The pod's token file is updated too, unless `file` is false. */
   readonly renewToken: (options?: { readonly file?: boolean }) => Promise<void>;
-  /** From now on the server's certificate is from a new CA, which the pod's file names. */
+  /** Rotates the CA and the server certificate, and updates the pod's CA file. */
   readonly renewCa: () => Promise<void>;
   readonly close: () => Promise<void>;
 }
@@ -54,22 +54,22 @@ export async function startKubernetesServer(root: string): Promise<KubernetesSer
     return [old === undefined ? 201 : 200, stored];
   };
 
-  const answer = async (request: IncomingMessage): Promise<[number, object]> => {
+  const handle = async (request: IncomingMessage): Promise<[number, object]> => {
     const { method = "", url = "", headers } = request;
-    if (headers.authorization !== `Bearer ${token}`) return refusal(401, "Unauthorized");
+    if (headers.authorization !== `Bearer ${token}`) return failure(401, "Unauthorized");
     requests.push(`${method} ${url}`);
     const old = objects.get(url);
     if (method === "POST") {
       const object = merge(null, await json(request)) as KubernetesObject;
       const path = `${url}/${object.metadata.name}`;
-      return objects.has(path) ? refusal(409, `"${object.metadata.name}" already exists`) : put(path, object);
+      return objects.has(path) ? failure(409, `"${object.metadata.name}" already exists`) : put(path, object);
     }
-    if (old === undefined) return refusal(404, "not found");
+    if (old === undefined) return failure(404, "not found");
     if (method === "GET") return [200, old];
     const body = (await json(request)) as KubernetesObject;
     for (const field of ["uid", "resourceVersion"]) {
       const named = body.metadata?.[field];
-      if (named !== undefined && named !== old.metadata[field]) return refusal(409, "the object has been modified");
+      if (named !== undefined && named !== old.metadata[field]) return failure(409, "the object has been modified");
     }
     const isPatch = method === "PATCH" && headers["content-type"] === "application/merge-patch+json";
     return put(url, isPatch ? (merge(old, body) as KubernetesObject) : body, old);
@@ -79,8 +79,8 @@ export async function startKubernetesServer(root: string): Promise<KubernetesSer
     if (fake.intercept(request, response)) return;
     const write = ([status, body]: [number, object]): void =>
       void response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
-    // One that was given up leaves the queue.
-    setTimeout(() => request.destroyed || void answer(request).then(write), fake.queueMs);
+    // A request that the client has aborted is dropped from the queue.
+    setTimeout(() => request.destroyed || void handle(request).then(write), fake.queueMs);
   });
   server.on("secureConnection", () => (connections += 1));
   const sockets = new Set<Socket>();
@@ -88,7 +88,7 @@ export async function startKubernetesServer(root: string): Promise<KubernetesSer
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
   });
-  // As long as a real one: after Node's 5 s, each request would need a new connection.
+  // As long as a real API server's. With the Node.js default of 5 s, each request would need a new connection.
   server.keepAliveTimeout = 180_000;
 
   const fake: KubernetesServer = {
@@ -111,7 +111,7 @@ export async function startKubernetesServer(root: string): Promise<KubernetesSer
     },
     close: async () => {
       const closed = new Promise((resolve) => server.close(resolve));
-      // Also those whose handshake is under way, which closeAllConnections does not know yet.
+      // This includes sockets that are still in the TLS handshake, which closeAllConnections would miss.
       for (const socket of sockets) socket.destroy();
       await closed;
     },
@@ -123,7 +123,7 @@ export async function startKubernetesServer(root: string): Promise<KubernetesSer
   return Object.assign(fake, { env: { ...fake.env, KUBERNETES_SERVICE_PORT: String(port) } });
 }
 
-function refusal(code: number, message: string): [number, object] {
+function failure(code: number, message: string): [number, object] {
   return [code, { kind: "Status", status: "Failure", code, message }];
 }
 

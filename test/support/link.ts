@@ -1,6 +1,6 @@
 /**
- * A TCP proxy for one link, which passes each chunk on after its delay. Bytes of one direction keep their order.
- * nftables makes losses.
+ * A TCP proxy for one link that delays each chunk while preserving the byte order. Packet loss is injected separately
+ * with nftables.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 
@@ -15,7 +15,7 @@ export class Link {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #delay: () => Delay;
-  /** Where the far end listens now; null: nowhere. */
+  /** The address to forward to. While it is null, new connections are reset. */
   target: { readonly host: string; readonly port: number } | null = null;
   delayedChunks = 0;
 
@@ -35,7 +35,7 @@ export class Link {
 
   get port(): number {
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the link does not listen");
+    if (address === null || typeof address === "string") throw new Error("the proxy is not listening");
     return address.port;
   }
 

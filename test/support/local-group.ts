@@ -1,7 +1,7 @@
 /**
- * A set of real sidecars on loopback, with a DNS server and a directory for their group lease. A data directory and the
- * port for peers stay with their name until a test empties the directory, as in a pod whose container restarts; unless
- * somebody else listens there by then. The demo and the benchmarks use this file too, so it knows no test framework.
+ * A group of real sidecars on loopback, with a DNS server and a file-based group lease. As in a pod whose container
+ * restarts, a member keeps its data directory and its peer port (if that is still free) until the test empties the
+ * directory. The demo and the benchmarks use this file too, so it must not import Vitest.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:net";
@@ -20,18 +20,18 @@ export interface GroupSettings {
   readonly size: number;
   readonly leaseDuration?: string;
   readonly heartbeatInterval?: string;
-  /** More variables, for all or by name. */
+  /** Additional environment variables, for all members or by name. */
   readonly env?: Readonly<Record<string, string>> | ((name: string) => Readonly<Record<string, string>>);
-  /** Another program than dist/main.js; asked at each start. */
+  /** The program to run instead of dist/main.js. Called at each start. */
   readonly main?: (name: string) => string;
-  /** What starts the process, such as strace with its options. */
+  /** A wrapper command, such as strace with its options. */
   readonly command?: (name: string) => readonly string[];
-  /** Mutual TLS with a CA of the group's own; plain TCP else. */
+  /** Enables mutual TLS with a private CA. The default is plain TCP. */
   readonly secure?: boolean;
 }
 
 /** How long to wait for a condition. */
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 const POLL_MS = 10;
 /** How long a diagnosis waits for a member, which may be paused. */
 const DIAGNOSIS_MS = 3_000;
@@ -56,7 +56,7 @@ export class LocalGroup {
     return group;
   }
 
-  /** A group that all members have joined. */
+  /** Starts all members and waits until they have formed a group. */
   static async start(settings: GroupSettings): Promise<LocalGroup> {
     const group = await LocalGroup.create(settings);
     try {
@@ -106,14 +106,14 @@ export class LocalGroup {
       TENURE_HTTP_PORT: "0",
       TENURE_OPS_HOST: "127.0.0.1",
       TENURE_OPS_PORT: "0",
-      // The questions of a test are no application.
+      // Disabled, because the test's occasional requests must not be treated as an application that has gone idle.
       TENURE_APPLICATION_TIMEOUT: "0",
       ...(secure ? { TENURE_TLS_DIR: this.tlsDir(name) } : { TENURE_INSECURE_PEERS: "true" }),
       ...(typeof env === "function" ? env(name) : env),
     };
   }
 
-  /** What a pod finds that comes back without its volume. */
+  /** Simulates a replacement pod that has lost its volume. */
   async emptyDirectory(name: string): Promise<void> {
     await rm(this.dataDir(name), { recursive: true });
     this.#peerPorts.delete(name);
@@ -130,7 +130,7 @@ export class LocalGroup {
     return member;
   }
 
-  /** Tells DNS where the running members listen. */
+  /** Publishes the addresses of the running members in DNS. */
   publish(): void {
     const listening = this.members.filter(({ isListening }) => isListening);
     const peers = listening.map(({ name, ports }) => ({ name, host: "127.0.0.1", port: ports.peers }));
@@ -144,7 +144,7 @@ export class LocalGroup {
     }
   }
 
-  /** The answers of all running members that answer. */
+  /** The `/leader` responses of all members that respond. */
   async answers(): Promise<readonly Leader[]> {
     const settled = await Promise.allSettled(this.members.map((member) => member.leader()));
     return settled.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
@@ -155,27 +155,27 @@ export class LocalGroup {
     const found = await this.until("a holder", async () => {
       for (const member of this.members) {
         if (member.name === not) continue;
-        const answer = await member.leader().catch(() => null);
-        if (answer?.isLeader === true) return member;
+        const response = await member.leader().catch(() => null);
+        if (response?.isLeader === true) return member;
       }
       return null;
     });
     return found;
   }
 
-  /** Waits until every running member answers and all name the same holder, who is another than `not`. */
+  /** Waits until every running member reports the same holder, other than `not`. */
   async agreed(not: string | null = null): Promise<Sidecar> {
-    return this.until("everyone to name one holder", async () => {
-      const answers = await this.answers();
-      const holder = answers.find(({ isLeader, self }) => isLeader && self !== not);
-      const isAgreed = answers.length === this.members.length && answers.every(({ name }) => name === holder?.self);
+    return this.until("all members to report the same holder", async () => {
+      const responses = await this.answers();
+      const holder = responses.find(({ isLeader, self }) => isLeader && self !== not);
+      const isAgreed = responses.length === this.members.length && responses.every(({ name }) => name === holder?.self);
       return holder !== undefined && isAgreed ? this.member(holder.self) : null;
     });
   }
 
   /**
-   * Waits until all who run are members of one group that has a holder, with as many voters as it should have. Nobody
-   * is asked for `/leader`: that would count as an application.
+   * Waits until all running sidecars form one group with a holder and the expected number of voters. It avoids
+   * `/leader`, because a request there would count as application activity.
    */
   async whole(): Promise<Sidecar> {
     const size = this.members.length;
@@ -194,13 +194,14 @@ export class LocalGroup {
     return this.members.filter((other) => other !== member);
   }
 
-  /** Waits until `look` returns something. */
-  async until<T>(what: string, look: () => Promise<T | null> | T | null): Promise<T> {
-    const end = performance.now() + PATIENCE_MS;
+  /** Polls until `poll` returns a value other than null. */
+  async until<T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> {
+    const end = performance.now() + WAIT_TIMEOUT_MS;
     for (;;) {
-      const found = await look();
+      const found = await poll();
       if (found !== null) return found;
-      if (performance.now() > end) throw await this.diagnose(`timed out after ${PATIENCE_MS} ms waiting for ${what}`);
+      if (performance.now() > end)
+        throw await this.diagnose(`timed out after ${WAIT_TIMEOUT_MS} ms waiting for ${what}`);
       await delay(POLL_MS);
     }
   }

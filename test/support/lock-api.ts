@@ -1,6 +1,6 @@
 /**
- * The lock API over a fake application, on a free port, closed after each test. A test that expects no fault finds
- * `faults` empty.
+ * A fixture that serves the lock API over fakes on a free port, and closes it after each test. `faults` collects the
+ * errors that the server reports.
  */
 import { afterEach } from "vitest";
 import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/server.ts";

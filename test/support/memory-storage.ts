@@ -1,6 +1,6 @@
 /**
- * The storage port in memory: a disk that outlives the storages opened on it. When a promise has resolved, no crash
- * loses its change; before, a crash keeps or loses it as a whole.
+ * An in-memory storage port, on a disk that outlives the storages opened on it. A write is durable once its promise
+ * resolves. Before that, a crash keeps or loses it atomically.
  */
 import { assert } from "../../src/base/assert.ts";
 import { messageOf, TenureError } from "../../src/base/errors.ts";
@@ -8,7 +8,7 @@ import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState 
 import { EMPTY_STATE, stateAfter, type StorageCall } from "./storage-model.ts";
 
 export interface MemoryDiskOptions {
-  /** Awaited by every writing call. A rejection is a failed fsync: it ends the storage with `storage_sync_failed`. */
+  /** Awaited by every write. A rejection simulates a failed fsync and fails the storage with `storage_sync_failed`. */
   readonly sync?: () => Promise<void>;
 }
 
@@ -16,8 +16,8 @@ export interface MemoryDisk {
   /** Throws `storage_in_use` while another storage on this disk is neither closed nor crashed. */
   open(observer?: StorageObserver): Storage;
   /**
-   * The process dies, and the power with it if `unsynced` is "lost". Calls in flight never settle; the disk can be
-   * opened again.
+   * Simulates a process crash, or a power loss if `unsynced` is "lost". Calls in flight never settle, and the disk can
+   * be opened again.
    */
   crash(unsynced: "lost" | "kept"): void;
 }
@@ -26,7 +26,7 @@ export const NOBODY: StorageObserver = { synced: () => undefined, tailCut: () =>
 
 export function createMemoryDisk({ sync = async () => undefined }: MemoryDiskOptions = {}): MemoryDisk {
   let durable = EMPTY_STATE;
-  /** What the page cache says; ahead of `durable` while a sync runs or after one failed. */
+  /** The page cache, which is ahead of `durable` during a sync or after a failed one. */
   let cached = EMPTY_STATE;
   let current: MemoryStorage | null = null;
   let crashes = 0;
@@ -89,7 +89,7 @@ class MemoryStorage implements Storage {
   }
 
   async saveIdentity(identity: Identity): Promise<void> {
-    assert(this.#cells.read().identity === null, "an identity is made once");
+    assert(this.#cells.read().identity === null, "the identity is saved only once");
     return this.#write({ kind: "saveIdentity", identity });
   }
 
@@ -139,7 +139,7 @@ class MemoryStorage implements Storage {
       this.#failure = new TenureError("storage_sync_failed", `cannot sync: ${messageOf(error)}`, { cause: error });
       throw this.#failure;
     }
-    // A dead process never hears of it.
+    // A call in a crashed process never settles.
     if (this.#phase === "dead") await new Promise(() => undefined);
     this.#observer.synced(performance.now() - startedAt);
   }

@@ -1,4 +1,4 @@
-/** Messages in short form. What a test leaves out is empty or zero. */
+/** Concise builders for Raft messages. Omitted fields get neutral defaults. */
 import { holderMs, logIndex, term } from "../../src/base/types.ts";
 import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 import type {
@@ -15,7 +15,7 @@ import type {
 } from "../../src/raft/message.ts";
 import { D } from "./timing.ts";
 
-/** The messages of Raft. The transport has others, which never reach a core. */
+/** The Raft message kinds. The transport has others, which never reach a core. */
 export const MESSAGE_KINDS = [
   "preVoteRequest",
   "preVoteReply",
@@ -106,9 +106,9 @@ export function appendReply(atTerm: number, fields: AppendReplyFields = {}): App
   };
 }
 
-/** What a node of the tests said at that time; their seed is 1. */
-export function wordAt(ms: number, life = 1): OriginTimestamp {
-  return { life, at: holderMs(ms) };
+/** An origin timestamp. The default boot ID is that of a test core, whose seed is 1. */
+export function wordAt(ms: number, bootId = 1): OriginTimestamp {
+  return { life: bootId, at: holderMs(ms) };
 }
 
 export function handover(atTerm: number, fields: Partial<Omit<Handover, "kind" | "term">> = {}): Handover {

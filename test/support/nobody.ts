@@ -1,4 +1,6 @@
-/** A port of the test's own, where everyone is hung up on: no sidecar is there, and no stranger either. */
+/**
+ * Reserves a port that closes every connection, so that a test of an absent sidecar cannot reach an unrelated server.
+ */
 import { createServer } from "node:net";
 import { onTestFinished } from "vitest";
 
@@ -8,6 +10,6 @@ export async function portOfNobody(): Promise<number> {
   onTestFinished(() => void server.close());
   await listening;
   const address = server.address();
-  if (address === null || typeof address === "string") throw new Error("a server that listens has a port");
+  if (address === null || typeof address === "string") throw new Error("the server is not listening on a TCP port");
   return address.port;
 }

@@ -1,4 +1,4 @@
-/** A sample of a node, as a scrape would read it: a holder of three, unless a test says otherwise. */
+/** A metrics sample of a node; by default, the holder in a group with three voters. */
 import type { NodeSample } from "../../src/ports/observer.ts";
 
 export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {

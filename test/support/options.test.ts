@@ -1,4 +1,4 @@
-/** The programs that read their command line with options.ts: each says what it takes, and starts nothing else. */
+/** Tests the help and the usage errors of the programs that use options.ts. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -16,19 +16,19 @@ function run(program: string, ...args: readonly string[]): Ended {
 }
 
 describe.each([
-  ["fuzz", ["--target NAME", "--seconds S", "30 unless", "--replay FILE"], ["--target", "moon"]],
-  ["mutants", ["--kills N", "3 unless said", "--checks"], ["--kills", "0.5"]],
-  ["simulation", ["--profile NAME", "swarm unless said", "churn, processes"], ["--minutes", "ten"]],
-])("test/%s/main.ts", (program, told, wrong) => {
+  ["fuzz", ["--target NAME", "--seconds S", "default: 30", "--replay FILE"], ["--target", "moon"]],
+  ["mutants", ["--kills N", "default: 3", "--checks"], ["--kills", "0.5"]],
+  ["simulation", ["--profile NAME", "default: swarm", "churn, processes"], ["--minutes", "ten"]],
+])("test/%s/main.ts", (program, expected, invalidArgs) => {
   const help = run(program, "--help");
 
   it("prints its options and their defaults", () => {
     expect(help).toMatchObject({ status: 0, stderr: "" });
-    for (const words of [...told, "--help", "Exit status: 0 "]) expect(help.stdout).toContain(words);
+    for (const text of [...expected, "--help", "Exit status: 0 "]) expect(help.stdout).toContain(text);
     expect(help.stdout.split("\n").filter((line) => line.length > 120)).toEqual([]);
   });
 
-  it.each([["--nonsense"], ["word"], wrong])("refuses %s %s, and says what is allowed", (...args) => {
+  it.each([["--nonsense"], ["word"], invalidArgs])("rejects %s %s and prints the help", (...args) => {
     const { status, stdout, stderr } = run(program, ...args);
     expect({ status, stdout }).toEqual({ status: 2, stdout: "" });
     expect(stderr).toContain(args.at(-1));

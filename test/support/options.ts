@@ -1,6 +1,6 @@
 /**
- * The command line of the project's own programs. One table is read and printed as the help. On a mistake it prints
- * what is allowed, and exits with 2.
+ * Command-line parsing for the verification tools. One option table drives both the parser and the help. A usage error
+ * prints the help and exits with status 2.
  */
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors.ts";
@@ -11,7 +11,7 @@ const WIDTH = 120;
 
 interface Option {
   readonly type: "string" | "boolean";
-  /** What stands for the value in the help, such as N. */
+  /** The placeholder for the value in the help, such as N. */
   readonly takes?: string;
   readonly about: string;
   /** Shown in the help. */
@@ -20,13 +20,13 @@ interface Option {
 
 type Table = Readonly<Record<string, Option>>;
 
-interface Manual<T extends Table> {
+interface CommandSpec<T extends Table> {
   /** As in `npm run verify -- NAME`. */
   readonly name: string;
-  /** What it does, in paragraphs with an empty line between. */
+  /** The description, in paragraphs that are separated by blank lines. */
   readonly about: string;
   readonly options: T;
-  /** What the exit status says. */
+  /** The meaning of the exit status. */
   readonly exit: string;
 }
 
@@ -41,34 +41,34 @@ type Values<T extends Table> = ReturnType<typeof parseArgs<Config<T>>>["values"]
 
 interface Options<T extends Table> {
   readonly values: Values<T>;
-  /** A whole number, or any; Infinity if it was not given and has no default. */
-  number(name: keyof T & string, least: number, kind?: "whole" | "any"): number;
-  /** Ends the process, because of a value that makes no sense. */
+  /** Parses a numeric option. Returns Infinity if the option is absent and has no default. */
+  number(name: keyof T & string, min: number, kind?: "whole" | "any"): number;
+  /** Reports a usage error and exits. */
   refuse(message: string): never;
 }
 
-/** What this process was given. It ends when that is a question for help, or is not understood. */
-export function readOptions<const T extends Table>(manual: Manual<T>): Options<T> {
+/** Parses the arguments of this process. Exits after `--help` or a usage error. */
+export function readOptions<const T extends Table>(spec: CommandSpec<T>): Options<T> {
   const args = process.argv.slice(2);
   const refuse = (message: string): never => {
-    process.stderr.write(`${manual.name}: ${message}\n\n${helpOf(manual)}`);
+    process.stderr.write(`${spec.name}: ${message}\n\n${helpOf(spec)}`);
     process.exit(EXIT_USAGE);
   };
   if (args.includes("--help") || args.includes("-h")) {
-    process.stdout.write(helpOf(manual));
+    process.stdout.write(helpOf(spec));
     process.exit(0);
   }
-  const values = valuesOf(args, manual.options, refuse);
+  const values = valuesOf(args, spec.options, refuse);
   return {
     values,
     refuse,
-    number(name, least, kind = "whole") {
+    number(name, min, kind = "whole") {
       const text: unknown = Reflect.get(values, name);
       if (typeof text !== "string") return Infinity;
       const value = Number(text);
-      const isRight = text.trim() !== "" && value >= least && (kind === "any" || Number.isInteger(value));
-      const article = kind === "whole" ? "a whole number" : "a number";
-      return isRight ? value : refuse(`--${name} takes ${article} from ${least}, not "${text}"`);
+      const isValid = text.trim() !== "" && value >= min && (kind === "any" || Number.isInteger(value));
+      const article = kind === "whole" ? "an integer" : "a number";
+      return isValid ? value : refuse(`--${name} must be ${article} of at least ${min}, not "${text}"`);
     },
   };
 }
@@ -81,16 +81,16 @@ function valuesOf<T extends Table>(args: readonly string[], options: T, refuse: 
   }
 }
 
-function helpOf({ name, about, options, exit }: Manual<Table>): string {
+function helpOf({ name, about, options, exit }: CommandSpec<Table>): string {
   const rows = Object.entries(options).map(([option, each]) => {
-    const usual = typeof each.default === "string" && each.default !== "" ? `; ${each.default} unless said` : "";
-    return [`--${option}${each.takes === undefined ? "" : ` ${each.takes}`}`, `${each.about}${usual}`] as const;
+    const defaultNote = typeof each.default === "string" && each.default !== "" ? ` (default: ${each.default})` : "";
+    return [`--${option}${each.takes === undefined ? "" : ` ${each.takes}`}`, `${each.about}${defaultNote}`] as const;
   });
-  rows.push(["--help", "print this"]);
+  rows.push(["--help", "print this help"]);
   const width = Math.max(...rows.map(([usage]) => usage.length));
   const table = rows.map(([usage, meaning]) => `  ${usage.padEnd(width)}  ${meaning}`).join("\n");
   const prose = about.trim().split("\n\n").map(paragraph);
-  const status = paragraph(`Exit status: ${exit}, 2 for a bad command line.`);
+  const status = paragraph(`Exit status: ${exit}; 2 for a usage error.`);
   return `${[`npm run verify -- ${name} [options]`, ...prose, table, status].join("\n\n")}\n`;
 }
 

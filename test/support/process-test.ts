@@ -1,5 +1,6 @@
 /**
- * Groups and single sidecars for the tests of test/process: stopped when the test ends, with their logs when it fails.
+ * Groups and single sidecars for test/process. They are stopped when the test ends, and their logs are printed if it
+ * fails.
  */
 import { onTestFailed, onTestFinished } from "vitest";
 import { HolderJournal } from "./holder-journal.ts";
@@ -7,22 +8,22 @@ import { type GroupSettings, LocalGroup } from "./local-group.ts";
 import { Sidecar } from "./sidecar.ts";
 import { checkSafetyAtEnd } from "./safety.ts";
 
-/** D, H and U of these tests unless they say otherwise, in ms. */
+/** The default lease duration, heartbeat interval and usable lease of these tests. */
 export const LEASE_MS = 1_000;
 export const HEARTBEAT_MS = 100;
 export const USABLE_MS = (LEASE_MS * 0.9) / 1.1;
 const NS_PER_MS = 1_000_000;
 
-/** A group of which nobody runs yet. */
+/** Creates a group without starting any member. */
 export async function createGroup(settings: GroupSettings): Promise<LocalGroup> {
-  return kept(await LocalGroup.create(settings));
+  return stopAtEnd(await LocalGroup.create(settings));
 }
 
 export async function startGroup(settings: GroupSettings): Promise<LocalGroup> {
-  return kept(await LocalGroup.start(settings));
+  return stopAtEnd(await LocalGroup.start(settings));
 }
 
-function kept(group: LocalGroup): LocalGroup {
+function stopAtEnd(group: LocalGroup): LocalGroup {
   onTestFinished(() => group.stop());
   // The test's own time limit can expire before that of a wait, which would have diagnosed the group.
   onTestFinished(async ({ signal }) => {
@@ -46,7 +47,7 @@ export async function incarnationOf(member: Sidecar): Promise<unknown> {
   return (await member.logged(({ event }) => event === "started"))["incarnation"];
 }
 
-/** A process that need not come up. */
+/** Starts a sidecar without waiting for it, for tests in which startup may fail. */
 export function runSidecar(env: Readonly<Record<string, string>>): Sidecar {
   const sidecar = new Sidecar("app-0", env);
   onTestFinished(() => sidecar.stop());
@@ -54,7 +55,7 @@ export function runSidecar(env: Readonly<Record<string, string>>): Sidecar {
   return sidecar;
 }
 
-/** This machine's CLOCK_MONOTONIC, which the deadlines of `/leader` are on, in ms. */
+/** This machine's CLOCK_MONOTONIC, the clock of the deadlines in `/leader`. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / NS_PER_MS;
 }

@@ -1,6 +1,6 @@
 /**
- * The other end of the peer protocol, by hand, right or wrong. It shares no code with src/transport, so that an error
- * there cannot hide here.
+ * A peer that sends arbitrary frames or bytes, valid or not. It shares no code with src/transport, so that a bug there
+ * cannot mask itself.
  */
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Socket } from "node:net";
@@ -22,7 +22,7 @@ export function rawFrame(value: unknown): Buffer {
 export class RawPeer {
   readonly socket: Socket;
   readonly frames: RawFrame[] = [];
-  /** Resolves when the connection is closed, with what failed it. */
+  /** Resolves when the connection closes, with its error if there was one. */
   readonly closed: Promise<Error | null>;
   #buffer = Buffer.alloc(0);
   #taken = 0;
@@ -45,7 +45,7 @@ export class RawPeer {
     });
   }
 
-  /** `from`: another address of the loopback network to call from. */
+  /** @param from the loopback source address */
   static dial(port: number, from = "127.0.0.1"): RawPeer {
     return new RawPeer(connect({ host: "127.0.0.1", port, localAddress: from }));
   }
@@ -65,7 +65,7 @@ export class RawPeer {
     return this;
   }
 
-  /** The next frame, or null when the connection is closed before it came. */
+  /** Returns the next frame, or null if the connection closes first. */
   async next(): Promise<RawFrame | null> {
     while (this.frames.length <= this.#taken) {
       if (this.#isClosed) return null;
@@ -93,7 +93,7 @@ export interface RawListener {
   readonly port: number;
   /** The next connection that was accepted. */
   next(): Promise<RawPeer>;
-  /** How many there were. */
+  /** The number of connections accepted so far. */
   readonly accepted: () => number;
   close(): Promise<void>;
 }
@@ -105,7 +105,7 @@ export async function rawListener(tls: TlsOptions | null = null, port = 0, host 
   const server = tls === null ? createServer() : createTlsServer(tls);
   server.on(tls === null ? "connection" : "secureConnection", (socket: Socket) => {
     all.push(socket);
-    // One that was still in its handshake when the server was closed. Nobody else would end it.
+    // The handshake completed after the server was closed, so `close` has missed this socket.
     if (!server.listening) socket.destroy();
     waiting.push(new RawPeer(socket));
     wake?.();

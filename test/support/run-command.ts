@@ -1,6 +1,6 @@
 /**
- * A command of the CLI, run in this process: its output as text, and its exit status. It sees nothing of the tests'
- * environment.
+ * Runs a CLI command in this process, isolated from the test's environment variables, and returns its output and exit
+ * status.
  */
 import { runCommand } from "../../src/cli/run-command.ts";
 import { printedBy } from "./console.ts";
@@ -25,7 +25,7 @@ export async function run(env: Readonly<Record<string, string>>, ...argv: readon
 
 /** The lock API of a pod that holds the lock. */
 export async function holding(): Promise<Bench> {
-  const bench = await startBench();
-  bench.application.hold(TOKEN);
-  return bench;
+  const fixture = await startBench();
+  fixture.application.hold(TOKEN);
+  return fixture;
 }

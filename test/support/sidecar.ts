@@ -1,6 +1,6 @@
 /**
- * One real sidecar process: dist/main.js with its own data directory, on free ports that it reports itself. It ends
- * with this process at the latest. The demo and the benchmarks use this file too, so it knows no test framework.
+ * One real sidecar process: dist/main.js with its own data directory, on free ports that it reports in its log. It is
+ * killed when this process exits. The demo and the benchmarks use this file too, so it must not import Vitest.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { Timeout } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
-/** Node's flags in the image, and the settings of its allocator. */
+/** The Node.js flags and allocator settings of the container image. */
 const FLAGS = DOCKERFILE.match(/^ENTRYPOINT .*/mu)?.[0].match(/--[\w=-]+/gu) ?? [];
 const ALLOCATOR = Object.fromEntries<string>(
   [...DOCKERFILE.matchAll(/(MALLOC_\w+)=(\d+)/gu)].map(([, key = "", value = ""]) => [key, value]),
@@ -31,7 +31,7 @@ export interface Leader {
   readonly deadlineMonotonicNs: string | null;
   readonly reason: string;
   readonly index: number;
-  /** The process of that pod that has the lock. */
+  /** The client ID of the holding process. */
   readonly client: string | null;
 }
 
@@ -47,8 +47,8 @@ export interface Answer {
   readonly text: string;
 }
 
-export interface AskOptions {
-  /** Sent as JSON; a string as it is. */
+export interface SidecarRequestOptions {
+  /** A string is sent unchanged, and any other value as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
@@ -66,7 +66,7 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-/** How many log lines are kept for messages of failed tests. */
+/** The number of log lines retained for failure messages. */
 const KEPT_LINES = 2_000;
 const children = new Set<ChildProcess>();
 process.on("exit", () => {
@@ -82,7 +82,7 @@ export class Sidecar {
   #ports: Ports | null = null;
   readonly #agent = new Agent({ keepAlive: true });
   #onLine: (() => void)[] = [];
-  readonly #followers: ((line: LogLine) => void)[] = [];
+  readonly #logListeners: ((line: LogLine) => void)[] = [];
 
   constructor(
     name: string,
@@ -121,16 +121,16 @@ export class Sidecar {
     return this.#ports !== null;
   }
 
-  /** Resolves once it listens; rejects if it ends before. */
+  /** Resolves once the sidecar is listening; rejects if it exits first. */
   async listening(): Promise<Ports> {
     await this.logged((line) => line.event === "listening");
     return this.ports;
   }
 
-  /** The first log line, past or future, that fits; rejects if the process ends without one. */
-  async logged(fits: (line: LogLine) => boolean): Promise<LogLine> {
+  /** Resolves with the first matching log line, past or future; rejects if the process exits without one. */
+  async logged(matches: (line: LogLine) => boolean): Promise<LogLine> {
     for (;;) {
-      const found = this.log.find(fits);
+      const found = this.log.find(matches);
       if (found !== undefined) return found;
       if (!this.running) {
         const { exitCode, signalCode } = this.child;
@@ -140,26 +140,26 @@ export class Sidecar {
     }
   }
 
-  /** Every log line, those of before first. */
-  follow(follower: (line: LogLine) => void): void {
-    for (const line of this.log) follower(line);
-    this.#followers.push(follower);
+  /** Calls the listener with every log line, starting with the retained ones. */
+  follow(listener: (line: LogLine) => void): void {
+    for (const line of this.log) listener(line);
+    this.#logListeners.push(listener);
   }
 
   async leader(): Promise<Leader> {
-    const answer = await this.ask("GET", "/leader");
-    return JSON.parse(answer.text) as Leader;
+    const response = await this.ask("GET", "/leader");
+    return JSON.parse(response.text) as Leader;
   }
 
   async cluster(): Promise<ClusterResponse> {
     return JSON.parse((await this.ask("GET", "/cluster")).text) as ClusterResponse;
   }
 
-  ask(method: string, path: string, options: AskOptions = {}): Promise<Answer> {
+  ask(method: string, path: string, options: SidecarRequestOptions = {}): Promise<Answer> {
     return this.#http(this.ports.api, method, path, options);
   }
 
-  ops(path: string, options: AskOptions = {}): Promise<Answer> {
+  ops(path: string, options: SidecarRequestOptions = {}): Promise<Answer> {
     return this.#http(this.ports.ops, "GET", path, options);
   }
 
@@ -170,7 +170,7 @@ export class Sidecar {
     return found === undefined ? null : Number(found.slice(line.length + 1).split(" ")[0]);
   }
 
-  /** How often this fault was counted. */
+  /** The value of `tenure_faults_total` for this error code. */
   async faults(code: string): Promise<number> {
     return (await this.metric(`tenure_faults_total{code="${code}"}`)) ?? 0;
   }
@@ -184,7 +184,7 @@ export class Sidecar {
     this.kill("SIGSTOP");
     for (;;) {
       const stat = await readFile(`/proc/${this.child.pid}/stat`, "utf8");
-      // The state follows the name, which may hold anything but ends at the last parenthesis (proc_pid_stat(5)).
+      // The state follows the command name, which may contain anything but ends at the last ")" (proc_pid_stat(5)).
       if (stat.slice(stat.lastIndexOf(")") + 2).startsWith("T")) return;
       await delay(1);
     }
@@ -194,13 +194,13 @@ export class Sidecar {
     this.kill("SIGCONT");
   }
 
-  /** kill -9; resolves once it is gone. */
+  /** Sends SIGKILL and waits for the exit. */
   async crash(): Promise<void> {
     this.kill("SIGKILL");
     await this.exited;
   }
 
-  /** What the process has in memory now, in bytes. */
+  /** The current resident set size. */
   async residentBytes(): Promise<number> {
     const status = await readFile(`/proc/${this.child.pid}/status`, "utf8");
     return Number(/^VmRSS:\s+(\d+) kB$/mu.exec(status)?.[1]) * 1024;
@@ -224,7 +224,7 @@ export class Sidecar {
       const line = JSON.parse(text) as LogLine;
       this.log.push(line);
       if (this.log.length > KEPT_LINES) this.log.shift();
-      for (const follow of this.#followers) follow(line);
+      for (const listener of this.#logListeners) listener(line);
       if (line.event === "listening") {
         this.#ports = { api: Number(line["api"]), ops: Number(line["ops"]), peers: Number(line["peers"]) };
       }
@@ -240,7 +240,12 @@ export class Sidecar {
     for (const wake of waiting) wake();
   }
 
-  #http(port: number, method: string, path: string, { body, headers = {}, signal }: AskOptions): Promise<Answer> {
+  #http(
+    port: number,
+    method: string,
+    path: string,
+    { body, headers = {}, signal }: SidecarRequestOptions,
+  ): Promise<Answer> {
     const payload = body === undefined ? null : typeof body === "string" ? body : JSON.stringify(body);
     const sent = payload === null ? headers : { "content-type": "application/json", ...headers };
     return new Promise((resolve, reject) => {
@@ -253,7 +258,7 @@ export class Sidecar {
         agent: this.#agent,
         ...(signal === undefined ? {} : { signal }),
       });
-      req.setTimeout(60_000, () => req.destroy(new Timeout(`${this.name} ${path}: no answer in 60 s`)));
+      req.setTimeout(60_000, () => req.destroy(new Timeout(`${this.name} ${path}: no response within 60 s`)));
       req.once("error", reject);
       req.once("response", (res) => {
         const chunks: Buffer[] = [];

@@ -1,12 +1,9 @@
-/**
- * Programs of which one may be at work at a time, each beside a sidecar; and what they did, by the journal that they
- * write.
- */
+/** Runs singleton programs, each beside a sidecar, and analyzes the journal in which they record their work. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Longer than a lease: without a sidecar, everything has ended by then. */
+/** Longer than a lease, so that all work has ended by then even without a sidecar. */
 const STOP_MS = 5_000;
 
 const children = new Set<ChildProcess>();
@@ -17,10 +14,10 @@ process.on("exit", () => {
 export class Singleton {
   readonly exited: Promise<number | null>;
   readonly #child: ChildProcess;
-  /** All that was printed. */
+  /** The combined standard output and standard error so far. */
   said = "";
 
-  /** @param url where the lock API of its sidecar is */
+  /** @param url the address of the sidecar's lock API */
   constructor([program = "", ...args]: readonly string[], url: string, env: Readonly<Record<string, string>> = {}) {
     this.#child = spawn(program, args, {
       env: { ...process.env, TENURE_URL: url, ...env },
@@ -46,7 +43,7 @@ export class Singleton {
     this.#child.kill(signal);
   }
 
-  /** In a container, all its processes would end with it. */
+  /** Sends SIGTERM first, because no container runtime is here to kill the program's child processes. */
   async stop(): Promise<void> {
     this.kill("SIGTERM");
     await Promise.race([this.exited, delay(STOP_MS)]);
@@ -54,7 +51,7 @@ export class Singleton {
   }
 }
 
-/** The time for which processes with this token were at work, in ms. */
+/** The interval during which processes worked under one token. */
 export interface Span {
   readonly token: number;
   readonly pids: ReadonlySet<number>;
@@ -62,26 +59,26 @@ export interface Span {
   readonly lastMs: number;
 }
 
-/** By token. */
+/** Sorted by token. */
 export function spansOf(journal: string): readonly Span[] {
-  const spans = new Map<number, { token: number; pids: Set<number>; firstMs: number; lastMs: number }>();
+  const intervals = new Map<number, { token: number; pids: Set<number>; firstMs: number; lastMs: number }>();
   const text = existsSync(journal) ? readFileSync(journal, "utf8") : "";
   for (const line of text.split("\n").slice(0, -1)) {
     const [token = 0, pid = 0, ns = 0] = line.split(" ").map(Number);
-    const span = spans.get(token) ?? { token, pids: new Set(), firstMs: Infinity, lastMs: 0 };
-    span.pids.add(pid);
-    span.firstMs = Math.min(span.firstMs, ns / 1e6);
-    span.lastMs = Math.max(span.lastMs, ns / 1e6);
-    spans.set(token, span);
+    const interval = intervals.get(token) ?? { token, pids: new Set(), firstMs: Infinity, lastMs: 0 };
+    interval.pids.add(pid);
+    interval.firstMs = Math.min(interval.firstMs, ns / 1e6);
+    interval.lastMs = Math.max(interval.lastMs, ns / 1e6);
+    intervals.set(token, interval);
   }
-  return [...spans.values()].toSorted((a, b) => a.token - b.token);
+  return [...intervals.values()].toSorted((a, b) => a.token - b.token);
 }
 
 /** Describes each token whose work began before the work of the preceding token had ended. */
 export function overlapsOf(journal: string): readonly string[] {
-  const spans = spansOf(journal);
-  return spans.flatMap(({ token, firstMs }, index) => {
-    const earlier = spans[index - 1];
+  const intervals = spansOf(journal);
+  return intervals.flatMap(({ token, firstMs }, index) => {
+    const earlier = intervals[index - 1];
     if (earlier === undefined || firstMs > earlier.lastMs) return [];
     return [`token ${earlier.token} was in use ${(earlier.lastMs - firstMs).toFixed(1)} ms after token ${token} began`];
   });

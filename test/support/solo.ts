@@ -1,5 +1,5 @@
 /**
- * One core alone: the test plays the other members, the clock and the disk, so it states each cause of what it expects.
+ * A fixture for one Raft core. The test acts as the other members, the clock and the disk, so every input is explicit.
  */
 import { assert, present } from "../../src/base/assert.ts";
 import type { HolderMs, Member, MemberId } from "../../src/base/types.ts";
@@ -17,7 +17,7 @@ import { type AppendReplyFields, appendReply, preVoteReply, voteReply, voteReque
 import { FOREVER, TIMING } from "./timing.ts";
 
 export interface SoloOptions {
-  /** The number of voters, positions 0 …; ignored when `base` says who they are. */
+  /** The number of voters, at positions from 0. Ignored if `base` is given. */
   readonly voters?: number;
   readonly self?: number;
   readonly base?: LogBase;
@@ -44,10 +44,10 @@ export class Solo {
   hardState: HardState;
   /** The entries on the disk. */
   entries: Entry[];
-  /** The newest one on the disk since the start. */
+  /** The latest snapshot that this process has saved. */
   snapshot: CoreSnapshot | null = null;
   readonly #base: LogBase;
-  readonly #asked = new Map<string, AppendRequest>();
+  readonly #lastAppends = new Map<string, AppendRequest>();
 
   constructor(options: SoloOptions = {}) {
     this.self = options.self ?? 0;
@@ -84,7 +84,7 @@ export class Solo {
   }
 
   /** As many of the other voters as make a majority together with this node. */
-  get helpers(): readonly number[] {
+  get quorumPeers(): readonly number[] {
     return this.others.slice(0, Math.floor(this.configuration.voters.length / 2));
   }
 
@@ -101,7 +101,7 @@ export class Solo {
     const effects = this.core.step(input, nowOf(this.nowMs, this.nowMs + this.suspendedMs));
     this.#persist(effects);
     for (const { to, message } of effects.send) {
-      if (message.kind === "appendRequest") this.#asked.set(to.name, message);
+      if (message.kind === "appendRequest") this.#lastAppends.set(to.name, message);
     }
     return effects;
   }
@@ -114,9 +114,9 @@ export class Solo {
     return this.step({ kind: "message", from: memberAt(from), message });
   }
 
-  /** The disk has caught up with all that was handed to it. */
+  /** Reports that all appended entries are durable. */
   persisted(): Effects {
-    const last = present(this.entries.at(-1), "there is an entry to report");
+    const last = present(this.entries.at(-1), "the log must not be empty");
     return this.step({ kind: "persisted", index: last.index, term: last.term });
   }
 
@@ -124,7 +124,7 @@ export class Solo {
     return this.step({ kind: "resign", to: to === null ? null : memberAt(to).name, stopped: true });
   }
 
-  /** Once the group's object names this node alone, where that is needed. */
+  /** Proposes a membership change. In a group of two voters, it first grants this node the tiebreaker. */
   change(change: MemberChange): Effects {
     const { pair } = this.core;
     if (pair !== null) this.step({ kind: "namedAlone", leadership: pair.leadership });
@@ -133,62 +133,65 @@ export class Solo {
 
   /** The last append that was sent to a member. */
   asked(position: number): AppendRequest {
-    return present(this.#asked.get(memberAt(position).name), `m${position} was sent an append`);
+    return present(this.#lastAppends.get(memberAt(position).name), `m${position} was sent an append`);
   }
 
-  /** That member accepts the last append that it was sent. */
+  /** Acknowledges the last append that was sent to a member. */
   ack(position: number, fields: AppendReplyFields = {}): Effects {
     const { round, prevIndex, entries } = this.asked(position);
     const echo = { round, matchIndex: prevIndex + entries.length };
     return this.receive(position, appendReply(this.view.term, { ...echo, ...fields }));
   }
 
-  /** As many others as needed accept what they were sent. */
+  /** Acknowledges the last append from just enough voters for a majority. */
   ackAll(): readonly Effects[] {
-    return this.helpers.map((position) => this.ack(position));
+    return this.quorumPeers.map((position) => this.ack(position));
   }
 
-  /** Moves to the node's own wake-up, and wakes it. */
+  /** Advances to the core's next wake-up time and ticks. */
   wake(): Effects {
     this.at(Math.max(this.nowMs, this.core.wakeAt(nowOf(this.nowMs, this.nowMs + this.suspendedMs))));
     return this.tick();
   }
 
-  /** Up to candidate of the next term. */
+  /** Wins the pre-vote and becomes a candidate in the next term. */
   campaign(): Effects {
     let effects = this.wake();
-    for (const position of this.helpers) effects = this.receive(position, preVoteReply(this.view.term + 1, true));
-    assert(this.view.role === "candidate" || this.helpers.length === 0, "everyone would have voted");
+    for (const position of this.quorumPeers) effects = this.receive(position, preVoteReply(this.view.term + 1, true));
+    assert(
+      this.view.role === "candidate" || this.quorumPeers.length === 0,
+      "the node must be a candidate after the pre-vote",
+    );
     return effects;
   }
 
-  /** Up to leader of the next term, its noop on its own disk only. */
+  /** Wins the election for the next term. The leader's no-op entry is not yet replicated. */
   elect(remainingMs = 0): Effects {
     let effects = this.campaign();
-    const asked = this.view.term;
-    for (const position of this.helpers) {
-      effects = this.receive(position, voteReply(asked, true, remainingMs));
+    const electionTerm = this.view.term;
+    for (const position of this.quorumPeers) {
+      effects = this.receive(position, voteReply(electionTerm, true, remainingMs));
     }
-    assert(this.view.role === "leader", "a majority voted");
+    assert(this.view.role === "leader", "the node must be the leader after a majority has voted");
     return effects;
   }
 
-  /** Up to holder: elected, noop committed, claim committed. */
+  /** Becomes the holder: wins the election, then commits the no-op entry and the claim. */
   hold(): this {
     this.elect();
     for (let step = 0; step < 2; step += 1) {
       this.persisted();
       this.ackAll();
     }
-    assert(this.view.held !== null, "it holds");
+    assert(this.view.held !== null, "the node must hold the lock");
     return this;
   }
 
-  /** The promise that a vote reply reports. The request is too old to change anything. */
+  /** The remaining promise, read from the reply to a vote request that is too stale to change any state. */
   get promisedMs(): number {
-    assert(this.view.term > 0, "a request of term 0 is old");
-    const reply = present(this.receive(this.others[0] ?? 1, voteRequest(0)).send[0]?.message, "there is a reply");
-    assert(reply.kind === "voteReply" && !reply.granted, "an old request is refused");
+    assert(this.view.term > 0, "the term must be above 0 for the request to be stale");
+    const reply = present(this.receive(this.others[0] ?? 1, voteRequest(0)).send[0]?.message, "the core must reply");
+    assert(reply.kind === "voteReply" && !reply.granted, "a stale vote request must be rejected");
     return reply.remainingMs;
   }
 
@@ -208,18 +211,18 @@ export class Solo {
       this.entries.push(...persist.entries);
     }
     if (snapshot === null) return;
-    this.entries = entriesBehind(this.entries, snapshot);
+    this.entries = entriesAfter(this.entries, snapshot);
     this.snapshot = snapshot;
   }
 }
 
-/** Raft paper, figure 13, step 6: entries stay only behind the snapshot's own last one. */
-export function entriesBehind(entries: readonly Entry[], { index, term }: CoreSnapshot): Entry[] {
+/** The entries after a snapshot, which are kept only if the log contains its last entry (Raft paper, figure 13). */
+export function entriesAfter(entries: readonly Entry[], { index, term }: CoreSnapshot): Entry[] {
   const known = entries.find((entry) => entry.index === index)?.term;
   return known === term ? entries.filter((entry) => entry.index > index) : [];
 }
 
-/** One whose group has no lease: as leader it claims nothing, so that its log is that of the Raft paper. */
+/** A node without a group lease. As leader it appends no claim, so its log matches the Raft paper. */
 export function raftNode(options: SoloOptions = {}): Solo {
   return new Solo({ groupLeaseEnd: null, ...options });
 }
@@ -228,12 +231,12 @@ export function positionOf(member: Member): number {
   return Number(member.name.slice(1));
 }
 
-/** What was sent to a member, in order. */
+/** The messages sent to one member. */
 export function sentTo(effects: Effects, position: number): readonly Message[] {
   return effects.send.filter(({ to }) => positionOf(to) === position).map(({ message }) => message);
 }
 
-/** What was sent of one kind, to anyone, in order. */
+/** The messages of one kind, to any member. */
 export function sent<K extends Message["kind"]>(effects: Effects, kind: K): readonly Extract<Message, { kind: K }>[] {
   return effects.send.flatMap(({ message }) => (isOf(message, kind) ? [message] : []));
 }
@@ -242,7 +245,7 @@ export function sent<K extends Message["kind"]>(effects: Effects, kind: K): read
 export function only<K extends Message["kind"]>(effects: Effects, kind: K): Extract<Message, { kind: K }> {
   const all = sent(effects, kind);
   assert(all.length === 1, `exactly one ${kind} was sent, not ${all.length}`);
-  return present(all[0], "there is one");
+  return present(all[0], "the message must exist");
 }
 
 export function eventsOf<K extends CoreEvent["kind"]>(

@@ -1,4 +1,4 @@
-/** Data directories as bytes in memory, to be damaged one bit at a time, and what loading one of them gives. */
+/** In-memory data directories, for tests that corrupt individual bits and then load the result. */
 import { expect } from "vitest";
 import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { DiskStorage } from "../../src/storage/disk-storage.ts";
@@ -10,7 +10,7 @@ import { carryOut, statesOf, type StorageCall } from "./storage-model.ts";
 export type Contents = ReadonlyMap<string, Buffer>;
 
 const BATCHES_FROM = 2;
-/** Up to and with the long batch: its log holds five batches. */
+/** The calls up to and including the long batch. The resulting log has five batches. */
 const CALLS = LIFE.slice(0, 7);
 
 export async function contentsAfter(calls: readonly StorageCall[]): Promise<Contents> {
@@ -49,7 +49,7 @@ export const corruptAt = (name: string) => ({
   message: expect.stringMatching(new RegExp(`^/data/${name}.*Restore the disk, or empty the directory`)) as string,
 });
 
-/** A record of so many bytes at `position`, with one entry. */
+/** A record of exactly `bytes` bytes at `position`, with one entry. */
 export function recordOfLength(bytes: number, position: number): Buffer {
   const frame = encodeRecord({ entries: [] }, position).length;
   return encodeRecord({ entries: [entryOfLength(1, 1, bytes - frame)] }, position);

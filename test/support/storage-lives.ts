@@ -1,4 +1,4 @@
-/** Legal sequences of storage calls: samples of every stored value, one long life of a member, and random ones. */
+/** Valid sequences of storage calls: samples of every stored value, fixed member lifecycles, and random sequences. */
 import fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
 import type { LockState } from "../../src/lease/register.ts";
@@ -38,7 +38,7 @@ export function noop(index: number, atTerm: number): Entry {
   return { kind: "noop", index: logIndex(index), term: term(atTerm) };
 }
 
-/** An entry of so many characters of JSON, at least 150: a configuration of members with long names. */
+/** An entry whose JSON has this many characters, at least 150: a configuration of members with long names. */
 export function entryOfLength(index: number, atTerm: number, characters: number): Entry {
   const entryWith = (names: readonly string[]): Entry => {
     const voters = names.map((name, at) => ({ id: memberId(String(at).padStart(32, "0")), name }));
@@ -65,7 +65,7 @@ export function hardState(atTerm: number, vote: 0 | 1 | 2 | null = null, largest
   return { term: term(atTerm), votedFor: vote === null ? null : (MEMBERS[vote]?.id ?? null), largestPromiseMs };
 }
 
-/** A member's life that uses every call, in an order in which the node may make them. */
+/** A member's lifecycle that uses every call except `wipe`, in an order that a node could produce. */
 export const LIFE: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
@@ -85,7 +85,7 @@ export function appendOf(batch: Append): StorageCall {
   return { kind: "append", batch };
 }
 
-/** The founder of a group. */
+/** The calls of a node that bootstraps a group. */
 export const FOUNDED: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
@@ -93,13 +93,13 @@ export const FOUNDED: readonly StorageCall[] = [
 
 export const REBORN: Identity = { id: memberId("e".repeat(32)), name: FIRST.name, podUid: null };
 
-/** A new incarnation that joins a group: a snapshot of a later term than its own, before anything else. */
+/** The calls of a new incarnation that joins a group. It first saves a snapshot of a later term than its own. */
 export const JOINED: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: REBORN },
   { kind: "saveSnapshot", snapshot: snapshotAt(40, 7) },
 ];
 
-/** A member that is removed, and comes back as a new incarnation in the same directory; and that one is removed too. */
+/** A member that is removed, rejoins as a new incarnation in the same directory, and is removed again. */
 export const LIVES: readonly StorageCall[] = [
   ...LIFE,
   { kind: "wipe" },
@@ -110,7 +110,7 @@ export const LIVES: readonly StorageCall[] = [
   { kind: "wipe" },
 ];
 
-/** A choice that is turned into a legal call on the state so far, or into some. */
+/** A random choice that `callsOf` turns into calls that are valid for the current state. */
 export interface Move {
   readonly kind: "append" | "cut" | "state" | "snapshot" | "rebirth";
   readonly size: number;
@@ -124,7 +124,7 @@ export const anyMove: fc.Arbitrary<Move> = fc.record({
   size: fc.nat({ max: 5 }),
 });
 
-/** A legal sequence of calls, from saveIdentity on. */
+/** A valid sequence of calls that starts with `saveIdentity`. */
 export function callsOf(moves: readonly Move[]): readonly StorageCall[] {
   const calls = [...FOUNDED];
   let state = statesOf(calls).at(-1) ?? EMPTY_STATE;
@@ -161,7 +161,7 @@ function callOf(
       return appendOf({ hardState: next, truncateAfter: logIndex(after), entries });
     }
     case "state": {
-      // Promises that were longer are over.
+      // The largest promise may shrink once longer promises have expired.
       const leftMs = Math.max(0, state.hardState.largestPromiseMs - size);
       return appendOf({ hardState: hardState(next.term, 1, leftMs), entries: [] });
     }

@@ -1,6 +1,6 @@
 /**
- * What the storage port means, as a pure function from a state and a call to the next state. It shares no code with
- * src/storage, so that both cannot have the same fault.
+ * A reference model of the storage port, as a pure function from a state and a call to the next state. It shares no
+ * code with src/storage, so that the two cannot share a bug.
  */
 import { term } from "../../src/base/types.ts";
 import type { Append, Identity, Snapshot, Storage, StoredState } from "../../src/ports/storage.ts";
@@ -37,7 +37,7 @@ export function stateAfter(state: StoredState, call: StorageCall): StoredState {
     case "saveIdentity":
       return { ...state, identity: call.identity };
     case "saveSnapshot":
-      return { ...state, snapshot: call.snapshot, entries: entriesBehind(state, call.snapshot) };
+      return { ...state, snapshot: call.snapshot, entries: entriesAfter(state, call.snapshot) };
     case "append": {
       const { hardState = state.hardState, truncateAfter = Infinity, entries } = call.batch;
       const kept = state.entries.filter((old) => old.index <= truncateAfter);
@@ -48,13 +48,13 @@ export function stateAfter(state: StoredState, call: StorageCall): StoredState {
   }
 }
 
-/** Raft paper, figure 13: entries stay only behind an entry that is the snapshot's own last one. */
-function entriesBehind(state: StoredState, { index, term: snapshotTerm }: Snapshot): readonly Entry[] {
+/** The entries after a snapshot are kept only if the log contains its last entry (Raft paper, figure 13). */
+function entriesAfter(state: StoredState, { index, term: snapshotTerm }: Snapshot): readonly Entry[] {
   const at = [state.snapshot, ...state.entries].find((found) => found?.index === index);
   return at?.term === snapshotTerm ? state.entries.filter((old) => old.index > index) : [];
 }
 
-/** The state after each call of `calls`, the first one before any. */
+/** The initial state, followed by the state after each call. */
 export function statesOf(calls: readonly StorageCall[]): readonly StoredState[] {
   const states = [EMPTY_STATE];
   for (const call of calls) states.push(stateAfter(states.at(-1) ?? EMPTY_STATE, call));

@@ -1,4 +1,4 @@
-/** A directory of a test's own, under the system's place for temporary files. */
+/** A private directory for one test, under the system's temporary directory. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,20 +1,20 @@
 /**
- * The timing of unit and paper tests: D = 1100 ms at a drift of 10 %, which gives round numbers. U and WINDOW are
- * worked out by hand, not by the code under test.
+ * The timing of the unit and paper tests: a lease of 1100 ms at a drift of 10%, which gives round numbers. U and WINDOW
+ * are literals, so that they do not depend on the code under test.
  */
 import { holderMs } from "../../src/base/types.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 
-/** What voters promise, in ms. */
+/** The lease duration that voters promise, in ms. */
 export const D = 1_100;
-/** What the holder may use of it: D x 0.9 / 1.1, in ms. */
+/** The usable lease, D x 0.9 / 1.1, in ms. */
 export const U = 900;
 /** The heartbeat interval, in ms. */
 export const H = 100;
 /** The election window, D - U, in ms. */
 export const WINDOW = 200;
 
-/** A group lease that never ends, for tests of the lock lease alone. */
+/** A group lease that never expires, for tests of the leader lease alone. */
 export const FOREVER = holderMs(Number.MAX_SAFE_INTEGER);
 
 export const TIMING: LeaseTiming = { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: H };

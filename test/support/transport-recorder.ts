@@ -1,6 +1,6 @@
 /**
- * Records what the handlers of a transport are told, and waits for it. `until` is woken by events; its timeout only
- * ends a test that has failed.
+ * Records the calls to a transport's handlers and lets tests wait for them. `until` is event-driven; its timeout only
+ * ends a failing test.
  */
 import type { ErrorCode } from "../../src/base/errors.ts";
 import type { MemberId } from "../../src/base/types.ts";
@@ -16,7 +16,7 @@ export type SeenEvent =
   | { readonly kind: "fault"; readonly code: ErrorCode; readonly peer: string; readonly message: string }
   | { readonly kind: "roundTrip"; readonly name: string; readonly durationMs: number };
 
-const PATIENCE_MS = 10_000;
+const WAIT_TIMEOUT_MS = 10_000;
 
 export class Recorder implements TransportHandlers {
   readonly events: SeenEvent[] = [];
@@ -54,17 +54,18 @@ export class Recorder implements TransportHandlers {
     return this.of("message").map((event) => event.message);
   }
 
-  /** Forgets what was seen so far. */
+  /** Discards the recorded events. */
   clear(): void {
     this.events.length = 0;
   }
 
-  /** Resolves once `condition` holds; asked now and after each event. */
+  /** Resolves once `condition` holds. It is evaluated now and after each event. */
   async until(condition: () => boolean, what = condition.toString()): Promise<void> {
-    const endMs = performance.now() + PATIENCE_MS;
+    const endMs = performance.now() + WAIT_TIMEOUT_MS;
     while (!condition()) {
       const leftMs = endMs - performance.now();
-      if (leftMs <= 0) throw new Timeout(`not seen within ${PATIENCE_MS} ms: ${what}\n${JSON.stringify(this.events)}`);
+      if (leftMs <= 0)
+        throw new Timeout(`not seen within ${WAIT_TIMEOUT_MS} ms: ${what}\n${JSON.stringify(this.events)}`);
       await this.#next(leftMs);
     }
   }
@@ -84,9 +85,9 @@ export class Recorder implements TransportHandlers {
     for (const wake of waiting) wake();
   }
 
-  #next(patienceMs: number): Promise<void> {
+  #next(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, patienceMs);
+      const timer = setTimeout(resolve, timeoutMs);
       this.#waiting.push(() => {
         clearTimeout(timer);
         resolve();
@@ -98,12 +99,12 @@ export class Recorder implements TransportHandlers {
 export const GROUP_ID = "0123456789abcdef0123456789abcdef";
 export const OTHER_GROUP_ID = "f".repeat(32);
 
-/** An incarnation that differs by its number. */
+/** A member ID derived from a number. */
 export function idOf(number: number): MemberId {
   return memberId(number.toString(16).padStart(32, "0"));
 }
 
-/** A peer with an address at which nobody has to listen. */
+/** A peer whose address need not have a listener. */
 export function peerAt(name: string, number: number, address = "127.0.0.1:7400"): Required<Member> {
   return { id: idOf(number), name, address };
 }
@@ -112,7 +113,7 @@ export function localPeer(name: string, number: number, changes: Partial<LocalPe
   return { group: "app", groupId: GROUP_ID, self: { id: idOf(number), name }, version: "0.1.0", ...changes };
 }
 
-/** With which app-1 begins a connection to app-0. */
+/** The handshake frame with which app-1 connects to app-0. */
 export const HELLO = {
   kind: "hello",
   magic: "tenure",

@@ -1,6 +1,4 @@
-/**
- * Real transports on loopback, all of which are closed at the end.
- */
+/** A fixture of real transports on loopback, which `close` shuts down together. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,12 +20,12 @@ export class SocketWorld {
   readonly #directories: string[] = [];
   readonly #tlsDir: string | null;
 
-  /** `tlsDir`: for transports that do not bring their own; null: plain TCP. */
+  /** @param tlsDir the default TLS directory of the transports; null for plain TCP */
   constructor(tlsDir: string | null) {
     this.#tlsDir = tlsDir;
   }
 
-  /** Not started. */
+  /** Creates a transport without starting it. */
   make(changes: Partial<PeerTransportOptions> = {}): PeerTransport {
     const transport = new PeerTransport({
       host: "127.0.0.1",
@@ -59,7 +57,7 @@ export class SocketWorld {
     return directory;
   }
 
-  /** app-0 and app-1, each with the certificates in its directory; null: plain TCP. */
+  /** Starts app-0 and app-1 as peers, each with the given TLS directory or, for null, with plain TCP. */
   async two(dirOfOne: string | null, dirOfTwo: string | null): Promise<Sides> {
     const sides = { one: new Recorder(), two: new Recorder() };
     const first = await this.start(localPeer("app-0", 1), sides.one, { tlsDir: dirOfOne });
@@ -75,7 +73,7 @@ export class SocketWorld {
   }
 }
 
-/** A world whose transports share one good certificate. */
+/** A fixture whose transports share one valid certificate. */
 export async function tlsWorld(): Promise<SocketWorld> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-tls-"));
   const ca = await makeCa();

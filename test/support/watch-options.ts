@@ -1,4 +1,4 @@
-/** The other inputs of the metrics: settings, clocks that stand still, no certificate. */
+/** Default options for the metrics: fixed settings, stopped clocks and no certificate. */
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
 import type { WatchOptions } from "../../src/ops/watch-metrics.ts";
 

@@ -1,9 +1,9 @@
 /**
- * Changes JSON texts: mostly the value, so that the text still parses, sometimes the text itself. An input that is no
- * JSON is changed as bytes.
+ * Structure-aware JSON mutation. It usually mutates the value, so that the result still parses, and occasionally the
+ * text. An input that is not JSON is mutated as bytes.
  */
 import { bytesMutator, MAX_INPUT_BYTES } from "./bytes.ts";
-import type { Dice } from "./prng.ts";
+import type { Prng } from "./prng.ts";
 import type { Mutator } from "./target.ts";
 
 type Path = readonly (string | number)[];
@@ -27,7 +27,7 @@ const STRINGS = [
   "1",
 ] as const;
 const KEYS = ["kind", "id", "name", "term", "index", "more", "__proto__", "constructor", "length", "toJSON"] as const;
-/** Texts of values that JSON.stringify would not write. */
+/** Fragments that JSON.stringify would never produce. */
 const TEXTS = [
   "1e999",
   "-0",
@@ -43,21 +43,21 @@ const TEXTS = [
   "// x\n1",
 ];
 
-const changeBytes = bytesMutator(['"', "{", "}", "[", "]", ",", ":", "null", "true", "\\u0000", ...TEXTS]);
+const mutateBytes = bytesMutator(['"', "{", "}", "[", "]", ",", ":", "null", "true", "\\u0000", ...TEXTS]);
 
-export const changeJson: Mutator = (input, dice, others) => {
-  const value = parsed(input);
-  if (value === undefined || dice.once(12)) return changeBytes(input, dice, others);
+export const mutateJson: Mutator = (input, prng, others) => {
+  const value = tryParseJson(input);
+  if (value === undefined || prng.oneIn(12)) return mutateBytes(input, prng, others);
   let result = value.value;
-  for (let left = dice.once(2) ? 1 : 1 + dice.below(3); left > 0; left -= 1)
-    result = changedValue(result, dice, others);
+  for (let left = prng.oneIn(2) ? 1 : 1 + prng.below(3); left > 0; left -= 1)
+    result = mutateValue(result, prng, others);
   const text = JSON.stringify(result) ?? "null";
-  const written = dice.once(20) ? odd(text, dice) : text;
+  const written = prng.oneIn(20) ? mutateText(text, prng) : text;
   return Buffer.from(written).subarray(0, MAX_INPUT_BYTES);
 };
 
-/** The value in these bytes; undefined when they are no JSON. */
-export function parsed(input: Buffer): { readonly value: unknown } | undefined {
+/** Returns undefined if the input is not JSON. */
+export function tryParseJson(input: Buffer): { readonly value: unknown } | undefined {
   try {
     return { value: JSON.parse(input.toString()) as unknown };
   } catch {
@@ -65,14 +65,14 @@ export function parsed(input: Buffer): { readonly value: unknown } | undefined {
   }
 }
 
-/** Every path to a value inside, the empty one for the whole first. */
+/** The paths of all nested values, starting with the empty path of the root. */
 export function pathsOf(value: unknown, at: Path = []): readonly Path[] {
   if (typeof value !== "object" || value === null) return [at];
   const keys: readonly (string | number)[] = Array.isArray(value) ? [...value.keys()] : Object.keys(value);
   return [at, ...keys.flatMap((key) => pathsOf(Reflect.get(value, key), [...at, key]))];
 }
 
-/** The same value with the one at `path` replaced by what `change` makes of it; undefined takes it out. */
+/** Returns a copy with `change` applied to the value at `path`. A result of undefined removes that value. */
 function replaced(value: unknown, path: Path, change: (old: unknown) => unknown): unknown {
   const [key, ...rest] = path;
   if (key === undefined) return change(value);
@@ -91,64 +91,64 @@ function replaced(value: unknown, path: Path, change: (old: unknown) => unknown)
   return Object.fromEntries(entries.filter(([, item]) => item !== undefined));
 }
 
-function changedValue(whole: unknown, dice: Dice, others: readonly Buffer[]): unknown {
-  const path = dice.pickOr(pathsOf(whole), []);
-  return replaced(whole, path, (old) => newValue(old, whole, dice, others));
+function mutateValue(whole: unknown, prng: Prng, others: readonly Buffer[]): unknown {
+  const path = prng.pickOr(pathsOf(whole), []);
+  return replaced(whole, path, (old) => newValue(old, whole, prng, others));
 }
 
-function newValue(old: unknown, whole: unknown, dice: Dice, others: readonly Buffer[]): unknown {
-  switch (dice.below(12)) {
+function newValue(old: unknown, whole: unknown, prng: Prng, others: readonly Buffer[]): unknown {
+  switch (prng.below(12)) {
     case 0:
       return undefined;
     case 1:
-      return dice.pickOr(NUMBERS, 0);
+      return prng.pickOr(NUMBERS, 0);
     case 2:
-      return dice.pick(STRINGS);
+      return prng.pick(STRINGS);
     case 3:
-      return dice.pickOr<unknown>([null, true, false, [], {}], null);
+      return prng.pickOr<unknown>([null, true, false, [], {}], null);
     case 4:
-      return partOf(parsed(dice.pickOr(others, Buffer.from("null")))?.value, dice);
+      return partOf(tryParseJson(prng.pickOr(others, Buffer.from("null")))?.value, prng);
     case 5:
-      return partOf(whole, dice);
+      return partOf(whole, prng);
     default:
-      return grown(old, whole, dice);
+      return mutateInType(old, whole, prng);
   }
 }
 
-/** A change that keeps the kind of value. */
-function grown(old: unknown, whole: unknown, dice: Dice): unknown {
-  if (typeof old === "number") return dice.once(3) ? dice.pickOr(NUMBERS, old) : old + dice.pickOr([1, -1, 2, 0.5], 1);
+/** A mutation that preserves the type of the value. */
+function mutateInType(old: unknown, whole: unknown, prng: Prng): unknown {
+  if (typeof old === "number") return prng.oneIn(3) ? prng.pickOr(NUMBERS, old) : old + prng.pickOr([1, -1, 2, 0.5], 1);
   if (typeof old === "boolean") return !old;
   if (typeof old === "string") {
-    const at = dice.below(old.length + 1);
-    return old.slice(0, at) + dice.pick(STRINGS).slice(0, 3) + old.slice(at + dice.below(3));
+    const at = prng.below(old.length + 1);
+    return old.slice(0, at) + prng.pick(STRINGS).slice(0, 3) + old.slice(at + prng.below(3));
   }
   if (Array.isArray(old)) {
     const items: readonly unknown[] = old;
-    const item = dice.pickOr(items, partOf(whole, dice));
-    const copies = dice.once(40) ? 130 : 1 + dice.below(2);
-    return dice.once(3) ? items.toReversed() : [...items, ...Array.from({ length: copies }, () => item)];
+    const item = prng.pickOr(items, partOf(whole, prng));
+    const copies = prng.oneIn(40) ? 130 : 1 + prng.below(2);
+    return prng.oneIn(3) ? items.toReversed() : [...items, ...Array.from({ length: copies }, () => item)];
   }
-  if (typeof old === "object" && old !== null) return { ...old, [dice.pick(KEYS)]: partOf(whole, dice) };
-  return dice.pickOr<unknown>([0, 1, "", false], 0);
+  if (typeof old === "object" && old !== null) return { ...old, [prng.pick(KEYS)]: partOf(whole, prng) };
+  return prng.pickOr<unknown>([0, 1, "", false], 0);
 }
 
-function partOf(value: unknown, dice: Dice): unknown {
-  const path = dice.pickOr(pathsOf(value), []);
+function partOf(value: unknown, prng: Prng): unknown {
+  const path = prng.pickOr(pathsOf(value), []);
   return path.reduce<unknown>(
     (part, key) => (typeof part === "object" && part !== null ? Reflect.get(part, key) : part),
     value,
   );
 }
 
-/** A value in the text becomes one of TEXTS, or the whole is nested deeply, or a key comes twice. */
-function odd(text: string, dice: Dice): string {
-  if (dice.once(8)) {
-    const depth = 1 + dice.below(1_000);
+/** Nests the text deeply, or replaces one value with an unusual fragment such as a duplicate key. */
+function mutateText(text: string, prng: Prng): string {
+  if (prng.oneIn(8)) {
+    const depth = 1 + prng.below(1_000);
     return `${"[".repeat(depth)}${text}${"]".repeat(depth)}`;
   }
   const spots = [...text.matchAll(/:(?:"[^"]*"|[\w.+-]+)/gu)];
-  const spot = dice.pickOr(spots, undefined);
+  const spot = prng.pickOr(spots, undefined);
   if (spot === undefined) return ` ${text}\n`;
-  return `${text.slice(0, spot.index)}:${dice.pickOr(TEXTS, "0")}${text.slice(spot.index + spot[0].length)}`;
+  return `${text.slice(0, spot.index)}:${prng.pickOr(TEXTS, "0")}${text.slice(spot.index + spot[0].length)}`;
 }

@@ -1,21 +1,22 @@
 /**
- * The loop: changes an input of the corpus, runs it, and keeps it if it gave a new answer or reached new code.
+ * The coverage-guided fuzzing loop: mutate a corpus input, run it, and keep it if it produces a new outcome or reaches
+ * new code.
  *
- * Asking V8 for coverage costs as much as a hundred inputs, so one question covers a whole batch. Only a batch that
- * reached something new is run again, in halves, to find the input.
+ * Collecting V8 coverage costs as much as a hundred inputs, so it is collected once per batch. A batch that reaches new
+ * code is bisected to find the responsible inputs.
  */
-import { Dice } from "./prng.ts";
+import { Prng } from "./prng.ts";
 import type { Coverage } from "./coverage.ts";
-import { faultOf, shrink } from "./shrink.ts";
+import { failureOf, shrink } from "./shrink.ts";
 import type { Target } from "./target.ts";
 
 const FIRST_BATCH = 256;
 const MAX_BATCH = 4_096;
-/** A new answer alone keeps no more than this: messages can differ without end. */
-const MAX_ANSWERS = 4_000;
+/** Limits the inputs that are kept only for a new outcome, because error messages can vary without bound. */
+const MAX_OUTCOMES = 4_000;
 const MAX_POOL = 6_000;
 const RECENT = 64;
-/** Findings of other kinds may be worth seeing in the same run. */
+/** A run continues after a failure, to find other kinds, until it has this many. */
 const MAX_FINDINGS = 5;
 
 export interface Campaign {
@@ -24,31 +25,31 @@ export interface Campaign {
   /** Inputs from earlier runs. */
   readonly corpus: readonly Buffer[];
   readonly coverage: Coverage | null;
-  /** Ends the run after the batch in which it says so. */
+  /** Checked between batches. Returning true ends the run. */
   readonly isOver: (inputs: number) => boolean;
   readonly progress?: (progress: Progress) => void;
   /** Called with each input before it runs, and with null after the last. */
   readonly watch?: (input: Buffer | null) => void;
-  /** Inputs between two looks at `isOver`, to begin with. */
+  /** The initial batch size. */
   readonly batch?: number;
 }
 
 export interface Progress {
   readonly inputs: number;
   readonly kept: number;
-  readonly answers: number;
+  readonly outcomes: number;
   readonly findings: number;
 }
 
-export interface FoundFault {
+export interface Failure {
   readonly input: Buffer;
-  readonly fault: string;
+  readonly message: string;
 }
 
 export interface Result extends Progress {
-  /** What was kept, in the order in which it was found, the corpus not included. */
+  /** The newly kept inputs, in order of discovery. */
   readonly fresh: readonly Buffer[];
-  readonly faults: readonly FoundFault[];
+  readonly failures: readonly Failure[];
   readonly slowestMs: number;
   readonly slowest: Buffer;
 }
@@ -59,18 +60,18 @@ export async function fuzz(campaign: Campaign): Promise<Result> {
 
 class Fuzzer {
   readonly #campaign: Campaign;
-  readonly #dice: Dice;
+  readonly #prng: Prng;
   readonly #pool: Buffer[];
   readonly #fresh: Buffer[] = [];
-  readonly #answers = new Set<string>();
-  readonly #faults = new Map<string, Buffer>();
+  readonly #outcomes = new Set<string>();
+  readonly #failures = new Map<string, Buffer>();
   #inputs = 0;
   #slowestMs = 0;
   #slowest: Buffer = Buffer.alloc(0);
 
   constructor(campaign: Campaign) {
     this.#campaign = campaign;
-    this.#dice = new Dice(campaign.seed);
+    this.#prng = new Prng(campaign.seed);
     this.#pool = [...campaign.target.seeds, ...campaign.corpus];
   }
 
@@ -79,7 +80,7 @@ class Fuzzer {
     const start = [...this.#pool];
     for (let at = 0; at < start.length; at += first) await this.#batch(start.slice(at, at + first), true);
     let size = first;
-    while (!isOver(this.#inputs) && this.#faults.size < MAX_FINDINGS) {
+    while (!isOver(this.#inputs) && this.#failures.size < MAX_FINDINGS) {
       const kept = this.#fresh.length;
       await this.#batch(
         Array.from({ length: size }, () => this.#next()),
@@ -88,29 +89,29 @@ class Fuzzer {
       size = this.#fresh.length > kept ? first : Math.min(MAX_BATCH, 2 * size);
       progress?.(this.#progress());
     }
-    const faults = await Promise.all(
-      [...this.#faults].map(async ([fault, input]) => ({
-        fault,
-        input: await shrink(this.#campaign.target, input, fault),
+    const failures = await Promise.all(
+      [...this.#failures].map(async ([message, input]) => ({
+        message,
+        input: await shrink(this.#campaign.target, input, message),
       })),
     );
     const slow = { slowestMs: this.#slowestMs, slowest: this.#slowest };
-    return { ...this.#progress(), fresh: this.#fresh, faults, ...slow };
+    return { ...this.#progress(), fresh: this.#fresh, failures, ...slow };
   }
 
   #progress(): Progress {
-    const counts = { kept: this.#pool.length, answers: this.#answers.size, findings: this.#faults.size };
+    const counts = { kept: this.#pool.length, outcomes: this.#outcomes.size, findings: this.#failures.size };
     return { inputs: this.#inputs, ...counts };
   }
 
-  /** From the seeds, which are good as they are; from what was found lately; or from all that was kept. */
+  /** Mutates an input chosen from the valid seeds, the recent discoveries or the whole pool. */
   #next(): Buffer {
-    const dice = this.#dice;
+    const prng = this.#prng;
     const { seeds, mutate } = this.#campaign.target;
     const size = this.#pool.length;
     const recent = this.#pool.slice(Math.max(0, size - RECENT));
-    const from = dice.pick<readonly Buffer[]>([seeds, recent, this.#pool]);
-    return mutate(dice.pickOr(from, seeds[0]), dice, this.#pool);
+    const from = prng.pick<readonly Buffer[]>([seeds, recent, this.#pool]);
+    return mutate(prng.pickOr(from, seeds[0]), prng, this.#pool);
   }
 
   async #batch(inputs: readonly Buffer[], isOld: boolean): Promise<void> {
@@ -123,10 +124,10 @@ class Fuzzer {
     }
     this.#inputs += inputs.length;
     this.#campaign.watch?.(null);
-    if (coverage === null || !(await coverage.look(false))) return;
-    if (isOld) for (const input of inputs) await faultOf(target, input);
+    if (coverage === null || !(await coverage.collect(false))) return;
+    if (isOld) for (const input of inputs) await failureOf(target, input);
     else await this.#attribute(inputs, coverage);
-    await coverage.look(true);
+    await coverage.collect(true);
   }
 
   async #try(input: Buffer, isOld: boolean): Promise<void> {
@@ -134,15 +135,15 @@ class Fuzzer {
     const startMs = performance.now();
     try {
       const running = this.#campaign.target.run(input);
-      const answer = typeof running === "string" ? running : await running;
-      if (!this.#answers.has(answer) && this.#answers.size < MAX_ANSWERS) {
-        this.#answers.add(answer);
+      const outcome = typeof running === "string" ? running : await running;
+      if (!this.#outcomes.has(outcome) && this.#outcomes.size < MAX_OUTCOMES) {
+        this.#outcomes.add(outcome);
         if (!isOld) this.#keep(input);
       }
     } catch {
-      const fault = await faultOf(this.#campaign.target, input);
-      const words = fault ?? "threw once, and not when it was run again";
-      if (!this.#faults.has(words)) this.#faults.set(words, input);
+      const message = await failureOf(this.#campaign.target, input);
+      const description = message ?? "threw once, but not when rerun";
+      if (!this.#failures.has(description)) this.#failures.set(description, input);
     }
     const tookMs = performance.now() - startMs;
     if (tookMs <= this.#slowestMs) return;
@@ -154,14 +155,14 @@ class Fuzzer {
     if (this.#fresh.at(-1) === input) return;
     this.#fresh.push(input);
     if (this.#pool.length < MAX_POOL) this.#pool.push(input);
-    else this.#pool[this.#dice.below(MAX_POOL)] = input;
+    else this.#pool[this.#prng.below(MAX_POOL)] = input;
   }
 
-  /** Finds the inputs of a batch that reach something new, by running it again in halves. */
+  /** Bisects a batch to find the inputs that reach new code. */
   async #attribute(inputs: readonly Buffer[], coverage: Coverage): Promise<void> {
-    for (const input of inputs) await faultOf(this.#campaign.target, input);
+    for (const input of inputs) await failureOf(this.#campaign.target, input);
     const [only] = inputs;
-    const isNew = await coverage.look(inputs.length === 1);
+    const isNew = await coverage.collect(inputs.length === 1);
     if (!isNew || only === undefined) return;
     if (inputs.length === 1) return this.#keep(only);
     const middle = inputs.length >> 1;

@@ -1,48 +1,48 @@
 /**
- * What can be fuzzed: code that takes bytes from outside. The same bytes always give the same result, and anything that
- * a target throws is a finding.
+ * The interface of a fuzz target, which wraps code that parses external input. A target must be deterministic, and
+ * anything that it throws is a finding.
  */
 import { isDeepStrictEqual } from "node:util";
 import { type ErrorCode, TenureError } from "../../../src/base/errors.ts";
-import type { Dice } from "./prng.ts";
+import type { Prng } from "./prng.ts";
 
-/** A new input from an old one; `others` are inputs that were worth keeping. */
-export type Mutator = (input: Buffer, dice: Dice, others: readonly Buffer[]) => Buffer;
+/** Derives a new input from an existing one. `others` are corpus inputs for crossover. */
+export type Mutator = (input: Buffer, prng: Prng, others: readonly Buffer[]) => Buffer;
 
 export interface Target {
-  /** Beginnings of paths in the project: the code whose blocks count as reached. */
+  /** Path prefixes of the source files whose coverage is measured. */
   readonly covers: readonly string[];
-  /** At least one input that is good as it is. */
+  /** Initial inputs, of which at least one must be valid. */
   readonly seeds: readonly [Buffer, ...Buffer[]];
   readonly mutate: Mutator;
-  /** How many inputs may be under way at once; 1 where nothing waits. */
+  /** How many inputs may run concurrently. Default: 1. */
   readonly parallel?: number;
-  /** Inputs for one short test; fewer where each of them costs a connection. */
+  /** The number of inputs in the short test. Targets that open a connection per input use fewer. */
   readonly sample?: number;
   /**
-   * What `input` led to, in a few words: a new answer is a reason to keep an input. Throws, or rejects, when a promise
-   * of the surface is broken.
+   * Returns a short description of the outcome; an input with a new outcome is kept. Throws or rejects if an invariant
+   * of the target is violated.
    */
   run(input: Buffer): string | Promise<string>;
   close?(): Promise<void>;
 }
 
-/** A promise of the surface under test is broken. */
+/** A violated invariant of the code under test. */
 export class Finding extends Error {
   override readonly name = "Finding";
 }
 
-export function require(condition: boolean, promise: string): asserts condition {
-  if (!condition) throw new Finding(promise);
+export function require(condition: boolean, invariant: string): asserts condition {
+  if (!condition) throw new Finding(invariant);
 }
 
-/** Returns the refusal as an answer if it has one of these codes, and throws everything else again. */
-export function refusal(error: unknown, codes: readonly ErrorCode[]): string {
+/** Converts an error with one of the expected codes into an outcome, and rethrows any other error. */
+export function expectedError(error: unknown, codes: readonly ErrorCode[]): string {
   if (error instanceof TenureError && codes.includes(error.code)) return `${error.code}: ${shapeOf(error.message)}`;
   throw error;
 }
 
-/** A message without what it repeats of the input, so that one rule gives one answer. */
+/** Strips the parts of a message that echo the input, so that each validation rule yields one outcome. */
 export function shapeOf(message: string): string {
   return message
     .replaceAll(/"(?:[^"\\]|\\.)*"?/gu, '"…"')
@@ -52,7 +52,7 @@ export function shapeOf(message: string): string {
     .slice(0, 100);
 }
 
-/** Equal by value as far as JSON can tell: it knows no order of keys and only one zero. */
+/** Deep equality as JSON preserves it, ignoring key order and the sign of zero. */
 export function same(left: unknown, right: unknown): boolean {
   return isDeepStrictEqual(left, right) || isDeepStrictEqual(plain(left), plain(right));
 }

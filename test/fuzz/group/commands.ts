@@ -1,15 +1,15 @@
 /**
- * The commands that fast-check gives to a group. One that does not fit the moment does nothing, so that fast-check can
- * leave out any of them when it shrinks a run.
+ * The fast-check commands for a group. A command that does not apply in the current state is a no-op, so fast-check can
+ * omit any command when it shrinks a run.
  */
 import fc from "fast-check";
 import { TIMING, type Group } from "./group.ts";
 
 type Pod = Group["pods"][number];
-/** The model that fast-check wants: there is none. */
-export type Nothing = Record<string, never>;
+/** fast-check requires a model, but these commands do not use one. */
+export type NoModel = Record<string, never>;
 
-class Act implements fc.Command<Nothing, Group> {
+class GroupCommand implements fc.Command<NoModel, Group> {
   readonly #name: string;
   readonly #act: (group: Group) => void;
 
@@ -22,7 +22,7 @@ class Act implements fc.Command<Nothing, Group> {
     return true;
   }
 
-  run(_nothing: Nothing, group: Group): void {
+  run(_model: NoModel, group: Group): void {
     this.#act(group);
     group.check();
   }
@@ -33,40 +33,40 @@ class Act implements fc.Command<Nothing, Group> {
 }
 
 const which = fc.nat({ max: 7 });
-const spans = fc.constantFrom(1, 20, 100, 300, 820, 1_000, 1_300, 2_500);
+const durations = fc.constantFrom(1, 20, 100, 300, 820, 1_000, 1_300, 2_500);
 
-function of(name: string, act: (group: Group, pod: Pod, size: number) => void): fc.Arbitrary<Act> {
+function of(name: string, act: (group: Group, pod: Pod, size: number) => void): fc.Arbitrary<GroupCommand> {
   return fc.tuple(which, which).map(
     ([at, size]) =>
-      new Act(`${name}(${at}, ${size})`, (group) => {
+      new GroupCommand(`${name}(${at}, ${size})`, (group) => {
         const pod = group.pods[at % group.pods.length];
         if (pod !== undefined) act(group, pod, size);
       }),
   );
 }
 
-/** The leader of the highest term, as a person would find it. */
+/** Acts on the leader of the highest term, if there is one. */
 function withLeader(group: Group, act: (leader: Pod) => void): void {
   const leaders = group.pods.filter((pod) => pod.core?.view(group.now(pod)).role === "leader");
   const [newest] = leaders.sort((a, b) => b.disk.hardState.term - a.disk.hardState.term);
   if (newest !== undefined) act(newest);
 }
 
-/** Resigns as the node would: an application that has confirmed acts no more. */
+/** An application that confirms its resignation stops acting. */
 function resign(group: Group, pod: Pod, hasStopped: boolean): void {
-  if (hasStopped) group.referee.stops(pod.member.name);
+  if (hasStopped) group.invariants.onStop(pod.member.name);
   group.step(pod, { kind: "resign", to: null, stopped: hasStopped });
 }
 
-const commands: readonly fc.Arbitrary<Act>[] = [
-  spans.map((ms) => new Act(`calm(${ms})`, (group) => group.calm(ms))),
-  spans.map((ms) => new Act(`calm(${ms})`, (group) => group.calm(ms))),
-  spans.map((ms) => new Act(`calm(${ms})`, (group) => group.calm(ms))),
-  spans.map((ms) => new Act(`pause(${ms})`, (group) => group.pause(ms))),
-  fc.nat({ max: 12 }).map((most) => new Act(`settle(${most})`, (group) => group.settle(most))),
-  fc.nat({ max: 12 }).map((at) => new Act(`deliver(${at})`, (group) => group.deliver(at, false))),
-  fc.nat({ max: 12 }).map((at) => new Act(`repeat(${at})`, (group) => group.deliver(at, true))),
-  fc.nat({ max: 12 }).map((at) => new Act(`lose(${at})`, (group) => void group.flights.splice(at, 1))),
+const commands: readonly fc.Arbitrary<GroupCommand>[] = [
+  durations.map((ms) => new GroupCommand(`run(${ms})`, (group) => group.run(ms))),
+  durations.map((ms) => new GroupCommand(`run(${ms})`, (group) => group.run(ms))),
+  durations.map((ms) => new GroupCommand(`run(${ms})`, (group) => group.run(ms))),
+  durations.map((ms) => new GroupCommand(`pause(${ms})`, (group) => group.pause(ms))),
+  fc.nat({ max: 12 }).map((most) => new GroupCommand(`settle(${most})`, (group) => group.settle(most))),
+  fc.nat({ max: 12 }).map((at) => new GroupCommand(`deliver(${at})`, (group) => group.deliver(at, false))),
+  fc.nat({ max: 12 }).map((at) => new GroupCommand(`repeat(${at})`, (group) => group.deliver(at, true))),
+  fc.nat({ max: 12 }).map((at) => new GroupCommand(`lose(${at})`, (group) => void group.inFlight.splice(at, 1))),
   of("tick", (group, pod) => group.step(pod, { kind: "tick" })),
   of("suspend", (group, pod, size) => group.suspend(pod, 300 * (1 + size))),
   of("crash", (group, pod) => group.crash(pod)),
@@ -101,18 +101,18 @@ const commands: readonly fc.Arbitrary<Act>[] = [
   ),
   of("remove", (group, pod) =>
     withLeader(group, (leader) => {
-      if (group.pods.filter(({ isGone }) => !isGone).length < 3) return;
+      if (group.pods.filter(({ isRemoved }) => !isRemoved).length < 3) return;
       group.step(leader, { kind: "change", change: { kind: "remove", id: pod.member.id } });
     }),
   ),
 ];
 
-export const anyCommands = fc.commands<Nothing, Group>([...commands], { maxCommands: 60, size: "max" });
+export const anyCommands = fc.commands<NoModel, Group>([...commands], { maxCommands: 60, size: "max" });
 
-/** A calm end in which everybody is there: long enough for two elections with their waits. */
-export function rest(group: Group): void {
+/** Undoes all faults and runs long enough for two elections, including their waits. */
+export function recover(group: Group): void {
   group.heal();
   for (const pod of group.pods) group.start(pod);
   for (const pod of group.pods) group.step(pod, { kind: "setEligible", eligible: true });
-  group.calm(12 * TIMING.leaseDurationMs);
+  group.run(12 * TIMING.leaseDurationMs);
 }

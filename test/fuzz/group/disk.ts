@@ -1,4 +1,4 @@
-/** What a member has on its disk. A crash loses everything else. */
+/** A member's durable state. A crash loses everything else. */
 import { logIndex, term } from "../../../src/base/types.ts";
 import type { Effects, HardState } from "../../../src/raft/effect.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
@@ -14,7 +14,7 @@ export class Disk {
     this.entries = entries;
   }
 
-  /** Raft paper, figure 13: entries behind a snapshot stay if the log has its last entry. */
+  /** The entries after a snapshot are kept only if the log contains its last entry (Raft paper, figure 13). */
   write({ persist, snapshot }: Effects): void {
     if (persist !== null) {
       const { truncateAfter = Infinity } = persist;
@@ -28,11 +28,11 @@ export class Disk {
   }
 }
 
-export function formed(configuration: Configuration): CoreSnapshot {
+export function initialSnapshot(configuration: Configuration): CoreSnapshot {
   return { index: logIndex(0), term: term(0), configuration, removed: [], lock: [] };
 }
 
-/** The log that all founders share the beginning of: long, so that the next commits bring it to its compaction. */
-export function pastOf(length: number): readonly Entry[] {
+/** A prefix of the initial members' common log. A long one makes the next commits trigger a compaction. */
+export function commonLog(length: number): readonly Entry[] {
   return Array.from({ length }, (_, at) => ({ kind: "noop", index: logIndex(at + 1), term: term(1) }));
 }

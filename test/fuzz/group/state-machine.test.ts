@@ -1,43 +1,43 @@
 /**
- * src/raft under random commands: never two holders or two leaders of a term at once, rising tokens, no committed entry
- * lost; and at the end somebody holds.
+ * Property test of src/raft under random commands: at most one holder, one leader of a term at a time, rising tokens,
+ * no lost committed entry, and a holder after recovery.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { anyCommands, rest } from "./commands.ts";
+import { anyCommands, recover } from "./commands.ts";
 import { Group } from "./group.ts";
 
-/** More with FUZZ_RUNS=…: what `npm test` runs is a sample. */
+/** `npm test` runs a sample. Set FUZZ_RUNS for more. */
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? 100);
 const SEED = Number(process.env["FUZZ_SEED"] ?? 20_261_122);
 
-/** Groups of one to five; some with a long past of which not everybody has all. */
+/** Groups of one to five members, some with a long, partially replicated log. */
 const anyGroup = fc.oneof(
   fc.constantFrom(1, 2, 3, 4, 5).map((size) => Array.from({ length: size }, () => 0)),
   fc.array(fc.constantFrom(0, 1, 200, 252, 254), { minLength: 2, maxLength: 5 }),
 );
 
-/** Mostly there is a holder before the trouble begins. */
+/** The initial fault-free period, which usually produces a holder. */
 const anyBeginning = fc.constantFrom(0, 1_500, 2_500, 4_000);
 
-describe("a group under fast-check's commands", () => {
-  it(`keeps every promise in ${RUNS} runs, and recovers`, () => {
+describe("a group under random commands", () => {
+  it(`keeps every invariant and recovers in ${RUNS} runs`, () => {
     const seen = { tenures: 0, snapshotsSent: 0, changes: 0, crashes: 0, handovers: 0, removals: 0 };
     fc.assert(
       fc.property(anyGroup, anyBeginning, anyCommands, (logs, beginningMs, commands) => {
         const group = new Group(logs);
-        group.calm(beginningMs);
+        group.run(beginningMs);
         fc.modelRun(() => ({ model: {}, real: group }), commands);
-        rest(group);
+        recover(group);
         for (const key of ["tenures", "snapshotsSent", "changes", "crashes", "handovers", "removals"] as const) {
-          seen[key] += group.tally[key];
+          seen[key] += group.counters[key];
         }
         const holders = group.pods.filter((pod) => (pod.core?.view(group.now(pod)).held ?? null) !== null);
-        expect(holders.length, "one holds when all is calm").toBe(1);
+        expect(holders.length, "there must be one holder after recovery").toBe(1);
       }),
       { numRuns: RUNS, seed: SEED },
     );
-    // A property that nothing happens to holds as well.
+    // Guards against a vacuous pass.
     expect(Math.min(...Object.values(seen)), JSON.stringify(seen)).toBeGreaterThan(0);
   });
 });

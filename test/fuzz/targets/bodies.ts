@@ -1,16 +1,16 @@
 /**
- * The bodies of requests to the lock API (src/api/body.ts, requests.ts), in chunks as a socket would bring them.
+ * Request bodies of the lock API (src/api/body.ts), delivered in chunks as from a socket.
  *
- * An input is the headers, an empty line, and the body; `x-chunk` is the length of its chunks. Promises: a body is
- * taken as exactly what it says, or refused with the right code; nothing above the bound is kept.
+ * An input consists of headers, a blank line and the body; `x-chunk` sets the chunk size. Invariants: a body is either
+ * parsed faithfully or rejected with the right code, and a body above the size limit is never accepted.
  */
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { parseEligibility, parseTarget, readJson } from "../../../src/api/body.ts";
 import { MAX_BODY_BYTES } from "../../../src/base/limits.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
-import { changeJson } from "../engine/json.ts";
-import { type Mutator, refusal, require, same, type Target } from "../engine/target.ts";
+import { mutateJson } from "../engine/json.ts";
+import { type Mutator, expectedError, require, same, type Target } from "../engine/target.ts";
 
 const CODES = ["body_not_json", "body_invalid", "body_too_large"] as const;
 const END = "\n\n";
@@ -29,52 +29,52 @@ function requestOf(input: Buffer): { readonly request: IncomingMessage; readonly
   const chunks = Array.from({ length: Math.ceil(body.length / size) }, (_, at) =>
     body.subarray(at * size, (at + 1) * size),
   );
-  // The reader asks a request for its headers and its bytes, and for nothing else.
+  // The body reader uses only the headers and the byte stream of a request.
   return { request: Object.assign(Readable.from(chunks), { headers }) as unknown as IncomingMessage, body };
 }
 
-/** A byte order mark may stand before JSON (RFC 8259, 8.1: a reader may ignore it), and is no part of it. */
+/** A parser may ignore a leading byte order mark (RFC 8259, 8.1). */
 function textOf(body: Buffer): string {
   return body.toString().replace(/^\uFEFF/u, "");
 }
 
-/** What each path makes of the body. */
-function ordersOf(value: unknown): string {
-  const orders = [
+/** Parses the body as each kind of command. */
+function parseCommands(value: unknown): string {
+  const parsers = [
     (): string => {
       const to = parseTarget(value);
-      require(to === null || same(value, { to }), "a target is the one that was named");
+      require(to === null || same(value, { to }), "the parsed target must match the body");
       return `to ${to === null ? "anyone" : "one"}`;
     },
     (): string => {
       const eligible = parseEligibility(value);
-      require(same(value, { eligible }), "an eligibility is the one that was given");
+      require(same(value, { eligible }), "the parsed eligibility must match the body");
       return `eligible ${eligible}`;
     },
   ];
-  return orders
-    .map((order) => {
+  return parsers
+    .map((parse) => {
       try {
-        return order();
+        return parse();
       } catch (error) {
-        return refusal(error, CODES);
+        return expectedError(error, CODES);
       }
     })
     .join(", ");
 }
 
-/** Changes what stands behind the headers. */
-const changeBody: Mutator = (input, dice, others) => {
+/** Mutates only the part after the headers. */
+const mutateBody: Mutator = (input, prng, others) => {
   const end = input.indexOf(END);
   const from = end < 0 ? 0 : end + END.length;
   const bodies = others.slice(-20).map((other) => other.subarray(Math.max(0, other.indexOf(END) + END.length)));
-  return Buffer.concat([input.subarray(0, from), changeJson(input.subarray(from), dice, bodies)]);
+  return Buffer.concat([input.subarray(0, from), mutateJson(input.subarray(from), prng, bodies)]);
 };
 
 export function open(): Target {
   const seed = (head: string, body: string): Buffer => Buffer.from(`${head}${END}${body}`);
   return {
-    covers: ["src/api/body.ts", "src/api/body.ts"],
+    covers: ["src/api/body.ts"],
     seeds: [
       seed("content-type: application/json", '{"to":"app-2"}'),
       seed("content-type: application/json; charset=utf-8\nx-chunk: 3", '{"eligible":false}'),
@@ -84,7 +84,7 @@ export function open(): Target {
       seed("content-encoding: gzip", ""),
     ],
     mutate: either(
-      [3, changeBody],
+      [3, mutateBody],
       [1, bytesMutator(["content-type: ", "content-length: ", "x-chunk: 1", "null", "{}", END])],
     ),
     sample: 150,
@@ -92,13 +92,13 @@ export function open(): Target {
       const { request, body } = requestOf(input);
       try {
         const value = await readJson(request);
-        require(body.length <= MAX_BODY_BYTES, "a body above the bound is refused");
+        require(body.length <= MAX_BODY_BYTES, "a body above the size limit must be rejected");
         require(value === undefined
           ? body.length === 0
-          : same(value, JSON.parse(textOf(body))), "a body is what it says");
-        return ordersOf(value);
+          : same(value, JSON.parse(textOf(body))), "the parsed value must match the body");
+        return parseCommands(value);
       } catch (error) {
-        return refusal(error, CODES);
+        return expectedError(error, CODES);
       }
     },
   };

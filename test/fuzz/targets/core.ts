@@ -1,9 +1,9 @@
 /**
- * Messages that have passed the codec, given to a core in any of its roles (src/transport/schemas.ts, src/raft).
+ * Schema-valid messages, delivered to a core in each of its roles (src/transport/schemas.ts, src/raft).
  *
- * An input is `{"state": n, "steps": [{"from": n, "afterMs": n, "message": {…}}]}`. Promise: what the core asserts
- * about a message, the schema guarantees. Assertions about the group as a whole (`OF_THE_GROUP`) are no findings: a
- * member that breaks Raft can break them.
+ * An input is `{"state": n, "steps": [{"from": n, "afterMs": n, "message": {…}}]}`. Invariant: the schema guarantees
+ * everything that the core asserts about a single message. Group-wide assertions (`GROUP_ASSERTIONS`) are not findings,
+ * because a member that violates Raft can trigger them.
  */
 import * as v from "valibot";
 import { AssertionError } from "../../../src/base/assert.ts";
@@ -27,11 +27,11 @@ import {
   wordAt,
 } from "../../support/messages.ts";
 import { FOREVER } from "../../support/timing.ts";
-import { changeJson, parsed } from "../engine/json.ts";
+import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { require, type Target } from "../engine/target.ts";
 
-/** Assertions that only a member that breaks Raft can make fail, with their section of the paper. */
-const OF_THE_GROUP = [
+/** The messages of the assertions that only a member that violates Raft can trigger. */
+const GROUP_ASSERTIONS = [
   "one leader at a time (Raft paper, 5.2)",
   "a committed entry never conflicts (Raft paper, 5.4.3)",
   "nobody has more of this term than its leader",
@@ -40,7 +40,7 @@ const OF_THE_GROUP = [
   "tokens rise",
 ];
 const MAX_STEPS = 6;
-/** A term or an index that nothing honest reaches: at one a nanosecond, after 52 days. */
+/** A term or index that no correct member reaches: it would take 52 days at one increment per nanosecond. */
 const FAR = 2 ** 52;
 
 const count = v.pipe(
@@ -54,29 +54,29 @@ const inputSchema = v.object({
 });
 
 const LOG = [noop(1, 1), claim(2, 1, 1), noop(3, 2), config(4, 2, configurationOf([0, 1, 2], [3])), noop(5, 3)];
-/** Of the core's dice; others send it back with a handover. */
+/** The core's PRNG seed, which is also the boot ID that peers echo in a handover. */
 const SEED = 7;
 const TIMING = { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 };
 
-/** Steps that bring a fresh core into a role: every member answers as it should. */
+/** Input sequences that bring a fresh core into each role, with well-behaved peers. */
 const ROLES: readonly (readonly [number, Input][])[] = [
   [],
   [[2_000, { kind: "tick" }]],
   [
     [2_000, { kind: "tick" }],
-    [2_001, heard(1, preVoteReply(4, true))],
+    [2_001, messageFrom(1, preVoteReply(4, true))],
   ],
   [
     [2_000, { kind: "tick" }],
-    [2_001, heard(1, preVoteReply(4, true))],
-    [2_002, heard(1, voteReply(4, true))],
+    [2_001, messageFrom(1, preVoteReply(4, true))],
+    [2_002, messageFrom(1, voteReply(4, true))],
     [2_003, { kind: "persisted", index: logIndex(6), term: term(4) }],
-    [2_004, heard(1, appendReply(4, { round: 1, matchIndex: 6 }))],
+    [2_004, messageFrom(1, appendReply(4, { round: 1, matchIndex: 6 }))],
   ],
-  [[2_000, heard(2, appendRequest(4, { prevIndex: 5, prevTerm: 3, entries: [noop(6, 4)], commitIndex: 5 }))]],
+  [[2_000, messageFrom(2, appendRequest(4, { prevIndex: 5, prevTerm: 3, entries: [noop(6, 4)], commitIndex: 5 }))]],
 ];
 
-function heard(position: number, message: Message): Input {
+function messageFrom(position: number, message: Message): Input {
   return { kind: "message", from: memberAt(position), message };
 }
 
@@ -103,13 +103,13 @@ function coreIn(state: number): { readonly core: Core; readonly nowMs: number } 
   return { core, nowMs };
 }
 
-/** The message as the codec lets it through to a member; null when it does not. */
+/** Returns the message as the codec would deliver it, or null if the codec rejects it. */
 function accepted(value: unknown): Message | null {
-  const word: unknown = typeof value === "object" && value !== null ? Reflect.get(value, "kind") : undefined;
-  const kind = MESSAGE_KINDS.find((known) => known === word);
+  const rawKind: unknown = typeof value === "object" && value !== null ? Reflect.get(value, "kind") : undefined;
+  const kind = MESSAGE_KINDS.find((known) => known === rawKind);
   if (kind === undefined) return null;
   const result = v.safeParse<v.GenericSchema<unknown, PeerMessage>>(MESSAGE_SCHEMAS[kind], value);
-  // MESSAGE_KINDS leaves out every kind that is for strangers.
+  // MESSAGE_KINDS contains only Raft messages.
   return result.success ? (result.output as Message) : null;
 }
 
@@ -120,33 +120,33 @@ function isFar(message: Message): boolean {
   return [message.term, ...snapshot, ...index].some((value) => value >= FAR);
 }
 
-function stepped(core: Core, input: Input, now: Now): string {
+function checkedStep(core: Core, input: Input, now: Now): string {
   const { send } = core.step(input, now);
   for (const { message } of send) {
     require(accepted(JSON.parse(JSON.stringify(message))) !==
-      null, `what a core sends passes the codec: ${message.kind}`);
+      null, `the codec must accept every message that a core sends: ${message.kind}`);
   }
-  require(Number.isFinite(core.wakeAt(now)), "a core names the instant of its next step");
+  require(Number.isFinite(core.wakeAt(now)), "a core must have a finite wake-up time");
   core.view(now);
   return send[0]?.message.kind ?? "nothing";
 }
 
-function played(input: Buffer): string {
-  const given = v.safeParse(inputSchema, parsed(input)?.value);
+function runSteps(input: Buffer): string {
+  const given = v.safeParse(inputSchema, tryParseJson(input)?.value);
   const { state, steps } = given.success ? given.output : { state: 0, steps: [] };
   const { core, nowMs } = coreIn(state);
   let atMs = nowMs;
-  const words = [core.view(nowOf(atMs)).role];
+  const trace = [core.view(nowOf(atMs)).role];
   for (const step of steps.slice(0, MAX_STEPS)) {
     const message = accepted(step?.message);
     if (step === null || message === null || isFar(message)) continue;
     atMs += step.afterMs % 3_000;
-    const sent = stepped(core, heard(1 + (step.from % 4), message), nowOf(atMs));
-    if (core.wakeAt(nowOf(atMs)) <= atMs) stepped(core, { kind: "tick" }, nowOf(atMs));
-    words.push(`${message.kind} ${sent} ${core.view(nowOf(atMs)).role}` as never);
+    const sent = checkedStep(core, messageFrom(1 + (step.from % 4), message), nowOf(atMs));
+    if (core.wakeAt(nowOf(atMs)) <= atMs) checkedStep(core, { kind: "tick" }, nowOf(atMs));
+    trace.push(`${message.kind} ${sent} ${core.view(nowOf(atMs)).role}` as never);
   }
-  stepped(core, { kind: "tick" }, nowOf(atMs + 5_000));
-  return words.join(", ");
+  checkedStep(core, { kind: "tick" }, nowOf(atMs + 5_000));
+  return trace.join(", ");
 }
 
 export function open(): Target {
@@ -187,13 +187,13 @@ export function open(): Target {
         appendRequest(5, { prevIndex: 4, prevTerm: 2, entries: [noop(5, 4), claim(6, 5, 2)], commitIndex: 6 }),
       ]),
     ],
-    mutate: changeJson,
+    mutate: mutateJson,
     run(input) {
       try {
-        return played(input);
+        return runSteps(input);
       } catch (error) {
         const fact =
-          error instanceof AssertionError ? OF_THE_GROUP.find((each) => error.message.endsWith(each)) : undefined;
+          error instanceof AssertionError ? GROUP_ASSERTIONS.find((each) => error.message.endsWith(each)) : undefined;
         if (fact === undefined) throw error;
         return `broken Raft: ${fact}`;
       }

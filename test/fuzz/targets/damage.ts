@@ -1,9 +1,10 @@
 /**
- * Damage to a data directory (src/storage).
+ * Corruption of a data directory (src/storage).
  *
- * An input is a JSON list of edits to a known directory: test/compat/golden/disk, or the life of a member. Promise: the
- * directory is read as exactly what was acknowledged, or refused with a code. Only the last append may be missing, and
- * only if the log looks torn by a crash: too short, or zeros at its end.
+ * An input is a JSON list of edits to a known directory: test/compat/golden/disk, or one that a member's lifecycle
+ * wrote. The field `life`, which the corpus uses, selects the directory. Invariant: the directory either loads as
+ * exactly the acknowledged state or is rejected with an error code. Data may be missing only if the log looks torn by a
+ * crash, that is, truncated or ending in zeros.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,8 +13,8 @@ import type { StoredState } from "../../../src/ports/storage.ts";
 import { contentsAfter, type Contents, load } from "../../support/storage-contents.ts";
 import { LIFE } from "../../support/storage-lives.ts";
 import { EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-model.ts";
-import { changeJson, parsed } from "../engine/json.ts";
-import { refusal, require, same, type Target } from "../engine/target.ts";
+import { mutateJson, tryParseJson } from "../engine/json.ts";
+import { expectedError, require, same, type Target } from "../engine/target.ts";
 
 const GOLDEN = join(import.meta.dirname, "../../compat/golden");
 const CODES = ["storage_corrupt", "storage_version", "storage_unreadable"] as const;
@@ -37,21 +38,21 @@ const inputSchema = v.object({
   edits: v.fallback(v.array(v.fallback(v.nullable(editSchema), null)), []),
 });
 
-interface Life {
+interface Directory {
   readonly contents: Contents;
-  /** After each append of the present log file, with the length of the file at that moment; the whole is the last. */
+  /** The file length and the state after each append to the current log file. The last element is the full log. */
   readonly ends: readonly { readonly bytes: number; readonly state: StoredState }[];
 }
 
 /** The states that a crash in one of the last appends may leave. */
-async function lifeOf(calls: readonly StorageCall[]): Promise<Life> {
+async function directoryAfter(calls: readonly StorageCall[]): Promise<Directory> {
   const states = statesOf(calls);
   const contents = await contentsAfter(calls);
   const wal = contents.get(WAL);
-  const ends: Life["ends"][number][] = [];
+  const ends: Directory["ends"][number][] = [];
   for (let made = calls.length; made >= 1; made -= 1) {
     const before = (await contentsAfter(calls.slice(0, made))).get(WAL);
-    // Another file took its place since: what was in the old one is no part of this one.
+    // The log file has been replaced since this call, so earlier states are not prefixes of it.
     if (wal === undefined || before === undefined || !wal.subarray(0, before.length).equals(before)) break;
     const others = calls.slice(made).every(({ kind }) => kind === "append");
     if (!others) break;
@@ -60,14 +61,14 @@ async function lifeOf(calls: readonly StorageCall[]): Promise<Life> {
   return { contents, ends };
 }
 
-async function lives(): Promise<readonly Life[]> {
-  // Written once by the calls beside it, and checked against them by test/unit/storage/golden.test.ts.
+async function knownDirectories(): Promise<readonly Directory[]> {
+  // These calls wrote the golden directory, as test/unit/storage/golden.test.ts verifies.
   const calls = JSON.parse(readFileSync(join(GOLDEN, "disk.calls.json"), "utf8")) as readonly StorageCall[];
   const files = readdirSync(join(GOLDEN, "disk")).map(
     (name) => [name, readFileSync(join(GOLDEN, "disk", name))] as const,
   );
-  const golden = await lifeOf(calls);
-  return [{ ...golden, contents: new Map(files) }, await lifeOf(LIFE.slice(0, 7)), await lifeOf(LIFE)];
+  const golden = await directoryAfter(calls);
+  return [{ ...golden, contents: new Map(files) }, await directoryAfter(LIFE.slice(0, 7)), await directoryAfter(LIFE)];
 }
 
 function edited(contents: Contents, { op, at, length, text }: Edit): Contents {
@@ -102,16 +103,16 @@ function edited(contents: Contents, { op, at, length, text }: Edit): Contents {
   }
 }
 
-/** Whether the file may end in an append that was torn after `bytes`, the length up to the one before. */
-function looksTorn(wal: Buffer, life: Life, at: number): boolean {
-  const { bytes = 0 } = life.ends[at] ?? {};
-  const next = life.ends[at + 1]?.bytes ?? Infinity;
-  const whole = life.contents.get(WAL);
+/** Whether the file could result from a torn write of the append that follows `ends[at]`. */
+function looksTorn(wal: Buffer, directory: Directory, at: number): boolean {
+  const { bytes = 0 } = directory.ends[at] ?? {};
+  const next = directory.ends[at + 1]?.bytes ?? Infinity;
+  const whole = directory.contents.get(WAL);
   const isSame = whole !== undefined && wal.subarray(0, bytes).equals(whole.subarray(0, bytes));
   return isSame && (wal.length < next || endsInZeros(wal, bytes));
 }
 
-/** A disk writes whole sectors: zeros begin where the append began, or at a sector inside it. */
+/** A disk writes whole sectors, so the zeros must begin at the start of the append or at a sector boundary in it. */
 function endsInZeros(wal: Buffer, start: number): boolean {
   let zerosFrom = wal.length;
   while (zerosFrom > start && wal[zerosFrom - 1] === 0) zerosFrom -= 1;
@@ -122,7 +123,7 @@ function endsInZeros(wal: Buffer, start: number): boolean {
 }
 
 export async function open(): Promise<Target> {
-  const known = await lives();
+  const known = await knownDirectories();
   const seed = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
   const edit = (op: string, at: number, more: object = {}): unknown => ({
     op,
@@ -140,28 +141,24 @@ export async function open(): Promise<Target> {
       seed({ life: 1, edits: [edit("copy", 500, { length: 100 }), edit("insert", 9, { text: "x" })] }),
       seed({ life: 0, edits: [edit("take", 30, { length: 9 })] }),
     ],
-    mutate: changeJson,
+    mutate: mutateJson,
     sample: 400,
     async run(input) {
-      const given = v.safeParse(inputSchema, parsed(input)?.value);
+      const given = v.safeParse(inputSchema, tryParseJson(input)?.value);
       const { life: which, edits } = given.success ? given.output : { life: 0, edits: [] };
-      const life = known[which % known.length];
-      require(life !== undefined, "there is such a life");
-      let contents = life.contents;
+      const directory = known[which % known.length];
+      require(directory !== undefined, "the selected directory must exist");
+      let contents = directory.contents;
       for (const each of edits.slice(0, 8)) if (each !== null) contents = edited(contents, each);
       try {
         const { state, cut } = await load(contents);
-        const at = life.ends.findLastIndex((end) => same(end.state, state));
-        require(at >= 0, "a directory reads as what was acknowledged, or not at all");
-        if (at === life.ends.length - 1) return cut === 0 ? "all of it" : "all of it, and a tail that was cut off";
-        require(looksTorn(
-          contents.get(WAL) ?? Buffer.alloc(0),
-          life,
-          at,
-        ), "nothing is lost but a tail that looks torn");
-        return `${life.ends.length - 1 - at} fewer`;
+        const at = directory.ends.findLastIndex((end) => same(end.state, state));
+        require(at >= 0, "a directory must load as an acknowledged state or be rejected");
+        if (at === directory.ends.length - 1) return cut === 0 ? "complete" : "complete, with a truncated tail";
+        require(looksTorn(contents.get(WAL) ?? Buffer.alloc(0), directory, at), "only a torn tail may be lost");
+        return `${directory.ends.length - 1 - at} fewer`;
       } catch (error) {
-        return refusal(error, CODES);
+        return expectedError(error, CODES);
       }
     },
   };

@@ -1,8 +1,8 @@
 /**
- * DNS answers, byte by byte, to the real resolver over UDP (src/discovery).
+ * Raw DNS responses, sent to the real resolver over UDP (src/discovery).
  *
- * An input is three answers, each behind a length of two bytes: for SRV, A and AAAA. The target puts in the id and the
- * question that were asked. Promise: there is always a result: a bounded list of addresses, or `discovery_failed`.
+ * An input is three responses (SRV, A and AAAA), each with a two-byte length prefix. The target inserts the ID and the
+ * question of the query. Invariant: the result is always a bounded list of addresses or `discovery_failed`.
  */
 import { createSocket, type Socket } from "node:dgram";
 import { isIP } from "node:net";
@@ -11,7 +11,7 @@ import { MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
 import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
 import type { Discovery } from "../../../src/ports/discovery.ts";
 import { bytesMutator } from "../engine/bytes.ts";
-import { refusal, require, type Target } from "../engine/target.ts";
+import { expectedError, require, type Target } from "../engine/target.ts";
 
 const SERVICE = "app.test";
 const SLOTS = 64;
@@ -24,14 +24,14 @@ interface Slot {
   answers: readonly Buffer[];
 }
 
-/** Where the question ends: behind the zero that ends its name, and two times two bytes. */
+/** The question ends after the zero that terminates its name, and two fields of two bytes each. */
 function endOfQuestion(packet: Buffer): number {
   let at = HEADER_BYTES;
   while (at < packet.length && packet[at] !== 0) at += 1 + (packet[at] ?? 0);
   return at + 5;
 }
 
-/** Flags, counts and records of a packet: what an input holds of it. */
+/** The part of a packet that an input contains: the flags, the counts and the records. */
 function tailOf(answers: readonly Answer[], flags = 0x8400): Buffer {
   const packet = encode({ type: "response", id: 0, flags: 0x0400, questions: [], answers: [...answers] });
   packet.writeUInt16BE(flags, 2);
@@ -73,7 +73,7 @@ async function openSlot(): Promise<Slot> {
       query.subarray(HEADER_BYTES, end),
       tail.subarray(8),
     ]);
-    // A header that is cut short stays short; a whole one is followed by the question.
+    // A truncated header is sent as is, and a complete one is followed by the question.
     const packet =
       head.length < HEADER_BYTES ? head : Buffer.concat([head, reply.subarray(head.length + HEADER_BYTES)]);
     socket.send(packet, from.port, from.address, () => undefined);
@@ -119,16 +119,16 @@ export async function open(): Promise<Target> {
     sample: 100,
     async run(input) {
       const slot = free.pop();
-      require(slot !== undefined, "there are as many resolvers as inputs at once");
+      require(slot !== undefined, "each concurrent input must have a resolver");
       slot.answers = answersIn(input);
       try {
         const found = await slot.discovery.addresses();
-        require(found.length <= MAX_DNS_RECORDS, "an answer is bounded");
-        require(found.every(({ host }) => isIP(host) !== 0), "an address is an IP address");
-        require(found.every(({ port }) => port > 0 && port < 65_536), "a port can be dialled");
+        require(found.length <= MAX_DNS_RECORDS, "the number of addresses must be bounded");
+        require(found.every(({ host }) => isIP(host) !== 0), "every host must be an IP address");
+        require(found.every(({ port }) => port > 0 && port < 65_536), "every port must be valid");
         return `${Math.min(found.length, 4)}`;
       } catch (error) {
-        return refusal(error, ["discovery_failed"]).replace(/^.*: /u, "");
+        return expectedError(error, ["discovery_failed"]).replace(/^.*: /u, "");
       } finally {
         free.push(slot);
       }

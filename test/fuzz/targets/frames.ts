@@ -1,15 +1,15 @@
 /**
- * A stream of frames, in chunks (src/transport/frame.ts).
+ * A stream of frames, split into chunks (src/transport/frame.ts).
  *
- * An input is the number of cuts, the cuts, one byte each, then the stream. Promise: the chunks do not change which
- * frames come out; the first length that is not allowed ends the stream.
+ * An input is the number of split points, the split points (one byte each) and the stream. Invariant: chunking does not
+ * affect the decoded frames, and the first invalid length ends the stream.
  */
 import { TenureError } from "../../../src/base/errors.ts";
 import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
 import { FrameReader } from "../../../src/transport/frame.ts";
 import { bytesMutator, either, MAX_INPUT_BYTES } from "../engine/bytes.ts";
-import { changeJson } from "../engine/json.ts";
-import { type Mutator, refusal, require, type Target } from "../engine/target.ts";
+import { mutateJson } from "../engine/json.ts";
+import { type Mutator, expectedError, require, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
 
 const LIMIT = MAX_HANDSHAKE_FRAME_BYTES;
@@ -29,8 +29,8 @@ function joined({ cuts, stream }: Parts): Buffer {
   return Buffer.concat([Buffer.from([cuts.length, ...cuts]), stream]).subarray(0, MAX_INPUT_BYTES);
 }
 
-/** What a stream holds, read in the plainest way; the last is a word for how it ends. */
-function plainly(stream: Buffer): readonly string[] {
+/** A reference decoder. The last element describes how the stream ends. */
+function referenceDecode(stream: Buffer): readonly string[] {
   const frames: string[] = [];
   let at = 0;
   while (stream.length - at >= 4) {
@@ -47,7 +47,7 @@ function plainly(stream: Buffer): readonly string[] {
 function inChunks({ cuts, stream }: Parts): readonly string[] {
   const reader = new FrameReader(LIMIT);
   const frames: string[] = [];
-  // A cut is a byte of 256: near both ends of short streams, and anywhere in long ones.
+  // A split point is an offset in a short stream, and a fraction of 256 in a long one.
   const edges = cuts.map((cut) =>
     stream.length < 256 ? cut % (stream.length + 1) : Math.floor((cut / 256) * stream.length),
   );
@@ -60,27 +60,27 @@ function inChunks({ cuts, stream }: Parts): readonly string[] {
     }
     return [...frames, reader.isInside ? "inside" : "between"];
   } catch (error) {
-    refusal(error, ["frame_malformed", "frame_too_large"]);
+    expectedError(error, ["frame_malformed", "frame_too_large"]);
     return [...frames, error instanceof TenureError ? error.code : ""];
   }
 }
 
-/** Changes one frame and keeps its length right, or adds or takes out a frame. */
-const changeFrames: Mutator = (input, dice, others) => {
+/** Replaces or inserts one frame, with a correct length prefix. */
+const mutateFrames: Mutator = (input, prng, others) => {
   const { cuts, stream } = partsOf(input);
-  const bodies = plainly(stream).slice(0, -1);
-  const at = dice.below(bodies.length);
+  const bodies = referenceDecode(stream).slice(0, -1);
+  const at = prng.below(bodies.length);
   const old = Buffer.from(bodies[at] ?? "{}", "latin1");
-  const body = dice.once(2)
-    ? changeJson(old, dice, others)
-    : Buffer.alloc(dice.pick([1, 3, 4, 5, 255, LIMIT - 1, LIMIT, LIMIT + 1]), 0x61);
-  const next = bodies.toSpliced(at, dice.once(3) ? 0 : 1, body.toString("latin1"));
+  const body = prng.oneIn(2)
+    ? mutateJson(old, prng, others)
+    : Buffer.alloc(prng.pick([1, 3, 4, 5, 255, LIMIT - 1, LIMIT, LIMIT + 1]), 0x61);
+  const next = bodies.toSpliced(at, prng.oneIn(3) ? 0 : 1, body.toString("latin1"));
   const framed = next.map((text) => {
     const header = Buffer.alloc(4);
     header.writeUInt32BE(text.length);
     return Buffer.concat([header, Buffer.from(text, "latin1")]);
   });
-  const newCuts = dice.once(2) ? cuts : Array.from({ length: dice.below(MAX_CUTS + 1) }, () => dice.below(256));
+  const newCuts = prng.oneIn(2) ? cuts : Array.from({ length: prng.below(MAX_CUTS + 1) }, () => prng.below(256));
   return joined({ cuts: newCuts, stream: Buffer.concat(framed) });
 };
 
@@ -97,15 +97,15 @@ export function open(): Target {
       Buffer.from("\0GET / HTTP/1.1\r\n"),
     ],
     mutate: either(
-      [3, changeFrames],
+      [3, mutateFrames],
       [2, bytesMutator(["\0\0\0\u0001", "\0\0\u0010\0", "\0\0\u0010\u0001", "\u0016\u0003\u0001"])],
     ),
     run(input) {
       const parts = partsOf(input);
-      const expected = plainly(parts.stream);
+      const expected = referenceDecode(parts.stream);
       const found = inChunks(parts);
-      require(found.length === expected.length, "the frames of a stream do not depend on how it is cut");
-      require(found.every((frame, at) => frame === expected[at]), "a frame is what its sender wrote");
+      require(found.length === expected.length, "the frames must not depend on the chunking");
+      require(found.every((frame, at) => frame === expected[at]), "each frame must equal the one that was sent");
       return `${Math.min(found.length, 3)} ${found.at(-1)}`;
     },
   };

@@ -1,20 +1,20 @@
 /**
- * Raw bytes on a connection to the real lock API (src/api), over a fake application.
+ * Raw bytes sent to the real lock API (src/api), which runs over a fake application.
  *
- * Promises: every answer is HTTP with a known status, none is 500 and none has a CORS header; a request that does not
- * name a loopback host changes nothing.
+ * Invariants: every response is HTTP with a known status other than 500 and without a CORS header, and a request that
+ * does not name a loopback host has no effect.
  */
 import { createConnection } from "node:net";
 import { type LockApi, startLockApi } from "../../../src/api/server.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { createFakeLocks } from "../../support/fake-locks.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
-import { changeBody, END } from "../engine/http.ts";
+import { mutateBody, END } from "../engine/http.ts";
 import { require, type Target } from "../engine/target.ts";
 
 const PARALLEL = 16;
-/** What waits for longer, such as a long poll, is cut off; that is what the client of a long poll may do as well. */
-const PATIENCE_MS = 250;
+/** A slower exchange, such as a long poll, is aborted, as a real client may also do. */
+const EXCHANGE_TIMEOUT_MS = 250;
 const HELD_MS = 1e9;
 const STATUSES = new Set(["200", "400", "403", "404", "405", "408", "409", "413", "417", "431", "503"]);
 // prettier-ignore
@@ -30,20 +30,20 @@ const TOKENS = [
 interface Slot {
   readonly api: LockApi;
   readonly faults: string[];
-  /** Whether an order was given since the last call. */
-  takeOrder(): Promise<boolean>;
-  /** The last input was cut off: an order of it may still come. */
+  /** Whether the application has received a command since the last call. */
+  takeCommand(): Promise<boolean>;
+  /** Whether the previous input was aborted, so that its command may still arrive. */
   isLate: boolean;
 }
 
-/** A server of its own for each input that is under way, so that an order is known to be of that input. */
+/** Each concurrent input has its own server, so that a command can be attributed to its input. */
 async function openSlot(): Promise<Slot> {
   const application = createFakeApplication();
   application.hold(251_301_442_093_057, HELD_MS);
   const faults: string[] = [];
-  let orders = 0;
+  let commands = 0;
   let seen = 0;
-  const count = async (): Promise<void> => void (orders += 1);
+  const count = async (): Promise<void> => void (commands += 1);
   application.onResign(count);
   application.onTransfer(count);
   const api = await startLockApi({
@@ -59,42 +59,42 @@ async function openSlot(): Promise<Slot> {
     api,
     faults,
     isLate: false,
-    async takeOrder() {
-      const all = orders;
-      const wasGiven = all > seen || !application.eligible();
+    async takeCommand() {
+      const all = commands;
+      const gotCommand = all > seen || !application.eligible();
       seen = all;
       await application.setEligible(true);
-      return wasGiven;
+      return gotCommand;
     },
   };
 }
 
 interface Exchange {
   readonly text: string;
-  readonly wasCut: boolean;
+  readonly timedOut: boolean;
 }
 
-/** Everything that comes back until the server closes, or until patience runs out. */
-function exchanged(port: number, input: Buffer): Promise<Exchange> {
+/** Collects the response bytes until the server closes the connection or the timeout expires. */
+function exchange(port: number, input: Buffer): Promise<Exchange> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
-    let wasCut = false;
+    let timedOut = false;
     const socket = createConnection({ host: "127.0.0.1", port });
     const timer = setTimeout(() => {
-      wasCut = true;
+      timedOut = true;
       socket.destroy();
-    }, PATIENCE_MS);
+    }, EXCHANGE_TIMEOUT_MS);
     socket.on("data", (chunk: Buffer) => chunks.push(chunk));
     socket.on("error", () => undefined);
     socket.once("close", () => {
       clearTimeout(timer);
-      resolve({ text: Buffer.concat(chunks).toString("latin1"), wasCut });
+      resolve({ text: Buffer.concat(chunks).toString("latin1"), timedOut });
     });
     socket.end(input);
   });
 }
 
-/** The head of each answer in what came back. */
+/** The header block of each response. */
 function headsOf(text: string): readonly string[] {
   const heads: string[] = [];
   let rest = text;
@@ -104,20 +104,20 @@ function headsOf(text: string): readonly string[] {
     const head = rest.slice(0, end);
     heads.push(head);
     rest = rest.slice(end + END.length);
-    // An answer to HEAD has the length of a body, and no body.
+    // A response to HEAD has a Content-Length but no body.
     if (!rest.startsWith("HTTP/1.1 ")) rest = rest.slice(Number(/^content-length: (\d+)/imu.exec(head)?.[1] ?? 0));
   }
   return heads;
 }
 
-function judged(text: string): string {
+function checkResponses(text: string): string {
   const heads = headsOf(text);
-  require(text === "" || heads.length > 0, "what comes back is HTTP");
+  require(text === "" || heads.length > 0, "the response must be HTTP");
   for (const head of heads) {
     const status = head.slice(9, 12);
-    require(STATUSES.has(status), `a status is one of those that are documented, not ${status}`);
-    require(!/^access-control/imu.test(head), "no answer has a CORS header");
-    require(status !== "200" || /^cache-control: no-store\r?$/imu.test(head), "no answer may be kept");
+    require(STATUSES.has(status), `the status must be a documented one, not ${status}`);
+    require(!/^access-control/imu.test(head), "a response must not have a CORS header");
+    require(status !== "200" || /^cache-control: no-store\r?$/imu.test(head), "a response must not be cacheable");
   }
   return heads.map((head) => head.slice(9, 12)).join(" ");
 }
@@ -142,21 +142,22 @@ export async function open(): Promise<Target> {
       Buffer.concat([seed("GET /history", [host]), seed("GET /", [host]), seed("GET /watch", [host])]),
       seed("POST /transfer", ["Host: evil.test", json, "Content-Length: 2"], "{}"),
     ],
-    mutate: either([2, changeBody], [5, bytesMutator(TOKENS)]),
+    mutate: either([2, mutateBody], [5, bytesMutator(TOKENS)]),
     parallel: PARALLEL,
     sample: 60,
     async run(input) {
       const slot = free.pop();
-      require(slot !== undefined, "there are as many servers as inputs at once");
+      require(slot !== undefined, "each concurrent input must have a server");
       try {
-        const { text, wasCut } = await exchanged(slot.api.port, input);
-        const answer = judged(text);
-        require(slot.faults.length === 0, `nothing of it is a fault of ours: ${slot.faults.splice(0).join()}`);
-        const wasGiven = await slot.takeOrder();
-        const namesUs = /localhost|127\.|\[::1\]/iu.test(input.toString("latin1"));
-        require(!wasGiven || namesUs || slot.isLate, "nothing is ordered without a loopback name");
-        slot.isLate = wasCut;
-        return `${answer}${wasGiven ? " ordered" : ""}`;
+        const { text, timedOut } = await exchange(slot.api.port, input);
+        const outcome = checkResponses(text);
+        require(slot.faults.length ===
+          0, `the server must not report an internal error: ${slot.faults.splice(0).join()}`);
+        const gotCommand = await slot.takeCommand();
+        const namesLoopback = /localhost|127\.|\[::1\]/iu.test(input.toString("latin1"));
+        require(!gotCommand || namesLoopback || slot.isLate, "a command requires a loopback host name");
+        slot.isLate = timedOut;
+        return `${outcome}${gotCommand ? " ordered" : ""}`;
       } finally {
         free.push(slot);
       }

@@ -1,6 +1,6 @@
 /**
- * Every target by its name. A target is loaded only when it is asked for, because coverage.ts counts only what is
- * loaded after its start.
+ * The fuzz targets by name. They are loaded lazily, because coverage.ts measures only code that is loaded after it
+ * starts.
  */
 import type { Target } from "../engine/target.ts";
 

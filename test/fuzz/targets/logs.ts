@@ -1,22 +1,21 @@
 /**
- * Log files of any content with right checksums (src/storage/wal-scan.ts, schemas.ts, log.ts), as another version could
- * have written them.
+ * Log files with arbitrary content and valid checksums (src/storage), as another version might have written them.
  *
- * An input is a JSON list, one value for each record after the file header. Promise: a log that is accepted has no gap,
- * its terms never fall, and it is written and read again as the same.
+ * An input is a JSON list with one value for each record after the file header. Invariant: an accepted log has no gaps,
+ * its terms never decrease, and it round-trips.
  */
 import { crc32 } from "node:zlib";
 import type { StoredState } from "../../../src/ports/storage.ts";
 import { encodeRecord, FORMAT_VERSION } from "../../../src/storage/wal-format.ts";
 import { load } from "../../support/storage-contents.ts";
 import { hardState, IDENTITY, noop, oneOfEach, snapshotAt } from "../../support/storage-lives.ts";
-import { changeJson, parsed } from "../engine/json.ts";
-import { refusal, require, same, type Target } from "../engine/target.ts";
+import { mutateJson, tryParseJson } from "../engine/json.ts";
+import { expectedError, require, same, type Target } from "../engine/target.ts";
 
 const CODES = ["storage_corrupt", "storage_version"] as const;
 const HEADER_BYTES = 24;
 
-/** Made here from docs/internals/disk-format.md, so that a fault of the writer does not hide. */
+/** Implemented independently from docs/internals/disk-format.md, so that a bug in the writer cannot mask itself. */
 function fileHeader(sealed: number): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write("TENUREWL");
@@ -40,17 +39,17 @@ function walOf(records: readonly unknown[]): Buffer {
   return Buffer.concat([fileHeader(sealed), ...parts]);
 }
 
-/** The same state as two records: what the log starts with, and all entries. */
+/** Encodes the state as two records: the initial state and all entries. */
 function rewritten({ entries, ...start }: StoredState): Buffer {
   return walOf([start, ...(entries.length === 0 ? [] : [{ entries }])]);
 }
 
-function makesSense({ snapshot, hardState: { term }, entries }: StoredState): void {
+function checkConsistent({ snapshot, hardState: { term }, entries }: StoredState): void {
   let last = { index: snapshot?.index ?? 0, term: snapshot?.term ?? 0 };
   for (const { index, term: entryTerm } of entries) {
-    require(index === last.index + 1, "the entries of a log follow each other");
+    require(index === last.index + 1, "log indexes must be contiguous");
     require(entryTerm >= last.term &&
-      entryTerm <= Math.max(term, snapshot?.term ?? 0), "terms rise up to the node's own");
+      entryTerm <= Math.max(term, snapshot?.term ?? 0), "entry terms must not decrease or exceed the node's term");
     last = { index, term: entryTerm };
   }
 }
@@ -72,20 +71,20 @@ export function open(): Target {
         { entries: [], hardState: hardState(4, 2, 2_500.5) },
       ),
     ],
-    mutate: changeJson,
+    mutate: mutateJson,
     sample: 300,
     async run(input) {
-      const value = parsed(input)?.value;
+      const value = tryParseJson(input)?.value;
       const records = Array.isArray(value) ? (value as readonly unknown[]) : [];
       try {
         const { state, cut } = await load(new Map([["wal", walOf(records)]]));
-        require(cut === 0, "a whole log has no torn tail");
-        makesSense(state);
+        require(cut === 0, "a complete log must not have a torn tail");
+        checkConsistent(state);
         const again = await load(new Map([["wal", rewritten(state)]]));
-        require(same(again.state, state), "a log that is accepted is written and read again as the same");
+        require(same(again.state, state), "an accepted log must round-trip");
         return `${Math.min(state.entries.length, 6)} entries${state.snapshot === null ? "" : " and a snapshot"}`;
       } catch (error) {
-        return refusal(error, CODES);
+        return expectedError(error, CODES);
       }
     },
   };

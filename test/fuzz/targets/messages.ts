@@ -1,13 +1,12 @@
 /**
- * What a peer sends after its handshake: the body of one frame (src/transport/codec.ts, schemas.ts).
+ * The body of one frame that a peer sends after the handshake (src/transport/codec.ts, schemas.ts).
  *
- * Promise: `frame_malformed`, or a message that fits its schema and is written and read again as the same. What this
- * version does not know is left out.
+ * Invariant: the result is `frame_malformed` or a schema-valid message that round-trips. Unknown fields are dropped.
  */
 import { decodeAcceptorFrame, decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 import type { WireFrame } from "../../../src/transport/wire.ts";
-import { changeJson } from "../engine/json.ts";
-import { refusal, require, same, type Target } from "../engine/target.ts";
+import { mutateJson } from "../engine/json.ts";
+import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
 
 const HEADER_BYTES = 4;
@@ -16,16 +15,16 @@ function decoded(body: Buffer, decode: (body: Buffer) => WireFrame): string {
   try {
     const value = decode(body);
     const again = decode(encode(value).subarray(HEADER_BYTES));
-    require(same(value, again), "a message that was decoded is written and read as the same message");
+    require(same(value, again), "a decoded message must round-trip");
     const isDropped = value.kind === "refusal" || value.kind === "unknown";
-    require(isDropped || isPartOf(value, JSON.parse(body.toString())), "a message is what its sender wrote");
+    require(isDropped || isPartOf(value, JSON.parse(body.toString())), "a decoded message must match its frame");
     return value.kind;
   } catch (error) {
-    return refusal(error, ["frame_malformed"]);
+    return expectedError(error, ["frame_malformed"]);
   }
 }
 
-/** A later version may have written more. */
+/** The frame may have additional fields from a later version. */
 function isPartOf(part: unknown, whole: unknown): boolean {
   if (typeof part !== "object" || part === null) return same(part, whole);
   if (typeof whole !== "object" || whole === null) return false;
@@ -38,10 +37,10 @@ export function open(): Target {
   return {
     covers: ["src/transport/codec.ts", "src/transport/schemas.ts"],
     seeds: goldenBodies(["dialler", "acceptor"]),
-    mutate: changeJson,
+    mutate: mutateJson,
     run(body) {
-      const answer = decoded(body, decodeAcceptorFrame);
-      return `${decoded(body, decodeDiallerFrame)}${answer.startsWith("frame_malformed") ? "" : ` / ${answer}`}`;
+      const outcome = decoded(body, decodeAcceptorFrame);
+      return `${decoded(body, decodeDiallerFrame)}${outcome.startsWith("frame_malformed") ? "" : ` / ${outcome}`}`;
     },
   };
 }

@@ -1,14 +1,14 @@
 /**
- * The query of a long poll, and the names in Host and Origin (src/api/request.ts, host.ts).
+ * The query of a long poll, and the Host and Origin headers (src/api/request.ts, host.ts).
  *
- * An input is three lines: query, Host, Origin. Promises: an accepted number is the one that was written; a wait is
- * within its bounds; a browser takes every Host and Origin that passes for this machine.
+ * An input is three lines: query, Host and Origin. Invariants: an accepted number equals the one written, a wait is
+ * within its bounds, and a browser would resolve every accepted Host and Origin to this machine.
  */
 import { isLoopbackAuthority, isSameOrigin } from "../../../src/api/host.ts";
 import { parseLongPoll } from "../../../src/api/request.ts";
 import { MAX_WAIT_MS } from "../../../src/base/limits.ts";
 import { bytesMutator } from "../engine/bytes.ts";
-import { refusal, require, type Target } from "../engine/target.ts";
+import { expectedError, require, type Target } from "../engine/target.ts";
 
 // prettier-ignore
 const TOKENS = [
@@ -20,26 +20,26 @@ const TOKENS = [
 
 function queried(query: string): string {
   try {
-    const asked = parseLongPoll(new URLSearchParams(query));
-    if (asked === null) return "no poll";
+    const poll = parseLongPoll(new URLSearchParams(query));
+    if (poll === null) return "no poll";
     const parameters = new URLSearchParams(query);
-    require(BigInt(asked.index) === BigInt(parameters.get("index") ?? "-1"), "an index is taken as it was written");
-    require(asked.waitMs >= 0 && asked.waitMs <= MAX_WAIT_MS, "a wait is within its bounds");
+    require(BigInt(poll.index) === BigInt(parameters.get("index") ?? "-1"), "the parsed index must match the query");
+    require(poll.waitMs >= 0 && poll.waitMs <= MAX_WAIT_MS, "the wait must be within its bounds");
     const [, digits = "", unit = ""] = /^(\d+)(ms|s|m)$/u.exec(parameters.get("wait") ?? "") ?? [];
     const factor = { ms: 1, s: 1_000, m: 60_000 }[unit];
-    require(factor === undefined || Number(digits) * factor === asked.waitMs, "a wait is taken as it was written");
-    return `poll ${asked.waitMs === 0 ? "at once" : unit}`;
+    require(factor === undefined || Number(digits) * factor === poll.waitMs, "the parsed wait must match the query");
+    return `poll ${poll.waitMs === 0 ? "immediate" : unit}`;
   } catch (error) {
-    return refusal(error, ["query_invalid"]);
+    return expectedError(error, ["query_invalid"]);
   }
 }
 
-/** Where a browser goes; null where it does not go at all. */
+/** The host that a browser would connect to; null if the URL is invalid. */
 function hostOf(url: string): string | null {
   return URL.canParse(url) ? new URL(url).hostname : null;
 }
 
-function leadsHere(host: string | null): boolean {
+function isThisMachine(host: string | null): boolean {
   return host === null || ["localhost", "localhost.", "[::1]"].includes(host) || /^127\.\d+\.\d+\.\d+$/u.test(host);
 }
 
@@ -57,8 +57,8 @@ export function open(): Target {
       const [query = "", host = "", origin = ""] = input.toString("latin1").split("\n");
       const isHost = isLoopbackAuthority(host);
       const isOrigin = isSameOrigin(origin, host);
-      require(!isHost || leadsHere(hostOf(`http://${host}/`)), "a Host that passes names this machine");
-      require(!isHost || !isOrigin || leadsHere(hostOf(origin)), "an Origin that passes is a page of this machine");
+      require(!isHost || isThisMachine(hostOf(`http://${host}/`)), "an accepted Host must name this machine");
+      require(!isHost || !isOrigin || isThisMachine(hostOf(origin)), "an accepted Origin must name this machine");
       return `${queried(query)}, host ${isHost}, origin ${isOrigin}`;
     },
   };

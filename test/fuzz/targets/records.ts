@@ -1,31 +1,31 @@
 /**
- * DNS records after they were parsed (src/discovery/dns-discovery.ts), from a fake resolver.
+ * Parsed DNS records from a fake resolver (src/discovery/dns-discovery.ts).
  *
- * An input is `{"srv": [...] | "CODE", "a": {"<name>": [...] | "CODE"}, "aaaa": {...}}`. Promises: at most
- * MAX_DNS_RECORDS addresses, each from an answer, with the port of its record or the default one; no error but
- * `discovery_failed`; a peer that has usable SRV records is looked up nowhere else.
+ * An input is `{"srv": [...] | "CODE", "a": {"<name>": [...] | "CODE"}, "aaaa": {...}}`. Invariants: there are at most
+ * MAX_DNS_RECORDS distinct addresses, each from a response and with the port of its record or the default port, and the
+ * only error is `discovery_failed`.
  */
 import { promises as dns } from "node:dns";
 import * as v from "valibot";
 import { MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
 import type { Discovery } from "../../../src/ports/discovery.ts";
 import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
-import { changeJson, parsed } from "../engine/json.ts";
-import { refusal, require, type Target } from "../engine/target.ts";
+import { mutateJson, tryParseJson } from "../engine/json.ts";
+import { expectedError, require, type Target } from "../engine/target.ts";
 
 const SERVICE = "app-peers.default.svc.cluster.local";
 const DEFAULT_PORT = 7_400;
 
-const word = v.pipe(
+const uint16 = v.pipe(
   v.number(),
   v.transform((value) => Math.abs(Math.trunc(value)) % 65_536),
 );
 const codeSchema = v.picklist(["ENOTFOUND", "ENODATA", "ETIMEOUT", "ESERVFAIL", "EBADRESP", "ECANCELLED"]);
 const recordSchema = v.object({
   name: v.string(),
-  port: v.fallback(word, 1),
-  priority: v.fallback(word, 0),
-  weight: v.fallback(word, 0),
+  port: v.fallback(uint16, 1),
+  priority: v.fallback(uint16, 0),
+  weight: v.fallback(uint16, 0),
 });
 const addressesSchema = v.fallback(v.record(v.string(), v.union([codeSchema, v.array(v.string())])), {});
 const inputSchema = v.object({
@@ -44,7 +44,7 @@ function answerOf<T>(given: string | readonly T[] | undefined): Promise<readonly
   return Promise.reject(Object.assign(new Error(code), { code }));
 }
 
-/** In the place of c-ares: answers what the input says. */
+/** Replaces c-ares and returns the records of the current input. */
 class FakeResolver {
   setServers(): void {}
   getServers(): readonly string[] {
@@ -67,14 +67,17 @@ async function listed(discovery: Discovery): Promise<string> {
   const records = typeof answers.srv === "string" ? [] : answers.srv;
   try {
     const found = await discovery.addresses();
-    require(found.length <= MAX_DNS_RECORDS, "an answer is bounded");
-    require(found.every(({ host }) => known.has(host)), "an address is one that DNS has told");
+    require(found.length <= MAX_DNS_RECORDS, "the number of addresses must be bounded");
+    require(found.every(({ host }) => known.has(host)), "every address must come from a DNS response");
     const ports = new Set([DEFAULT_PORT, ...records.map(({ port }) => port)]);
-    require(found.every(({ port }) => ports.has(port) && port !== 0), "a port is that of a record, or the default one");
-    require(new Set(found.map(({ host, port }) => `${host} ${port}`)).size === found.length, "an address comes once");
+    require(found.every(
+      ({ port }) => ports.has(port) && port !== 0,
+    ), "every port must be from a record or the default");
+    require(new Set(found.map(({ host, port }) => `${host} ${port}`)).size ===
+      found.length, "addresses must be distinct");
     return `${Math.min(found.length, 3)} ${found.some(({ port }) => port === DEFAULT_PORT) ? "default port" : ""}`;
   } catch (error) {
-    return refusal(error, ["discovery_failed"]);
+    return expectedError(error, ["discovery_failed"]);
   }
 }
 
@@ -106,9 +109,9 @@ export function open(): Target {
       }),
       seed({ srv: "ETIMEOUT", a: { [SERVICE]: "ESERVFAIL" }, aaaa: { [SERVICE]: ["fd00::2"] } }),
     ],
-    mutate: changeJson,
+    mutate: mutateJson,
     async run(input) {
-      const given = v.safeParse(inputSchema, parsed(input)?.value);
+      const given = v.safeParse(inputSchema, tryParseJson(input)?.value);
       answers = given.success ? given.output : EMPTY;
       return listed(discovery);
     },

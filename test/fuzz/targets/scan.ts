@@ -1,19 +1,19 @@
 /**
- * The bytes of a log file (src/storage/wal-scan.ts, wal-format.ts).
+ * The raw bytes of a log file (src/storage/wal-scan.ts, wal-format.ts).
  *
- * Promise: `storage_corrupt`, `storage_version`, or what the file says up to a torn tail.
+ * Invariant: the result is `storage_corrupt`, `storage_version`, or the file's content up to a torn tail.
  */
 import { crc32 } from "node:zlib";
 import { readFileSync } from "node:fs";
 import { encodeLog } from "../../../src/storage/wal-format.ts";
 import { scanWal } from "../../../src/storage/wal-scan.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
-import { type Mutator, refusal, require, same, type Target } from "../engine/target.ts";
+import { type Mutator, expectedError, require, same, type Target } from "../engine/target.ts";
 
 const FILE_HEADER_BYTES = 24;
 const RECORD_HEADER_BYTES = 12;
 
-/** Makes every checksum right that stands where one belongs, so that what it covers is looked at. */
+/** Recomputes all checksums, so that mutations reach the code behind the checksum validation. */
 const repair: Mutator = (input) => {
   const bytes = Buffer.from(input);
   if (bytes.length < FILE_HEADER_BYTES) return bytes;
@@ -33,7 +33,7 @@ const repair: Mutator = (input) => {
   return bytes;
 };
 
-const changeBytes = bytesMutator(["TENUREWL", "\0".repeat(512), "\0\0\0\u0001", "{}", "null", '{"entries":[]}']);
+const mutateBytes = bytesMutator(["TENUREWL", "\0".repeat(512), "\0\0\0\u0001", "{}", "null", '{"entries":[]}']);
 
 export function open(): Target {
   const wal = readFileSync(new URL("../../compat/golden/disk/wal", import.meta.url));
@@ -41,19 +41,19 @@ export function open(): Target {
     covers: ["src/storage/wal"],
     seeds: [wal, Buffer.concat([wal, Buffer.alloc(600)]), wal.subarray(0, wal.length - 5)],
     mutate: either(
-      [2, changeBytes],
-      [3, (input, dice, others) => repair(changeBytes(input, dice, others), dice, others)],
+      [2, mutateBytes],
+      [3, (input, prng, others) => repair(mutateBytes(input, prng, others), prng, others)],
     ),
     run(input) {
       try {
         const { log, tornBytes } = scanWal(input, "/data/wal");
         const again = scanWal(encodeLog(log), "/data/wal");
-        require(again.tornBytes === 0 && same(again.log.state, log.state), "what was read is written as the same");
+        require(again.tornBytes === 0 && same(again.log.state, log.state), "the log must round-trip");
         const whole = scanWal(input.subarray(0, input.length - tornBytes), "/data/wal");
-        require(whole.tornBytes === 0 && same(whole.log.state, log.state), "a torn tail counts for nothing");
+        require(whole.tornBytes === 0 && same(whole.log.state, log.state), "a torn tail must not affect the state");
         return `${Math.min(log.entries.length, 3)} entries${tornBytes === 0 ? "" : ", torn"}`;
       } catch (error) {
-        return refusal(error, ["storage_corrupt", "storage_version"]);
+        return expectedError(error, ["storage_corrupt", "storage_version"]);
       }
     },
   };

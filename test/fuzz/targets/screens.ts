@@ -1,8 +1,8 @@
 /**
- * What commands print of a sidecar's answers (src/cli). An input is texts, with zero bytes between them, for the names,
- * versions and messages of the answers.
+ * The CLI's rendering of sidecar responses (src/cli). An input is a list of NUL-separated strings, which are used as
+ * names, versions and messages.
  *
- * Promise: no line that is printed moves the cursor, whatever these contain.
+ * Invariant: the output contains no terminal control characters, whatever those strings contain.
  */
 import { stripVTControlCharacters } from "node:util";
 import { renderStatus } from "../../../src/cli/status.ts";
@@ -26,14 +26,14 @@ function shown(texts: readonly string[]): string {
   const lock = (at: number) => ({ name: text(at), holder: at === 1 ? null : text(0), token: null, keptMs: 0, waiting });
   const locks = { group: "app", self: "app-1", leader: null, held: [], waiting: [], locks: [1, 2, 3].map(lock) };
   const lines = stripVTControlCharacters(renderStatus(cluster, { ...history, tenures }, locks)).split("\n");
-  require(lines.length < MAX_LINES, "the lines are bounded by the answer");
-  require(lines.every((line) => printable(line) === line), "what is printed moves no cursor");
+  require(lines.length < MAX_LINES, "the number of lines must be bounded");
+  require(lines.every((line) => printable(line) === line), "the output must not contain control characters");
   return String(Math.min(lines.length, 40));
 }
 
 export function open(): Target {
   return {
-    covers: ["src/cli/status.ts", "src/cli/diagnose.ts", "src/cli/format.ts", "src/cli/locks.ts", "src/cli/format.ts"],
+    covers: ["src/cli/status.ts", "src/cli/diagnose.ts", "src/cli/format.ts", "src/cli/locks.ts"],
     seeds: [Buffer.from("app-0\0app\0app-1\0a pod is away"), Buffer.from("\u001b[2J\0\u202e\0\n\r\0")],
     mutate: bytesMutator(["\0", "\u001b[31m", "\u2028", "\u009b", "app-0", "\t"]),
     run: (input) => shown(input.toString("utf8").split("\0")),

@@ -1,8 +1,7 @@
 /**
- * The environment (src/config).
+ * Environment variables (src/config).
  *
- * Promises: accepted settings are accepted again, and mean the same, when each is written out; every message can be
- * printed.
+ * Invariants: accepted settings round-trip when written out explicitly, and every error message is printable.
  */
 import { printable } from "../../../src/cli/format.ts";
 import { renderFaults } from "../../../src/cli/faults.ts";
@@ -20,13 +19,13 @@ const VALUES = [
   "TENURE_X_SERVICE_HOST=", "trace",
 ];
 
-/** `NAME=value`, with zero bytes between them. */
+/** Parses NUL-separated `NAME=value` pairs. */
 function environmentOf(input: Buffer): Record<string, string> {
-  const words = input.toString("utf8").split("\0");
-  return Object.fromEntries(words.map((word) => [word.split("=", 1).join(""), word.slice(word.indexOf("=") + 1)]));
+  const pairs = input.toString("utf8").split("\0");
+  return Object.fromEntries(pairs.map((pair) => [pair.split("=", 1).join(""), pair.slice(pair.indexOf("=") + 1)]));
 }
 
-/** Each setting as its user would write it; nothing for those that are not set, or that no user could write. */
+/** Formats each setting as a user would write it, omitting those that are unset or cannot be written. */
 function writtenOut(settings: Settings): Record<string, string> {
   const texts = KEYS.flatMap((key): readonly (readonly [string, string])[] => {
     const text = textOf(key, settings[key]);
@@ -39,7 +38,7 @@ function textOf(key: Key, value: Settings[Key]): string | null {
   if (typeof value === "object" && value !== null) return value.kind === "file" ? `file:${value.path}` : value.name;
   if (key === "clockDrift") return Number(value).toFixed(15);
   if (typeof value !== "number" || !key.endsWith("Ms")) return value === null ? null : String(value);
-  // A heartbeat interval that follows from the lease duration may have a fraction.
+  // A heartbeat interval that is derived from the lease duration may be fractional.
   return Number.isInteger(value) ? `${value}ms` : null;
 }
 
@@ -57,7 +56,7 @@ export function open(): Target {
   ];
   return {
     covers: ["src/config/"],
-    seeds: [Buffer.from(base.join("\0")), ...seeds.map((words) => Buffer.from(words.join("\0")))],
+    seeds: [Buffer.from(base.join("\0")), ...seeds.map((pairs) => Buffer.from(pairs.join("\0")))],
     mutate: bytesMutator([...KEYS.map((key) => `${VARIABLES[key].name}=`), ...VALUES]),
     sample: 300,
     run(input) {
@@ -66,14 +65,14 @@ export function open(): Target {
       if (reading.kind === "settings") {
         const again = readSettings({ ...POD, ...writtenOut(reading.settings) }, "app-0");
         require(again.kind === "settings" &&
-          same(again.settings, reading.settings), "settings that are accepted can be written out");
+          same(again.settings, reading.settings), "accepted settings must round-trip");
         return Object.entries(reading.settings)
           .filter(([, value]) => value !== null)
           .map(([key]) => key)
           .join();
       }
       const lines = renderFaults(reading.faults).split("\n");
-      require(lines.every((line) => printable(line) === line), "what is printed moves no cursor");
+      require(lines.every((line) => printable(line) === line), "the output must not contain control characters");
       return [...new Set(reading.faults.map(({ name, problem }) => (name in env ? "?" : name) + problem))]
         .sort()
         .join()

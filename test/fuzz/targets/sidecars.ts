@@ -1,8 +1,8 @@
 /**
- * Commands against a hostile server in the place of the sidecar (src/cli/client.ts).
+ * The CLI against a hostile server in place of the sidecar (src/cli/client.ts).
  *
- * An input is the answer to every connection. Promise: `status` ends with one of its exit statuses and prints nothing
- * that moves the cursor.
+ * An input is the response to every connection. Invariant: `status` exits with a documented status and prints no
+ * terminal control characters.
  */
 import { createServer, type Socket } from "node:net";
 import { EXIT, runCommand } from "../../../src/cli/run-command.ts";
@@ -10,17 +10,17 @@ import { printable } from "../../../src/cli/format.ts";
 import { printedBy } from "../../support/console.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
-import { changeBody, END } from "../engine/http.ts";
+import { mutateBody, END } from "../engine/http.ts";
 import { require, type Target } from "../engine/target.ts";
 
 export async function open(): Promise<Target> {
   const sockets = new Set<Socket>();
-  let answer: Buffer = Buffer.alloc(0);
+  let response: Buffer = Buffer.alloc(0);
   const server = createServer((socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
     socket.on("error", () => socket.destroy());
-    socket.once("data", () => socket.end(answer));
+    socket.once("data", () => socket.end(response));
   });
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
@@ -43,7 +43,7 @@ export async function open(): Promise<Target> {
       Buffer.from(`HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked${END}2\r\n{}\r\n0\r\n\r\n`),
     ],
     mutate: either(
-      [3, changeBody],
+      [3, mutateBody],
       [
         2,
         bytesMutator([
@@ -58,12 +58,12 @@ export async function open(): Promise<Target> {
     ),
     sample: 30,
     async run(input) {
-      answer = input;
+      response = input;
       const env = { TENURE_HTTP_PORT: port };
       const { result: status, out, err } = await printedBy(() => runCommand(["status"], env, "0.1.0"));
-      require(Object.values<number>(EXIT).includes(status), "a command ends with one of its statuses");
+      require(Object.values<number>(EXIT).includes(status), "the exit status must be a documented one");
       const lines = [...out.split("\n"), ...err.split("\n")];
-      require(lines.every((line) => printable(line) === line), "what is printed moves no cursor");
+      require(lines.every((line) => printable(line) === line), "the output must not contain control characters");
       return `${status} ${/^tenure: (\w+)/u.exec(err)?.[1] ?? ""}`;
     },
     async close() {

@@ -1,6 +1,6 @@
 /**
- * Reads and writes files of inputs: one a line; `\xNN` is a byte that is not printable ASCII, `\\` a backslash. A line
- * that begins with `#` says what the input below once broke.
+ * The corpus file format: one input per line, where `\xNN` is a non-printable byte and `\\` is a backslash. A line that
+ * begins with `#` describes the bug that the next input triggered.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
@@ -15,7 +15,7 @@ export function fromLine(line: string): Buffer {
   return Buffer.from(plain, "latin1");
 }
 
-/** The inputs of a file; none where there is no such file. */
+/** Returns an empty list if the file does not exist. */
 export function readInputs(path: string): readonly Buffer[] {
   if (!existsSync(path)) return [];
   const lines = readFileSync(path, "utf8").split("\n").slice(0, -1);
@@ -26,7 +26,7 @@ export function writeInputs(path: string, inputs: readonly Buffer[]): void {
   writeFileSync(path, inputs.map((input) => `${toLine(input)}\n`).join(""));
 }
 
-/** Printable ASCII as it is, but no space or `#` at an end: an editor cuts the one, a reader skips the other. */
+/** Escapes a space or `#` at either end of the line, where an editor would trim it or it would start a comment. */
 function charOf(byte: number, isAtEnd: boolean): string {
   const char = String.fromCharCode(byte);
   if (char === "\\") return "\\\\";
