@@ -1,6 +1,6 @@
 /**
- * For each check of the simulation, a mutant that this check finds alone. `npm run verify -- mutants --checks` hunts
- * each with all other checks switched off.
+ * For each rule of the simulation, a mutant that the rule's check detects on its own. `npm run verify -- mutants
+ * --checks` runs each with all other checks disabled.
  */
 import type { Rule } from "../simulation/violation.ts";
 
@@ -22,7 +22,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   handover: "a handover inside the wait",
   announcement: "the leader's word is of yesterday",
   eligibility: "an ineligible pod claims, holds, and is told so",
-  calmness: "a PreVote is granted beside a live leader",
+  "leader stickiness": "a PreVote is granted beside a live leader",
   "one leader at a time": "two votes in a term, unasserted",
   "one vote per term": "two votes in a term, unasserted",
   "log matching": "an append is accepted without a match",
@@ -36,7 +36,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   "one group": "a new group's tokens begin at the wall clock",
   "group end": "an answer goes by the lock lease alone",
   "group wait": "a bootstrap shortens the group lease",
-  amnesiac: "an unreadable disk is taken for an empty one",
+  "disk identity": "an unreadable disk is taken for an empty one",
   "stopped disk": "a failed write does not end the node",
   storage: "two runs of the loop",
   bounds: "a log is never compacted",

@@ -1,60 +1,59 @@
 /**
- * `npm run verify -- mutants`: puts each defect into a copy of the source and shows what kills it: several seeds of the
- * simulation, or a directed test. With `--checks` it tries the checks of the simulation one by one. `--help` has the
- * options.
+ * `npm run verify -- mutants` applies each mutant to a copy of the source and reports what kills it: several simulation
+ * seeds or a directed test. With `--checks` it verifies each simulation check on its own. `--help` lists the options.
  *
- * The exit status is 0 only if every mutant applies, compiles, starts and is killed, and the unchanged source is not.
+ * The exit status is 0 only if every mutant applies, compiles, starts and is killed, and the unchanged source passes.
  */
 import { type Rule, RULES } from "../simulation/violation.ts";
 import { readOptions } from "../support/options.ts";
-import { HarnessError, judge, ROOT, type Verdict } from "./bench.ts";
+import { HarnessError, evaluate, ROOT, type Verdict } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";
-import type { Kill } from "./hunt.ts";
+import type { Kill } from "./search.ts";
 import { allMutants, faultOf, type Mutant } from "./mutant.ts";
 
 const { values, number } = readOptions({
   name: "mutants",
   about: `
-Seeds each defect of test/mutants/*.txt into a copy of the source and shows what kills it: seeds of the simulation that
-die of it, or directed tests that fail. The unchanged source comes first; nothing may kill that one.
+Applies each mutant in test/mutants/*.txt to a copy of the source and reports what kills it: failing simulation seeds
+or failing directed tests. The unchanged source runs first and must pass.
 `,
   options: {
-    only: { type: "string", takes: "TEXT", default: "", about: "those with this in their names; all unless said" },
-    skip: { type: "string", takes: "N", default: "0", about: "not the first N of them" },
+    only: { type: "string", takes: "TEXT", default: "", about: "run only the mutants with this text in their names" },
+    skip: { type: "string", takes: "N", default: "0", about: "skip the first N mutants" },
     kills: {
       type: "string",
       takes: "N",
       default: "3",
-      about: "so many seeds have to die of a mutant, or one directed test fail",
+      about: "failing seeds needed for a kill, unless a directed test fails",
     },
-    seconds: { type: "string", takes: "S", default: "20", about: "CPU seconds of one hunt" },
-    workers: { type: "string", takes: "N", default: "2", about: "hunts at once" },
+    seconds: { type: "string", takes: "S", default: "20", about: "CPU seconds of simulation for each mutant" },
+    workers: { type: "string", takes: "N", default: "2", about: "number of mutants to run concurrently" },
     checks: {
       type: "boolean",
       default: false,
-      about: "each check of the simulation, with the mutant that it has to find alone; takes --only and --seconds",
+      about: "verify that each simulation check detects its mutant alone; accepts --only and --seconds",
     },
   },
-  exit: "0 if every mutant applies, compiles, starts and is killed and the unchanged source is not, 1 if not",
+  exit: "0 if every mutant applies, compiles, starts and is killed and the unchanged source passes, otherwise 1",
 });
 
 const UNCHANGED: Mutant = { name: "(the unchanged source)", breaks: "nothing", patches: [] };
 
-/** Directed tests that fail on the unchanged source prove nothing, and no more do seeds that die on it. */
-const failing = new Set<string>();
-const dying = new Set<string>();
+/** Directed tests and seeds that fail on the unchanged source do not count as kills. */
+const failingTests = new Set<string>();
+const failingSeeds = new Set<string>();
 
 function seedOf({ profile, seed }: Kill): string {
   return `${profile} ${seed}`;
 }
 
-function killsOf({ hunt }: Verdict): readonly Kill[] {
-  return hunt.kills.filter((kill) => !dying.has(seedOf(kill)));
+function killsOf({ search }: Verdict): readonly Kill[] {
+  return search.kills.filter((kill) => !failingSeeds.has(seedOf(kill)));
 }
 
 function failuresOf({ directed }: Verdict): readonly string[] {
-  return (directed ?? []).filter((name) => !failing.has(name));
+  return (directed ?? []).filter((name) => !failingTests.has(name));
 }
 
 function isKilled(verdict: Verdict, kills: number): boolean {
@@ -62,13 +61,13 @@ function isKilled(verdict: Verdict, kills: number): boolean {
 }
 
 function rowOf(verdict: Verdict, kills: number): string {
-  const { mutant, hunt, directed } = verdict;
-  const first = hunt.kills[0];
-  const rules = [...new Set(hunt.kills.map(({ rule }) => rule))].join(", ");
+  const { mutant, search, directed } = verdict;
+  const first = search.kills[0];
+  const rules = [...new Set(search.kills.map(({ rule }) => rule))].join(", ");
   const bySeeds =
     first === undefined
-      ? `no seed of ${hunt.seeds}`
-      : `${hunt.kills.length} of ${hunt.seeds} seeds (${rules}), first after ${first.afterEvents} events, ` +
+      ? `no seed of ${search.seeds}`
+      : `${search.kills.length} of ${search.seeds} seeds (${rules}), first after ${first.afterEvents} events, ` +
         `${first.afterSeconds.toFixed(1)} s`;
   const failures = failuresOf(verdict);
   const byTests =
@@ -98,7 +97,7 @@ function runnable(mutants: readonly Mutant[]): readonly Mutant[] {
 /** Resolves to null, after reporting the error, if the mutant could not be run. */
 async function verdictOf(mutant: Mutant, kills: number, seconds: number, only?: Rule): Promise<Verdict | null> {
   try {
-    return await judge(mutant, kills, seconds, only);
+    return await evaluate(mutant, kills, seconds, only);
   } catch (error) {
     if (!(error instanceof HarnessError)) throw error;
     reportHarnessError(mutant, error.message);
@@ -106,16 +105,16 @@ async function verdictOf(mutant: Mutant, kills: number, seconds: number, only?: 
   }
 }
 
-async function huntByCheck(kills: number, seconds: number): Promise<void> {
+async function verifyChecks(kills: number, seconds: number): Promise<void> {
   const mutants = allMutants();
   for (const rule of RULES.filter((each) => each.includes(values.only))) {
     const mutant = mutants.find(({ name }) => name === KILLED_BY[rule]);
-    if (mutant === undefined) throw new Error(`there is no mutant "${KILLED_BY[rule]}"`);
+    if (mutant === undefined) throw new Error(`unknown mutant "${KILLED_BY[rule]}"`);
     const verdict = runnable([mutant]).length === 0 ? null : await verdictOf(mutant, kills, seconds, rule);
     if (verdict === null) continue;
-    const { hunt } = verdict;
-    const first = hunt.kills[0];
-    const isSeen = hunt.kills.length >= kills && first?.seed !== 0;
+    const { search } = verdict;
+    const first = search.kills[0];
+    const isSeen = search.kills.length >= kills && first?.seed !== 0;
     const where = isSeen ? `${first?.profile} ${first?.seed}, after ${first?.afterEvents} events` : "";
     console.log(`${isSeen ? "seen to fail" : "NEVER FAILS "} ${rule.padEnd(20)} ${mutant.name.padEnd(56)} ${where}`);
     if (!isSeen) process.exitCode = 1;
@@ -130,12 +129,12 @@ async function main(): Promise<void> {
     .slice(skip);
   const queue = [...runnable(mutants)];
   const startedAtMs = performance.now();
-  // Its hunt goes on to the end, because nothing dies, and then come the directed tests.
-  const unchanged = await judge(UNCHANGED, kills, seconds);
+  // No seed should fail, so this uses the full search time and also runs all directed tests.
+  const unchanged = await evaluate(UNCHANGED, kills, seconds);
   console.log(rowOf(unchanged, kills));
-  for (const name of unchanged.directed ?? []) failing.add(name);
-  for (const kill of unchanged.hunt.kills) dying.add(seedOf(kill));
-  const alarms = [...failing, ...unchanged.hunt.kills.map((kill) => `${seedOf(kill)}: ${kill.rule}`)];
+  for (const name of unchanged.directed ?? []) failingTests.add(name);
+  for (const kill of unchanged.search.kills) failingSeeds.add(seedOf(kill));
+  const baselineFailures = [...failingTests, ...unchanged.search.kills.map((kill) => `${seedOf(kill)}: ${kill.rule}`)];
   const verdicts: Verdict[] = [];
   const work = async (): Promise<void> => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
@@ -148,14 +147,14 @@ async function main(): Promise<void> {
   await Promise.all(Array.from({ length: workers }, work));
   const killed = verdicts.filter((verdict) => isKilled(verdict, kills));
   const bySeeds = verdicts.filter((verdict) => killsOf(verdict).length >= kills);
-  const rules = new Set(bySeeds.flatMap(({ hunt }) => hunt.kills.map(({ rule }) => rule)));
+  const rules = new Set(bySeeds.flatMap(({ search }) => search.kills.map(({ rule }) => rule)));
   const minutes = ((performance.now() - startedAtMs) / 60_000).toFixed(1);
   console.log(`\nchecks that were seen to fail: ${[...rules].toSorted((a, b) => a.localeCompare(b)).join(", ")}`);
   const often = `${bySeeds.length} of them by ${kills} seeds or more`;
   console.log(`${killed.length} of ${mutants.length} mutants killed, ${often}, in ${minutes} min`);
-  for (const alarm of alarms) console.log(`AN ALARM on the unchanged source: ${alarm}`);
-  if (alarms.length > 0 || killed.length < mutants.length) process.exitCode = 1;
+  for (const failure of baselineFailures) console.log(`FAILURE on the unchanged source: ${failure}`);
+  if (baselineFailures.length > 0 || killed.length < mutants.length) process.exitCode = 1;
 }
 
-if (values.checks) await huntByCheck(1, number("seconds", 1, "any"));
+if (values.checks) await verifyChecks(1, number("seconds", 1, "any"));
 else await main();

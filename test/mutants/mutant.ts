@@ -1,9 +1,9 @@
 /**
- * Reads lists of defects: small named changes of the source, to be made in a copy of it.
+ * Parses and applies mutants: small, named defects that are patched into a copy of the source.
  *
- * A list is a text: `== name`, `breaks: …` (the rule, or the public defect that it repeats), then for each place `file:
- * …`, the old lines with `- ` and the new ones with `+ `. The old text must occur exactly once in its file, or the run
- * fails.
+ * Each mutant in a list starts with `== name` and `breaks: …` (the rule that it violates, or the published bug that it
+ * reproduces). Each of its patches has a `file: …` line, the old lines prefixed with `- ` and the new lines prefixed
+ * with `+ `. The old text must occur exactly once in the file.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -32,7 +32,7 @@ export function parse(text: string): readonly Mutant[] {
   return blocks.map((block) => {
     const [name = "", ...lines] = block.trimEnd().split("\n");
     const breaks = /^breaks: (?<what>.+)$/u.exec(lines[0] ?? "")?.groups?.["what"];
-    assert(breaks !== undefined, `mutant "${name}" says what it breaks`);
+    assert(breaks !== undefined, `mutant "${name}" must have a "breaks:" line`);
     return { name, breaks, patches: parsePatches(name, lines.slice(1)) };
   });
 }
@@ -45,17 +45,17 @@ function parsePatches(name: string, lines: readonly string[]): readonly Patch[] 
     if (line.startsWith("file: ")) patches.push({ file: line.slice("file: ".length), old: [], fresh: [] });
     else if (mark === "- " && last !== undefined) last.old.push(rest);
     else if (mark === "+ " && last !== undefined) last.fresh.push(rest);
-    else assert(false, `mutant "${name}" has a line that nobody understands: ${line}`);
+    else assert(false, `mutant "${name}" has an unrecognized line: ${line}`);
   }
-  assert(patches.length > 0, `mutant "${name}" changes something`);
+  assert(patches.length > 0, `mutant "${name}" must have a patch`);
   return patches.map(({ file, old, fresh }) => ({ file, find: old.join("\n"), replace: fresh.join("\n") }));
 }
 
-/** What keeps this patch from being applied under `root`; null if nothing does. */
+/** Returns the reason why the patch cannot be applied under `root`, or null if it can. */
 export function faultOf(root: string, { file, find, replace }: Patch): string | null {
   const count = readFileSync(join(root, file), "utf8").split(find).length - 1;
-  if (find === "" || find === replace) return `${file}: a patch that changes nothing`;
-  return count === 1 ? null : `${file} has this ${count} times: ${find}`;
+  if (find === "" || find === replace) return `${file}: the patch changes nothing`;
+  return count === 1 ? null : `${file} contains this text ${count} times instead of once: ${find}`;
 }
 
 export function patched(source: string, { find, replace }: Patch): string {

@@ -1,7 +1,7 @@
-/** Every defect of the lists still fits the source. Whether each is killed: `npm run verify -- mutants`. */
+/** Checks that every mutant still applies and compiles. `npm run verify -- mutants` checks that each is killed. */
 import { describe, expect, it } from "vitest";
 import { RULES } from "../simulation/violation.ts";
-import { HarnessError, judge, ROOT } from "./bench.ts";
+import { HarnessError, evaluate, ROOT, testsOf } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";
 import { allMutants, faultOf, type Mutant, parse } from "./mutant.ts";
@@ -15,7 +15,7 @@ function inserting(code: string): Mutant {
 describe("the mutants", () => {
   const mutants = allMutants();
 
-  it("are many, and each has a name of its own", () => {
+  it("are numerous and have unique names", () => {
     expect(mutants.length).toBeGreaterThanOrEqual(50);
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
   });
@@ -28,7 +28,7 @@ describe("the mutants", () => {
     expect(mutants.filter(({ breaks }) => breaks.startsWith(rule)).length).toBeGreaterThanOrEqual(2);
   });
 
-  it.each(mutants.map((mutant) => ({ mutant, name: mutant.name })))("can be seeded: $name", ({ mutant }) => {
+  it.each(mutants.map((mutant) => ({ mutant, name: mutant.name })))("apply to the source: $name", ({ mutant }) => {
     expect(mutant.patches.map((patch) => faultOf(ROOT, patch)).filter((fault) => fault !== null)).toEqual([]);
   });
 
@@ -50,20 +50,28 @@ describe("the mutants", () => {
   });
 
   it("are not counted as killed if they do not start", async () => {
-    await expect(judge(inserting('throw new Error("at load time");'), 1, 1)).rejects.toThrow(HarnessError);
+    await expect(evaluate(inserting('throw new Error("at load time");'), 1, 1)).rejects.toThrow(HarnessError);
   });
 
-  it.each(RULES)("have one of which this check alone can tell: %s", (rule) => {
+  it("have directed tests for every file that they patch", () => {
+    for (const patch of mutants.flatMap(({ patches }) => patches)) expect(testsOf(patch)).not.toEqual([]);
+  });
+
+  it("cannot be evaluated in a source directory without directed tests", () => {
+    expect(() => testsOf({ file: "src/moved/core.ts" })).toThrow(HarnessError);
+  });
+
+  it.each(RULES)("include one that this check detects alone: %s", (rule) => {
     expect(mutants.map(({ name }) => name)).toContain(KILLED_BY[rule]);
   });
 
-  it("are refused where a list makes no sense", () => {
-    expect(() => parse("== a\nfile: x\n")).toThrow("says what it breaks");
-    expect(() => parse("== a\nbreaks: L1\n")).toThrow("changes something");
-    expect(() => parse("== a\nbreaks: L1\nfile: x\n* y\n")).toThrow("nobody understands");
+  it("are rejected if their list is malformed", () => {
+    expect(() => parse("== a\nfile: x\n")).toThrow('must have a "breaks:" line');
+    expect(() => parse("== a\nbreaks: L1\n")).toThrow("must have a patch");
+    expect(() => parse("== a\nbreaks: L1\nfile: x\n* y\n")).toThrow("unrecognized line");
   });
 
-  it("are found out where the source has moved on", () => {
+  it("do not apply unless their old text occurs exactly once", () => {
     const patch = { file: "package.json", find: "no such text", replace: "" };
     expect(faultOf(ROOT, patch)).toContain("0 times");
     expect(faultOf(ROOT, { ...patch, find: '"', replace: "" })).toContain("times");

@@ -1,30 +1,30 @@
 /**
- * Hunts one mutant: `node test/mutants/hunt.ts <seconds> <kills> [<check>]`, run in a copy of the tree that has the
- * defect.
+ * Searches for seeds that kill one mutant: `node test/mutants/search.ts <seconds> <kills> [<check>]`, run in a mutated
+ * copy of the tree.
  *
- * It tries seeds of all kinds of worlds until enough have died or the CPU time is over, and prints one line of JSON. An
- * exception during a simulation counts as a kill, unless it shows that the mutant is not a valid program.
+ * It cycles through the profiles until enough seeds have failed or the CPU time is used up, and prints one line of
+ * JSON. An exception during a simulation counts as a kill, unless it shows that the mutant is not a valid program.
  */
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { PROFILES } from "../simulation/profiles.ts";
 import { simulate } from "../simulation/simulate.ts";
-import { isLookedFor, lookOnlyFor, RULES } from "../simulation/violation.ts";
+import { isChecked, lookOnlyFor, RULES } from "../simulation/violation.ts";
 
 export interface Kill {
   readonly seed: number;
   readonly profile: string;
   readonly rule: string;
-  /** Of the hunt so far, all seeds together. */
+  /** Cumulative over all seeds of the search. */
   readonly afterEvents: number;
   readonly afterSeconds: number;
 }
 
-export interface Hunt {
+export interface SearchResult {
   readonly seeds: number;
   readonly kills: readonly Kill[];
 }
 
-/** In this order: the first are the quickest to find most. */
+/** Sorted so that the profiles that kill the most mutants fastest come first. */
 const ORDER = [
   "swarm",
   "members",
@@ -39,8 +39,8 @@ const ORDER = [
   "quiet",
 ] as const;
 
-async function hunt(seconds: number, wanted: number): Promise<Hunt> {
-  // Seconds of this process, so that a busy machine makes a hunt longer and not worse.
+async function search(seconds: number, wanted: number): Promise<SearchResult> {
+  // Measures CPU time, so that a busy machine makes the search slower but not weaker.
   const passed = (): number => process.cpuUsage().user / 1e6;
   const kills: Kill[] = [];
   let [seeds, events] = [0, 0];
@@ -55,8 +55,8 @@ async function hunt(seconds: number, wanted: number): Promise<Hunt> {
       rule = outcome.violation?.rule ?? null;
     } catch (error) {
       if (error instanceof ReferenceError || error instanceof SyntaxError) throw error;
-      // The simulator itself could not go on.
-      rule = isLookedFor("assertion") ? (error instanceof Error ? error.name : "error") : null;
+      // The simulator itself has failed.
+      rule = isChecked("assertion") ? (error instanceof Error ? error.name : "error") : null;
     }
     events += ran;
     if (rule !== null) {
@@ -68,4 +68,4 @@ async function hunt(seconds: number, wanted: number): Promise<Hunt> {
 
 const [seconds = "20", wanted = "3", only] = process.argv.slice(2);
 if (only !== undefined) lookOnlyFor(RULES.find((rule) => rule === only) ?? null);
-console.log(JSON.stringify(await hunt(Number(seconds), Number(wanted))));
+console.log(JSON.stringify(await search(Number(seconds), Number(wanted))));

@@ -1,43 +1,44 @@
 /**
- * Copies the tree, puts one defect in, and runs what should kill it. Each hunt is a process, so that a defect that
- * never ends can be ended.
+ * Evaluates one mutant: copies the tree, applies the mutant, and runs the simulation and the directed tests. Each run
+ * is a separate process group, so that a mutant that loops forever can be killed.
  */
 import { spawn } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Rule } from "../simulation/violation.ts";
-import type { Hunt } from "./hunt.ts";
+import type { SearchResult } from "./search.ts";
 import { apply, type Mutant, type Patch } from "./mutant.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..");
 
-/** The parts of the tree that a hunt needs, and those that the directed tests need, too. */
-const FOR_HUNTS = ["src", "test/simulation", "test/mutants", "test/support", "package.json"] as const;
+/** The parts of the tree that the simulation needs, and the additional parts that the directed tests need. */
+const FOR_SIMULATION = ["src", "test/simulation", "test/mutants", "test/support", "package.json"] as const;
 const FOR_TESTS = ["test", "docs", "tsconfig.json", "vitest.config.ts"] as const;
-/**
- * The tests that check one rule each, by the folder of the rule: they are the same every time, so one that fails is no
- * luck.
- */
-const OF_CORE = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
-const OF_STORAGE = ["test/unit/storage"] as const;
-const OF_LOCKS = ["test/unit/lock-protocol", "test/simulation/lock-protocol"] as const;
-const OF_NODE = ["test/unit/node", "test/integration"] as const;
-const OF_LOCK_API = ["test/contract/api-locks"] as const;
-const OF_GROUP_LEASE = ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"] as const;
-/** One that fails is enough. */
+/** The directed tests for each source directory. They are deterministic, so a failure is caused by the mutant. */
+const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
+const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
+  "src/lease/": CORE_TESTS,
+  "src/raft/": CORE_TESTS,
+  "src/storage/": ["test/unit/storage"],
+  "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol"],
+  "src/node/": ["test/unit/node", "test/integration"],
+  "src/api/": ["test/contract/api-locks"],
+  "src/group-lease-store/": ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"],
+};
+/** One failing test is enough. */
 const BAIL = 1;
-/** The part of a hunt that comes before the directed tests: most mutants die within it. */
-const FIRST_LEG = 0.4;
-/** CPU time of the runner and its workers, several times what they take. */
+/** The fraction of the simulation time that is spent before the directed tests. Most mutants are killed within it. */
+const FIRST_SEARCH_FRACTION = 0.4;
+/** The CPU time limit of Vitest and its workers, several times their normal usage. */
 const DIRECTED_CPU_SECONDS = 240;
 /** How many trailing characters of standard error a harness error quotes. */
 const STDERR_KEPT = 2_000;
 
 export interface Verdict {
   readonly mutant: Mutant;
-  readonly hunt: Hunt;
-  /** Names of directed tests that fail; null when none was needed. */
+  readonly search: SearchResult;
+  /** The names of the failed directed tests; null if they were not run. */
   readonly directed: readonly string[] | null;
 }
 
@@ -61,13 +62,13 @@ function cpuSecondsOf(group: number): number {
       const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
       return Number(fields[2]) === group ? (Number(fields[11]) + Number(fields[12])) / 100 : 0;
     } catch {
-      return 0; // It has ended.
+      return 0; // The process has exited.
     }
   });
   return seconds.reduce((sum, each) => sum + each, 0);
 }
 
-/** The processes of a defect that never ends go with this one, whatever ends it. */
+/** Running process groups. They are killed when this process exits, because a mutant may never terminate. */
 const groups = new Set<number>();
 process.once("exit", () => {
   for (const group of groups) endGroup(group);
@@ -78,11 +79,11 @@ function endGroup(group: number): void {
   try {
     process.kill(-group, "SIGKILL");
   } catch {
-    // It is gone.
+    // The process group has already exited.
   }
 }
 
-/** @param cpuSeconds of the process and its children: on a busy machine the time on the wall says nothing */
+/** @param cpuSeconds the limit for the process and its children; wall time is meaningless on a busy machine */
 function run(cwd: string, args: readonly string[], cpuSeconds: number): Promise<Ended> {
   return new Promise((resolve) => {
     let [output, stderr, timedOut] = ["", "", false];
@@ -104,18 +105,22 @@ function run(cwd: string, args: readonly string[], cpuSeconds: number): Promise<
   });
 }
 
-/** @param kills how many seeds must die @param seconds how long they are looked for @param only of this check alone */
-export async function judge(mutant: Mutant, kills: number, seconds: number, only?: Rule): Promise<Verdict> {
+/**
+ * @param kills the number of seeds that must fail
+ * @param seconds the CPU time allowed for finding them
+ * @param only the only rule to check, in which case no directed tests are run
+ */
+export async function evaluate(mutant: Mutant, kills: number, seconds: number, only?: Rule): Promise<Verdict> {
   const root = mkdtempSync(join(tmpdir(), "tenure-mutant-"));
   try {
-    copy(FOR_HUNTS, root);
+    copy(FOR_SIMULATION, root);
     symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
     apply(root, mutant);
-    if (only !== undefined) return { mutant, hunt: await huntIn(root, kills, seconds, only), directed: null };
-    const hunt = await huntIn(root, kills, FIRST_LEG * seconds);
-    if (hunt.kills.length >= kills) return { mutant, hunt, directed: null };
+    if (only !== undefined) return { mutant, search: await searchIn(root, kills, seconds, only), directed: null };
+    const search = await searchIn(root, kills, FIRST_SEARCH_FRACTION * seconds);
+    if (search.kills.length >= kills) return { mutant, search, directed: null };
     const directed = await directedIn(root, mutant);
-    return { mutant, hunt: directed.length > 0 ? hunt : await huntIn(root, kills, seconds), directed };
+    return { mutant, search: directed.length > 0 ? search : await searchIn(root, kills, seconds), directed };
   } finally {
     rmSync(root, { recursive: true, force: true });
   }
@@ -125,32 +130,28 @@ function copy(names: readonly string[], root: string): void {
   for (const name of names) cpSync(join(ROOT, name), join(root, name), { recursive: true });
 }
 
-async function huntIn(root: string, kills: number, seconds: number, only?: Rule): Promise<Hunt> {
-  const args = ["test/mutants/hunt.ts", String(seconds), String(kills), ...(only === undefined ? [] : [only])];
+async function searchIn(root: string, kills: number, seconds: number, only?: Rule): Promise<SearchResult> {
+  const args = ["test/mutants/search.ts", String(seconds), String(kills), ...(only === undefined ? [] : [only])];
   const { output, stderr, timedOut } = await run(root, args, 3 * seconds + 20);
   const line = output.trim().split("\n").at(-1) ?? "";
-  // Written by hunt.ts of this very tree.
-  if (!timedOut && line.startsWith("{")) return JSON.parse(line) as Hunt;
+  // The line comes from search.ts in the copied tree.
+  if (!timedOut && line.startsWith("{")) return JSON.parse(line) as SearchResult;
   if (!timedOut) throw new HarnessError(`the simulation exited without a result\n${stderr}`);
   const kill = { seed: 0, profile: "", rule: "never ends", afterEvents: 0, afterSeconds: seconds };
-  // A seed that never ends does so every time.
+  // A seed that hangs does so deterministically, so it counts as the required number of kills.
   return { seeds: 1, kills: Array.from({ length: kills }, () => kill) };
 }
 
-function testsOf({ file }: Patch): readonly string[] {
-  if (file.startsWith("src/group-lease-store/")) return OF_GROUP_LEASE;
-  if (file.startsWith("src/storage/")) return OF_STORAGE;
-  if (file.startsWith("src/lock-protocol/")) return OF_LOCKS;
-  if (file.startsWith("src/api/")) return OF_LOCK_API;
-  return file.startsWith("src/node/") ? OF_NODE : OF_CORE;
+/** Throws for an unknown directory, because running unrelated tests would make the mutant look like a survivor. */
+export function testsOf({ file }: Pick<Patch, "file">): readonly string[] {
+  const [, tests] = Object.entries(DIRECTED_TESTS).find(([directory]) => file.startsWith(directory)) ?? [];
+  if (tests !== undefined) return tests;
+  throw new HarnessError(`no directed tests are known for ${file}; add its directory to DIRECTED_TESTS`);
 }
 
 async function directedIn(root: string, { patches }: Mutant): Promise<readonly string[]> {
-  const tests = new Set(patches.flatMap(testsOf));
-  // The unchanged source has to pass all of them.
-  if (patches.length === 0)
-    for (const each of [...OF_CORE, ...OF_STORAGE, ...OF_LOCKS, ...OF_NODE, ...OF_LOCK_API, ...OF_GROUP_LEASE])
-      tests.add(each);
+  // The unchanged source must pass all directed tests.
+  const tests = new Set(patches.length === 0 ? Object.values(DIRECTED_TESTS).flat() : patches.flatMap(testsOf));
   copy(FOR_TESTS, root);
   const report = join(root, "directed.json");
   const args = [
@@ -164,7 +165,7 @@ async function directedIn(root: string, { patches }: Mutant): Promise<readonly s
   const { stderr, succeeded, timedOut } = await run(root, [...args, ...tests], DIRECTED_CPU_SECONDS);
   if (timedOut) return ["(the tests never end)"];
   if (!existsSync(report)) throw new HarnessError(`the directed tests did not start\n${stderr}`);
-  // The reporter's own format.
+  // The format of Vitest's JSON reporter.
   const { testResults } = JSON.parse(readFileSync(report, "utf8")) as {
     testResults: { name: string; message: string; assertionResults: { status: string; fullName: string }[] }[];
   };
@@ -176,6 +177,6 @@ async function directedIn(root: string, { patches }: Mutant): Promise<readonly s
     throw new HarnessError(`${unloaded.name} failed outside of its tests: ${unloaded.message}`);
   }
   if (testResults.length === 0) throw new HarnessError(`no directed test was found\n${stderr}`);
-  // Who stops at the first failure may end before that one is in the report.
-  return names.length === 0 && !succeeded ? ["(a test that the report leaves out)"] : names;
+  // With --bail, Vitest may exit before the failure is written to the report.
+  return names.length === 0 && !succeeded ? ["(a test that is missing from the report)"] : names;
 }
