@@ -4,9 +4,8 @@
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Callers, createCallers } from "../../src/api/request.ts";
+import { type Callers, createCallers, type LockQuery, type LongPollQuery } from "../../src/api/request.ts";
 import { handleLockRequest, handleShareRequest } from "../../src/api/long-poll.ts";
-import type { LockQuery, LongPollQuery } from "../../src/api/request.ts";
 import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_WAITERS } from "../../src/base/limits.ts";

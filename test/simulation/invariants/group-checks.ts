@@ -61,8 +61,7 @@ export class GroupChecks {
         check(
           !application.actsAt(machine.holderNow()),
           "group end",
-          () =>
-            `group ${record.groupId.slice(0, 4)} starts while n${machine.position} acts on ${application.token}`,
+          () => `group ${record.groupId.slice(0, 4)} starts while n${machine.position} acts on ${application.token}`,
         );
       }
     }
