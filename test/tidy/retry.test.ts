@@ -87,11 +87,7 @@ function projectOf(name: string, tests: string): (args: readonly string[]) => Te
 describe("retry policy", () => {
   it.each([
     ["process", "only the failed test", 1],
-    [
-      "the whole suite, because its tests share state",
-      "its suite, whose tests go on where the one before has stopped",
-      2,
-    ],
+    ["cluster", "the whole suite, because its tests share state", 2],
   ])("in the %s project, retries %s", (name, _, passed) => {
     const run = projectOf(name, FLAKY);
     const first = run([]);
