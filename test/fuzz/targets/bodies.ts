@@ -29,7 +29,10 @@ function requestOf(input: Buffer): { readonly request: IncomingMessage; readonly
   const chunks = Array.from({ length: Math.ceil(body.length / size) }, (_, at) =>
     body.subarray(at * size, (at + 1) * size),
   );
-  // The body reader uses only the headers and the byte stream of a request.
+  // Frame the body as Node's HTTP parser would: a declared length is the true one, and otherwise the body is chunked.
+  if ("content-length" in headers) headers["content-length"] = String(body.length);
+  else headers["transfer-encoding"] = "chunked";
+  // The body parser uses only the headers and the byte stream of a request.
   return { request: Object.assign(Readable.from(chunks), { headers }) as unknown as IncomingMessage, body };
 }
 

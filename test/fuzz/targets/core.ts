@@ -34,10 +34,10 @@ import { require, type Target } from "../engine/target.ts";
 const GROUP_ASSERTIONS = [
   "one leader at a time (Raft paper, 5.2)",
   "a committed entry never conflicts (Raft paper, 5.4.3)",
-  "nobody has more of this term than its leader",
-  "a snapshot never goes back",
-  "the base is committed and stays",
-  "tokens rise",
+  "a follower's match index is within the leader's log",
+  "a snapshot is not older than the applied state",
+  "a truncation does not reach into the snapshot",
+  "tokens increase",
 ];
 const MAX_STEPS = 6;
 /** A term or index that no correct member reaches: it would take 52 days at one increment per nanosecond. */
