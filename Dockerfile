@@ -59,5 +59,4 @@ HEALTHCHECK --interval=10s --timeout=3s --start-period=5s --retries=3 \
 # - --optimize-for-size: without it, that cost would reach 40 MiB after heavy load.
 # - --max-semi-space-size=1: otherwise the young generation grows to 40 MiB after 1,000 connections and never shrinks.
 # - --use-openssl-ca skips Node's 140 bundled public CAs (2 MiB). Peers and the API server have their own CAs.
-# - --expose-gc lets the sidecar force one garbage collection, a minute after startup.
-ENTRYPOINT ["node", "--no-turbofan", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "--expose-gc", "/app/dist/main.js"]
+ENTRYPOINT ["node", "--no-turbofan", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "/app/dist/main.js"]

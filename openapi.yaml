@@ -185,7 +185,7 @@ paths:
               example:
                 error:
                   code: not_holder
-                  message: "this pod does not hold the lock; app-2 does: ask the sidecar of app-2"
+                  message: "this pod does not hold the lock; send the request to the holder, app-2"
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -440,7 +440,7 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Error" }
-              example: { error: { code: init_refused, message: pods form a group by themselves } }
+              example: { error: { code: init_refused, message: groups bootstrap automatically } }
   /rescue:
     post:
       operationId: rescue
@@ -456,7 +456,7 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Error" }
-              example: { error: { code: rescue_refused, message: a new group takes its place by itself } }
+              example: { error: { code: rescue_refused, message: a group without a quorum is replaced automatically } }
 components:
   parameters:
     Client:
@@ -674,7 +674,7 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
-          example: { error: { code: body_not_json, message: the body is not JSON in UTF-8 } }
+          example: { error: { code: body_not_json, message: the request body is not valid JSON in UTF-8 } }
     Forbidden:
       description: The Host header is not a loopback name, or the request is cross-origin (`host_forbidden`).
       headers:
@@ -683,7 +683,7 @@ components:
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
           example:
-            error: { code: host_forbidden, message: "the Host header is not a loopback name, such as localhost" }
+            error: { code: host_forbidden, message: "the Host header must be a loopback name, such as localhost" }
     TooLarge:
       description: The body is larger than 4096 bytes (`body_too_large`).
       headers:
@@ -708,7 +708,7 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
-          example: { error: { code: internal, message: a fault of tenure; see its log } }
+          example: { error: { code: internal, message: internal error; see the sidecar's log } }
   schemas:
     Leader:
       type: object

@@ -9,4 +9,4 @@ sidecar:
   resources:
     requests:
       cpu: 10m
-      memory: 64Mi
+      memory: 80Mi

@@ -63,7 +63,7 @@ describe("status", () => {
     await group.until("the loss to be noticed", async () => ((await other.leader()).name === null ? true : null));
     await group.until("status to report the lost quorum", async () => {
       const { status, stdout } = await runMain(["status"], addressOf(other));
-      if (!stdout.includes("no majority: 1 of 3 voters")) return null;
+      if (!stdout.includes("no quorum: 1 of 3 voters")) return null;
       expect(status).toBe(3);
       expect(stdout).toContain(`kubectl get pod ${holder.name} -o wide`);
       return true;
@@ -76,7 +76,7 @@ describe("a command", () => {
     const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
     const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await portOfNobody()) });
     expect(stderr).toBe(
-      `tenure: sidecar_unreachable: commands need Node 22 or later; this is ${process.versions.node}\n`,
+      `tenure: sidecar_unreachable: commands require Node.js 22 or later; found ${process.versions.node}\n`,
     );
     expect(status).toBe(1);
   });
@@ -103,7 +103,7 @@ describe("transfer", () => {
       return ((await holder.metric("tenure_lease_renewals_total")) ?? 0) > (before ?? 0) + 15 ? true : null;
     });
     // `status` shows that a handover is in progress.
-    expect((await runMain(["status"], addressOf(holder))).stdout).toContain("has been told to stop");
+    expect((await runMain(["status"], addressOf(holder))).stdout).toContain("this pod is draining");
 
     // The application names no successor, so the command's target applies.
     expect((await holder.ask("POST", "/resign")).status).toBe(200);
@@ -143,7 +143,7 @@ describe("transfer", () => {
     const { status, stdout, stderr } = await runMain(["transfer"], addressOf(other));
     expect([status, stdout]).toEqual([1, ""]);
     expect(stderr).toBe(
-      `tenure: not_holder: this pod does not hold the lock; ${holder.name} does: ask the sidecar of ${holder.name}\n`,
+      `tenure: not_holder: this pod does not hold the lock; send the request to the holder, ${holder.name}\n`,
     );
     expect(await holder.leader()).toMatchObject({ isLeader: true });
   });

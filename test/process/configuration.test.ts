@@ -46,7 +46,7 @@ describe("an invalid configuration", () => {
       TENURE_SERVICE: "app-peers.test",
     });
     expect({ status, stdout }).toStrictEqual({ status: 2, stdout: "" });
-    expect(stderr).toMatch(/^tenure: config_invalid: the configuration has 6 faults\n/u);
+    expect(stderr).toMatch(/^tenure: config_invalid: the configuration has 6 errors\n/u);
     const names = ["TENURE_LEASE_DURATION", "TENURE_HTP_PORT", "TENURE_PRIORITY", "TENURE_DATA_DIR", "TENURE_TLS_DIR"];
     for (const name of [...names, "TENURE_GROUP_LEASE"]) {
       const rows = [`^  ${name}`, "    given: +.+", "    problem: .+", "    allowed: .+"];
@@ -64,7 +64,7 @@ describe("an invalid configuration", () => {
     });
     expect(status).toBe(2);
     expect(stderr).toContain("TENURE_INSECURE_PEERS=true");
-    expect(stderr).toContain("the configuration has one fault");
+    expect(stderr).toContain("the configuration has 1 error");
   });
 
   it("exits with 2 if the lock API would listen on a non-loopback address", async () => {

@@ -50,7 +50,7 @@ it("leadership stays put while no application polls, then moves to the first pod
   const { holder: still, trouble } = await clusterOf(holder);
   expect(still).toBe(name);
   expect(trouble).toMatch(
-    /^this pod's application has not asked for the lock for \d+ s\. Does it run\? This pod holds/u,
+    /^this pod's application has not requested the lock for \d+ s\. Is it running\? This pod keeps/u,
   );
   expect(await holder.metric("tenure_application_silent_seconds")).toBeGreaterThan(TIMEOUT_MS / 1_000);
 
@@ -58,8 +58,8 @@ it("leadership stays put while no application polls, then moves to the first pod
   if (active === undefined || dead === undefined) throw new Error("expected three members");
   const last = startApplication(active);
   await group.until("the lock to go to the pod with an application", () => (last()?.isLeader === true ? true : null));
-  expect((await clusterOf(active)).trouble).not.toMatch(/Does it run\?$/u);
-  expect((await clusterOf(dead)).trouble).toMatch(/Does it run\?$/u);
+  expect((await clusterOf(active)).trouble).not.toMatch(/Is it running\?$/u);
+  expect((await clusterOf(dead)).trouble).toMatch(/Is it running\?$/u);
   const drained = await holder.logged(({ event }) => event === "draining");
   expect(drained).toMatchObject({ cause: "silence" });
 });

@@ -117,7 +117,7 @@ describe("cf04f66", () => {
 
   it.each(old.filter(({ value }) => value.kind !== "refusal"))("sends a frame that is rejected: $what", (frame) => {
     expect(() => decode(frame)).toThrow(TenureError);
-    expect(() => decode(frame)).toThrow(/speaks protocol 2, the (acceptor|dialler) 4/u);
+    expect(() => decode(frame)).toThrow(/uses protocol 2, but the (acceptor|dialler) uses 4/u);
   });
 
   it("identifies a dialing pod that has no group", () => {

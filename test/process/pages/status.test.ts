@@ -36,7 +36,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     expect(await page.locator("#members tr").count()).toBe(3);
     expect(await page.locator("#troubles li").count()).toBe(0);
     await holder.crash();
-    await page.locator("#troubles .trouble", { hasText: `not connected from here: ${holder.name}` }).waitFor();
+    await page.locator("#troubles .trouble", { hasText: `not connected to this pod: ${holder.name}` }).waitFor();
     expect(await page.locator("#troubles pre").textContent()).toContain(`kubectl get pod ${holder.name}`);
     await page.locator("#holder:not(.trouble)", { hasNotText: holder.name }).waitFor();
     await page.locator("#tenures .current", { hasNotText: holder.name }).waitFor();
@@ -79,7 +79,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     await page.getByText(`${HOSTILE} holds the lock`).waitFor();
     expect(await page.locator("img, b b, #holder *").count()).toBe(0);
     expect(await page.title()).toBe(`app: ${HOSTILE}`);
-    expect(await page.locator("#tenures tr", { hasText: "app-0" }).textContent()).toContain("not seen by this pod");
+    expect(await page.locator("#tenures tr", { hasText: "app-0" }).textContent()).toContain("not observed by this pod");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
 });

@@ -27,7 +27,7 @@ const FLAG_VALUES: Readonly<Record<string, string>> = {
   "--http-host": "127.0.0.1",
   "--http-socket": "/nowhere",
 };
-const UNKNOWN = /no such (?:command|variable|flag)|Unknown option|does not take/u;
+const UNKNOWN = /unknown (?:command|variable|flag)|Unknown option|unexpected argument/u;
 
 /** Returns null if this kind of fact cannot be checked by executing it. */
 export async function isAccepted(subject: string, value: string): Promise<boolean | null> {
