@@ -94,8 +94,6 @@ export interface LockStatus {
   readonly client: string | null;
   /** Whether the leader has reported the lock's status since the client's request. This ends a try-lock. */
   readonly isAnswered: boolean;
-  /** Larger after each change of what any process of this pod hears of this lock. */
-  readonly version: number;
 }
 
 /** The status of one client's share of a set at one instant. */

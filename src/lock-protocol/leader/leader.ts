@@ -24,14 +24,14 @@ import {
 } from "../../base/types.ts";
 import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../raft/leadership-view.ts";
-import { grantTtlMs, mayGrant } from "../timing.ts";
 import { GracePeriod } from "../grace-period.ts";
 import type { LockOutbox, LockListing } from "../effect.ts";
 import type { LockReport, LockReportRow, LockTableChunk, LockUpdateRow } from "../message.ts";
+import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
 import { MemberSession } from "./member-session.ts";
-import type { LockTiming } from "../timing.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
-import { type LockEntry, LockTable } from "./lock-table.ts";
+import type { LockEntry } from "./lock-set.ts";
+import { LockTable } from "./lock-table.ts";
 import { TokenAllocator } from "./token-allocator.ts";
 
 export interface LeaderOptions {
@@ -53,11 +53,11 @@ export class LockLeader {
   /** After a handover, the time until which the predecessor's table is awaited. Null once that wait is over. */
   #awaitsTableUntil: MonotonicMs | null;
   /** By member ID and boot ID. */
-  readonly #sessions = new Map<string, MemberSession>();
+  readonly #sessions = new Map<string, MemberSession<LockEntry>>();
   /** The session of the running sidecar process of each member that has reported. */
-  readonly #currentSessions = new Map<MemberId, MemberSession>();
+  readonly #currentSessions = new Map<MemberId, MemberSession<LockEntry>>();
   /** The sessions that get an update in this step. */
-  readonly #due = new Set<MemberSession>();
+  readonly #due = new Set<MemberSession<LockEntry>>();
   /** The locks that may have become grantable since they were last examined. */
   readonly #grantable = new Set<LockEntry>();
   /** The reports that arrived while the predecessor's table was awaited. */
@@ -85,7 +85,7 @@ export class LockLeader {
     const graceMs = chunks[0]?.closedMs ?? null;
     if (graceMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + graceMs));
     decodeTable(chunks, this.#table, (member, bootId) => this.#sessionOf(member, bootId), now);
-    for (const session of this.#sessions.values()) for (const lock of session.holds) session.enqueue(lock);
+    for (const session of this.#sessions.values()) for (const lock of session.holds) session.enqueueLock(lock);
     this.#stopAwaitingTable();
   }
 
@@ -111,7 +111,7 @@ export class LockLeader {
     if (!wasGraceEndKnown && this.#gracePeriod.until !== null)
       for (const other of this.#currentSessions.values()) this.#due.add(other);
     for (const row of rows) this.#applyRow(session, row, at);
-    for (const row of report.shares ?? []) session.enqueue(this.#table.applyShareReport(session, row, at));
+    for (const row of report.shares ?? []) session.enqueueSet(this.#table.applyShareReport(session, row, at));
     this.#due.add(session);
   }
 
@@ -140,13 +140,13 @@ export class LockLeader {
       (session) => this.#isResponsive(session, now),
       now,
     )) {
-      for (const { session } of set.requesters) session.enqueue(set);
+      for (const { session } of set.requesters) session.enqueueSet(set);
       for (const lock of set.locks) this.#grantable.add(lock);
     }
     for (const lock of this.#grantable) this.#grant(lock, leading, now);
     this.#grantable.clear();
     for (const lock of this.#table.rebalance((session) => this.#isResponsive(session, now), now))
-      lock.holder?.session.enqueue(lock);
+      lock.holder?.session.enqueueLock(lock);
     for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
     this.#due.clear();
   }
@@ -202,7 +202,7 @@ export class LockLeader {
   }
 
   /** A new boot ID means that the sidecar has restarted. It gets a new session, which becomes the current one (N8). */
-  #sessionOf(member: Member, bootId: number): MemberSession {
+  #sessionOf(member: Member, bootId: number): MemberSession<LockEntry> {
     const key = `${member.id}/${bootId}`;
     const session = this.#sessions.get(key) ?? new MemberSession(member, bootId, this.#priorGrantsExpireAt);
     this.#sessions.set(key, session);
@@ -210,18 +210,18 @@ export class LockLeader {
     return session;
   }
 
-  #applyRow(session: MemberSession, row: LockReportRow, now: Now): void {
+  #applyRow(session: MemberSession<LockEntry>, row: LockReportRow, now: Now): void {
     const { name, held, looks: isSubscribed, waitedMs } = row;
     const lock = this.#table.admit(name, held);
     if (lock === null && (isSubscribed || waitedMs !== null)) return session.enqueueRefusal(name);
     session.withdrawRefusal(name);
     if (lock === null) return;
     if (this.#table.applyReport(lock, session, row, now)) this.#announce(lock);
-    session.enqueue(lock);
+    session.enqueueLock(lock);
     this.#grantable.add(lock);
   }
 
-  #tickSession(session: MemberSession, leading: LeadingView, now: Now): void {
+  #tickSession(session: MemberSession<LockEntry>, leading: LeadingView, now: Now): void {
     const { self, timing } = this.#options;
     const { member } = session;
     const isCurrent = session === this.#currentSessions.get(member.id);
@@ -259,7 +259,7 @@ export class LockLeader {
 
   /** Queues the lock's new state for all members that wait for it or watch it. */
   #announce(lock: LockEntry): void {
-    for (const session of lock.interests.keys()) session.enqueue(lock);
+    for (const session of lock.interests.keys()) session.enqueueLock(lock);
   }
 
   /** If the lock is free, grants it to the waiter that its set chooses, under a new token. */
@@ -277,14 +277,14 @@ export class LockLeader {
   }
 
   /** An unresponsive member is passed over, because a lock granted to it would go unused for a whole TTL. */
-  #isResponsive(session: MemberSession, now: Now): boolean {
+  #isResponsive(session: MemberSession<LockEntry>, now: Now): boolean {
     const { lastContact, member } = session;
     const isRecent =
       lastContact !== null && now.holderMs - lastContact.receivedAt < this.#options.timing.leaseDurationMs;
     return isRecent && session === this.#currentSessions.get(member.id);
   }
 
-  #sendUpdate(session: MemberSession, leading: LeadingView, now: Now, outbox: LockOutbox): void {
+  #sendUpdate(session: MemberSession<LockEntry>, leading: LeadingView, now: Now, outbox: LockOutbox): void {
     if (session.lastContact === null) return;
     const { origin, receivedAt } = session.lastContact;
     const { ttlMs, usableTtlMs } = this.#options.timing;
@@ -304,7 +304,7 @@ export class LockLeader {
   /**
    * Builds the lock's row for one member. Returns null if the holder is unknown, or the lock is about to be granted.
    */
-  #rowOf(name: string, session: MemberSession): LockUpdateRow | null {
+  #rowOf(name: string, session: MemberSession<LockEntry>): LockUpdateRow | null {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
     const { holder, token, kept, interests, isKnown } = lock;

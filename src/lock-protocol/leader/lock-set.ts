@@ -9,10 +9,28 @@
  * docs/internals/named-locks.md, as plain functions of numbers.
  */
 import { MAX_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
-import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Assignee } from "../message.ts";
-import type { LockEntry } from "./lock-table.ts";
 import type { MemberSession } from "./member-session.ts";
+
+/** One lock in the leader's table. */
+export interface LockEntry {
+  readonly name: string;
+  readonly set: LockSet;
+  /** See `partitionOf`. */
+  readonly partition: number;
+  holder: Allocation | null;
+  /** The token of the current or previous holder, or null if this table has seen none. */
+  token: FencingToken | null;
+  /** The log index behind `token`, if this leadership has granted it. */
+  index: LogIndex | null;
+  /** Whether no grant of an earlier leader can still be valid, which exempts the lock from the grace period (N5). */
+  isKnown: boolean;
+  /** The pod that released the lock with a keep time, and the end of that time. */
+  kept: { readonly by: string; readonly until: MonotonicMs } | null;
+  /** The members that subscribe to the lock, with the time at which each began to wait, or null if it only watches. */
+  readonly interests: Map<MemberSession<LockEntry>, MonotonicMs | null>;
+}
 
 /** Somebody who may get a lock. */
 export interface Contender {
@@ -47,7 +65,7 @@ export function surplusOf(has: readonly number[], free: number): readonly number
 
 /** Who gets a lock. */
 export interface Grantee {
-  readonly session: MemberSession;
+  readonly session: MemberSession<LockEntry>;
   /** Null: somebody of this pod who asks for that lock. Undefined: an earlier version has given it, and cannot say. */
   readonly seat: Assignee | null | undefined;
 }
@@ -99,7 +117,7 @@ export class LockSet {
    * Only unresponsive pods that hold nothing use the current partition count, while a responsive pod requests another.
    * They would otherwise block the set until they are evicted from the group.
    */
-  isBlockedByUnresponsivePods(isResponsive: (session: MemberSession) => boolean): boolean {
+  isBlockedByUnresponsivePods(isResponsive: (session: MemberSession<LockEntry>) => boolean): boolean {
     const users = this.#shares.filter(({ seat }) => seat?.of === this.size);
     const isInUse = users.some(({ session, holds }) => holds.size > 0 || isResponsive(session));
     return this.size !== null && !isInUse && this.requesters.some(({ session }) => isResponsive(session));
@@ -115,7 +133,7 @@ export class LockSet {
   }
 
   /** A process asks for a share since then; null: no more. */
-  setRequest(session: MemberSession, seat: Assignee, since: MonotonicMs | null, now: Now): void {
+  setRequest(session: MemberSession<LockEntry>, seat: Assignee, since: MonotonicMs | null, now: Now): void {
     const share = this.#shareOf(session, seat);
     const isNew = share.since === null && share.holds.size === 0 && since !== null;
     if (isNew) this.#joinWindow = { since: this.#joinWindow?.since ?? now.monotonicMs, last: now.monotonicMs };
@@ -124,7 +142,7 @@ export class LockSet {
   }
 
   /** That process of the member is gone, or asks for nothing any more. */
-  cancelRequests(session: MemberSession): boolean {
+  cancelRequests(session: MemberSession<LockEntry>): boolean {
     const gone = this.#shares.filter((share) => share.session === session && share.since !== null);
     for (const share of gone) {
       share.since = null;
@@ -133,7 +151,7 @@ export class LockSet {
     return gone.length > 0;
   }
 
-  assign(lock: LockEntry, session: MemberSession, seat: Assignee | null | undefined): Allocation {
+  assign(lock: LockEntry, session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation {
     const share = this.#shareOf(session, seat);
     share.holds.add(lock);
     if (seat !== null) this.#hasBegun = true;
@@ -154,7 +172,7 @@ export class LockSet {
    */
   resolveSize(
     isGraceOver: boolean,
-    isResponsive: (session: MemberSession) => boolean,
+    isResponsive: (session: MemberSession<LockEntry>) => boolean,
     hasCapacity: (of: number, isHeld: boolean) => boolean,
   ): void {
     if (this.isSizeResolved && !this.isBlockedByUnresponsivePods(isResponsive)) return;
@@ -170,7 +188,7 @@ export class LockSet {
   }
 
   /** P1: who is to have this lock; null: nobody who may. */
-  chooseGrantee(lock: LockEntry, mayGet: (session: MemberSession) => boolean, now: Now): Grantee | null {
+  chooseGrantee(lock: LockEntry, mayGet: (session: MemberSession<LockEntry>) => boolean, now: Now): Grantee | null {
     let next: (Grantee & Contender) | null = null;
     for (const [session, since] of lock.interests) {
       if (since === null || !mayGet(session)) continue;
@@ -198,7 +216,7 @@ export class LockSet {
   }
 
   /** P2. @returns locks of which their holder is to hear something else than before */
-  rebalance(isResponsive: (session: MemberSession) => boolean): readonly LockEntry[] {
+  rebalance(isResponsive: (session: MemberSession<LockEntry>) => boolean): readonly LockEntry[] {
     this.#joinWindow = null;
     const askers = this.#shares.filter((share) => this.#counts(share) && isResponsive(share.session));
     // Who was asked for more before is asked again. Else each lock that is given back could change who keeps one more.
@@ -225,13 +243,13 @@ export class LockSet {
     return since !== null && seat?.of === this.size;
   }
 
-  #find(session: MemberSession, seat: Assignee | null | undefined): Allocation | undefined {
+  #find(session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation | undefined {
     const isSame = (other: Assignee | null | undefined): boolean =>
       seat && other ? seat.client === other.client && seat.of === other.of : seat === other;
     return this.#shares.find((share) => share.session === session && isSame(share.seat));
   }
 
-  #shareOf(session: MemberSession, seat: Assignee | null | undefined): Allocation {
+  #shareOf(session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation {
     const known = this.#find(session, seat);
     if (known !== undefined) return known;
     const share: Allocation = { session, seat, since: null, holds: new Set(), revoking: new Set() };

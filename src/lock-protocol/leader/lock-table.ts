@@ -13,25 +13,7 @@ import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type N
 import type { LockReportRow, Assignee, ShareReportRow } from "../message.ts";
 import { partitionOf, setOf } from "../name.ts";
 import type { MemberSession } from "./member-session.ts";
-import { LockSet, type Allocation, type Grantee } from "./lock-set.ts";
-
-export interface LockEntry {
-  readonly name: string;
-  readonly set: LockSet;
-  /** See `partitionOf`. */
-  readonly partition: number;
-  holder: Allocation | null;
-  /** The token of the current or previous holder, or null if this table has seen none. */
-  token: FencingToken | null;
-  /** The log index behind `token`, if this leadership has granted it. */
-  index: LogIndex | null;
-  /** Whether no grant of an earlier leader can still be valid, which exempts the lock from the grace period (N5). */
-  isKnown: boolean;
-  /** The pod that released the lock with a keep time, and the end of that time. */
-  kept: { readonly by: string; readonly until: MonotonicMs } | null;
-  /** The members that subscribe to the lock, with the time at which each began to wait, or null if it only watches. */
-  readonly interests: Map<MemberSession, MonotonicMs | null>;
-}
+import { type Grantee, type LockEntry, LockSet } from "./lock-set.ts";
 
 export class LockTable {
   readonly #maxLocks: number;
@@ -113,14 +95,14 @@ export class LockTable {
   }
 
   /** Subscribes the member to the lock. `since` is when it began to wait, or null if it only watches. */
-  addInterest(lock: LockEntry, session: MemberSession, since: MonotonicMs | null, now: Now): void {
+  addInterest(lock: LockEntry, session: MemberSession<LockEntry>, since: MonotonicMs | null, now: Now): void {
     lock.interests.set(session, since);
     session.interests.add(lock);
     this.#reindex(lock, now);
   }
 
   /** Applies one row of a member's report. Returns true if the lock's holder has changed. */
-  applyReport(lock: LockEntry, session: MemberSession, row: LockReportRow, now: Now): boolean {
+  applyReport(lock: LockEntry, session: MemberSession<LockEntry>, row: LockReportRow, now: Now): boolean {
     const { token, held, renewed, keepMs, waitedMs, looks: isSubscribed } = row;
     if (waitedMs === null && !isSubscribed) {
       lock.interests.delete(session);
@@ -147,7 +129,9 @@ export class LockTable {
   setHolder(lock: LockEntry, { session, seat }: Grantee, token: FencingToken, index: LogIndex | null): void {
     assert(lock.holder === null, "a lock must be free before it is granted");
     assert(lock.token === null || token > lock.token, "the tokens of a lock must increase");
-    Object.assign(lock, { token, index, kept: null });
+    lock.token = token;
+    lock.index = index;
+    lock.kept = null;
     this.#assign(lock, session, seat);
     session.holds.add(lock);
     this.#awaited.delete(lock);
@@ -156,7 +140,7 @@ export class LockTable {
   }
 
   /** Frees and returns the locks of a session whose lease has expired (N4). */
-  freeAll(session: MemberSession, now: Now): readonly LockEntry[] {
+  freeAll(session: MemberSession<LockEntry>, now: Now): readonly LockEntry[] {
     const freed = [...session.holds];
     for (const lock of freed) {
       this.#free(lock);
@@ -185,7 +169,7 @@ export class LockTable {
   }
 
   /** Withdraws all lock and share requests of the session. */
-  removeInterests(session: MemberSession, now: Now): void {
+  removeInterests(session: MemberSession<LockEntry>, now: Now): void {
     for (const lock of session.interests) {
       lock.interests.delete(session);
       this.#reindex(lock, now);
@@ -195,7 +179,11 @@ export class LockTable {
   }
 
   /** Registers or withdraws a share request, and returns its set. */
-  applyShareReport(session: MemberSession, { set: name, of, client, waitedMs }: ShareReportRow, now: Now): LockSet {
+  applyShareReport(
+    session: MemberSession<LockEntry>,
+    { set: name, of, client, waitedMs }: ShareReportRow,
+    now: Now,
+  ): LockSet {
     const set = this.#getOrCreateSet(name);
     set.setRequest(session, { client, of }, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
     this.#unresolved.add(set);
@@ -205,7 +193,7 @@ export class LockTable {
   /** Decides the partition count of the sets that have changed, and returns those sets. */
   resolveSetSizes(
     isGraceOver: boolean,
-    isResponsive: (session: MemberSession) => boolean,
+    isResponsive: (session: MemberSession<LockEntry>) => boolean,
     now: Now,
   ): readonly LockSet[] {
     if (this.#unresolved.size === 0) return [];
@@ -226,7 +214,7 @@ export class LockTable {
   }
 
   /** Rebalances the sets whose delay has elapsed. Returns the locks whose revocation was requested or withdrawn. */
-  rebalance(isResponsive: (session: MemberSession) => boolean, now: Now): readonly LockEntry[] {
+  rebalance(isResponsive: (session: MemberSession<LockEntry>) => boolean, now: Now): readonly LockEntry[] {
     for (const set of this.#delayed.takeDue(now.monotonicMs)) this.#unbalanced.add(set);
     if (this.#unbalanced.size === 0) return [];
     const sets = [...this.#unbalanced];
@@ -289,13 +277,13 @@ export class LockTable {
   }
 
   /** A table from version 0.3.0 does not show whether a lock is part of a share. The holder's report does. */
-  #learnRecipient(lock: LockEntry, session: MemberSession, { held, token, seat }: LockReportRow): void {
+  #learnRecipient(lock: LockEntry, session: MemberSession<LockEntry>, { held, token, seat }: LockReportRow): void {
     const isHolder = lock.holder?.session === session && held && token === lock.token;
     if (isHolder && lock.holder?.seat === undefined) this.#assign(lock, session, seat ?? null);
   }
 
   /** Attributes the lock to one of the member's allocations in the set. */
-  #assign(lock: LockEntry, session: MemberSession, seat: Assignee | null | undefined): void {
+  #assign(lock: LockEntry, session: MemberSession<LockEntry>, seat: Assignee | null | undefined): void {
     if (lock.holder !== null) lock.set.release(lock, lock.holder);
     lock.holder = lock.set.assign(lock, session, seat);
     this.#onHolderChange(lock.set);

@@ -11,21 +11,28 @@ import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type { OriginTimestamp } from "../../raft/message.ts";
 import type { LockUpdate, LockUpdateRow, ShareUpdateRow } from "../message.ts";
-import { LockSet } from "./lock-set.ts";
-import type { LockEntry } from "./lock-table.ts";
 
 /** The size of the send window, in rows. Grants are sent even when the window is full. */
 const MAX_UNACKED_ROWS = 4 * MAX_LOCK_ROWS;
 
-/** A set, or the name of a lock: a refused lock has no table entry, and an evicted one may get a new entry. */
-type UpdateItem = string | LockSet;
+/** The state of a set from which its row is built. */
+interface SetState {
+  readonly name: string;
+  readonly size: number | null;
+  readonly isRefused: boolean;
+  readonly isUnused: boolean;
+}
 
-export class MemberSession {
+/** A set, or the name of a lock: a refused lock has no table entry, and an evicted one may get a new entry. */
+type UpdateItem = string | SetState;
+
+/** Tracks one member's lease and the updates that it has yet to receive. Table entries are opaque to this class. */
+export class MemberSession<Lock extends { readonly name: string }> {
   readonly member: Member;
   readonly bootId: number;
-  readonly holds = new Set<LockEntry>();
+  readonly holds = new Set<Lock>();
   /** The locks that the member waits for or watches. */
-  readonly interests = new Set<LockEntry>();
+  readonly interests = new Set<Lock>();
   /** The member's latest timestamp and its arrival time on the leader's clock. An update echoes `origin` (N1). */
   lastContact: { readonly origin: OriginTimestamp; readonly receivedAt: HolderMs } | null = null;
   /** By this time every update sent to the member has expired, and its locks can be granted again (N4). */
@@ -69,12 +76,16 @@ export class MemberSession {
     }
   }
 
-  /** Queues an item of which the member's view may be out of date. */
-  enqueue(item: LockEntry | LockSet): void {
-    this.#pending.add(item instanceof LockSet ? item : item.name);
+  /** Queues a lock of which the member's view may be out of date. */
+  enqueueLock(lock: Lock): void {
+    this.#pending.add(lock.name);
   }
 
-  enqueueGrant(lock: LockEntry): void {
+  enqueueSet(set: SetState): void {
+    this.#pending.add(set);
+  }
+
+  enqueueGrant(lock: Lock): void {
     this.#pendingGrants.add(lock.name);
     this.withdrawRefusal(lock.name);
   }
@@ -129,7 +140,7 @@ export class MemberSession {
     while (rows.length + shares.length < MAX_LOCK_ROWS && this.hasSendable) {
       const item = this.#dequeue();
       if (item === null) continue;
-      if (item instanceof LockSet) {
+      if (typeof item !== "string") {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
         if (item.isUnused) continue;
         shares.push({ set: item.name, of: item.size, refused: item.isRefused });

@@ -9,8 +9,8 @@ import { present } from "../../base/assert.ts";
 import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
 import type { LockTableHolder, LockTableChunk, LockTableRow } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
-import type { Grantee } from "./lock-set.ts";
-import type { LockEntry, LockTable } from "./lock-table.ts";
+import type { Grantee, LockEntry } from "./lock-set.ts";
+import type { LockTable } from "./lock-table.ts";
 
 /**
  * @param graceEnd the end of the sender's grace period, or null if no quorum has reported yet.
@@ -33,8 +33,8 @@ export function encodeTable(
 }
 
 function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk, "peers" | "rows"> {
-  const indexes = new Map<MemberSession, number>();
-  const indexOf = (session: MemberSession): number => {
+  const indexes = new Map<MemberSession<LockEntry>, number>();
+  const indexOf = (session: MemberSession<LockEntry>): number => {
     const index = indexes.get(session) ?? indexes.size;
     indexes.set(session, index);
     return index;
@@ -82,12 +82,12 @@ export class TableAssembler {
 export function decodeTable(
   chunks: readonly LockTableChunk[],
   table: LockTable,
-  sessionOf: (member: Member, bootId: number) => MemberSession,
+  sessionOf: (member: Member, bootId: number) => MemberSession<LockEntry>,
   now: Now,
 ): void {
   for (const chunk of chunks) {
     const sessions = chunk.peers.map(({ member, life: bootId }) => sessionOf(member, bootId));
-    const sessionAt = (index: number): MemberSession =>
+    const sessionAt = (index: number): MemberSession<LockEntry> =>
       present(sessions[index], "a row must refer to a peer of its chunk");
     for (const { name, holder, kept, waiting } of chunk.rows) {
       // A lock that was only watched is added when a watcher reports it. Otherwise it would occupy the table for good.

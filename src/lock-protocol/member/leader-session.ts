@@ -10,12 +10,9 @@
 import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
 import type { LockUpdate } from "../message.ts";
-import type { LocalLock, LocalShare } from "./local-lock.ts";
 
-/** What a row is about. */
-export type ReportItem = LocalLock | LocalShare;
-
-export class LeaderSession {
+/** Decides when to report and which items to include. An item is a lock or a share; the caller builds its row. */
+export class LeaderSession<Item> {
   readonly leader: Member;
   readonly term: Term;
   /** Identifies the leadership, since a handover keeps the term. Null until the first update arrives. */
@@ -30,11 +27,11 @@ export class LeaderSession {
   /** The value of `receivedSeq` in the last report. */
   #ackedSeq = 0;
   /** Changes that trigger a report. Invariant: disjoint from #deferred, because the codec rejects duplicate rows. */
-  readonly #urgent = new Set<ReportItem>();
+  readonly #urgent = new Set<Item>();
   /** Changes that piggyback on the next report, or are sent once a heartbeat interval has passed without one. */
-  readonly #deferred = new Set<ReportItem>();
+  readonly #deferred = new Set<Item>();
   /** The unacknowledged report. Its send time doubles as its ID, which the leader echoes to acknowledge it. */
-  #inFlight: { readonly sentAt: HolderMs; readonly items: readonly ReportItem[] } | null = null;
+  #inFlight: { readonly sentAt: HolderMs; readonly items: readonly Item[] } | null = null;
   #lastSentAt: HolderMs | null = null;
   /**
    * Whether the leader has acknowledged any report. Until it has, even an empty report is sent, because a new leader
@@ -49,21 +46,21 @@ export class LeaderSession {
     this.term = term;
   }
 
-  enqueue(item: ReportItem): void {
+  enqueue(item: Item): void {
     this.#deferred.delete(item);
     this.#urgent.add(item);
   }
 
-  enqueueDeferred(item: ReportItem): void {
+  enqueueDeferred(item: Item): void {
     if (!this.#urgent.has(item)) this.#deferred.add(item);
   }
 
   /** Whether the leader has acknowledged the item's latest state. */
-  isSynced(item: ReportItem): boolean {
+  isSynced(item: Item): boolean {
     return !this.#urgent.has(item) && !this.#deferred.has(item) && this.#inFlight?.items.includes(item) !== true;
   }
 
-  get unacknowledged(): readonly ReportItem[] {
+  get unacknowledged(): readonly Item[] {
     return [...(this.#inFlight?.items ?? []), ...this.#urgent, ...this.#deferred];
   }
 
@@ -76,7 +73,7 @@ export class LeaderSession {
    *
    * @returns null if no report is due. An empty batch must still be sent: it opens the session or acknowledges updates.
    */
-  nextBatch(now: Now, heartbeatMs: number): readonly ReportItem[] | null {
+  nextBatch(now: Now, heartbeatMs: number): readonly Item[] | null {
     const hasIntervalElapsed = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
     if (this.#inFlight !== null) {
       if (!hasIntervalElapsed) return null;
@@ -86,7 +83,7 @@ export class LeaderSession {
     const hasDeferredWork = this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq;
     if (this.#urgent.size === 0 && this.#isEstablished && !this.#mustAckNow && !(hasIntervalElapsed && hasDeferredWork))
       return null;
-    const items: ReportItem[] = [];
+    const items: Item[] = [];
     for (const queue of [this.#urgent, this.#deferred]) {
       for (const item of queue) {
         if (items.length === MAX_LOCK_ROWS) break;

@@ -17,11 +17,14 @@ import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../eff
 import type { Assignee, LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
 
+/** The subject of one row in a report. */
+export type ReportItem = LocalLock | LocalShare;
+
 export interface Hold {
   /** Null during the keep time, when the client has released the lock but the pod retains it. */
   client: string | null;
   /** The session that last confirmed the hold by name. Only its later renewals extend the hold (N6). */
-  confirmedBy: LeaderSession;
+  confirmedBy: LeaderSession<ReportItem>;
   /** The number of renewals that the session had received before the confirmation. */
   confirmedAfter: number;
   /** The expiry that the hold had reached when it was last confirmed. */
@@ -70,7 +73,7 @@ export class LocalLock {
   token: FencingToken | null = null;
   hold: Hold | null = null;
   /** When the last hold ended, and the session that had confirmed it. */
-  ended: { readonly at: HolderMs; readonly confirmedBy: LeaderSession } | null = null;
+  ended: { readonly at: HolderMs; readonly confirmedBy: LeaderSession<ReportItem> } | null = null;
   /** The client of an expired hold may act until its issued deadline. The pod does not request the lock before then. */
   blockedUntil: MonotonicMs | null = null;
   /** The end of a keep time that the leader must enforce, because this sidecar is shutting down. */
@@ -81,7 +84,6 @@ export class LocalLock {
   isRefused = false;
   /** The send time of the latest report that the leader had processed when it sent a row for this lock. */
   answeredAt: HolderMs | null = null;
-  version = 0;
   /** The wait queue, in order of arrival. */
   readonly #waiters = new Map<string, Waiter>();
 
@@ -143,7 +145,9 @@ export class LocalLock {
 
   /** Records the holder that the leader has reported. Returns true if this is the first response to some request. */
   applyUpdate({ holder, refused }: LockUpdateRow, ackedReportAt: HolderMs | null): boolean {
-    Object.assign(this, { holder, isKnown: !refused, isRefused: refused });
+    this.holder = holder;
+    this.isKnown = !refused;
+    this.isRefused = refused;
     const before = this.answeredAt ?? -Infinity;
     if (ackedReportAt === null || ackedReportAt <= before) return false;
     this.answeredAt = ackedReportAt;
@@ -158,7 +162,7 @@ export class LocalLock {
   }
 
   /** Builds the row for a report that is being sent now. */
-  toReportRow(session: LeaderSession, isEligible: boolean, now: Now): LockReportRow {
+  toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
     for (const waiter of this.#waiters.values()) waiter.reportedAt ??= now.holderMs;
     const { name, token, hold, ended, keepUntil } = this;
     const since = isEligible && !this.isBlocked(now) ? this.firstWaiter?.since : undefined;
@@ -180,7 +184,7 @@ export class LocalLock {
     const reportedAt = this.#waiters.get(client)?.reportedAt ?? null;
     const isAnswered =
       hold !== null || (reportedAt !== null && this.answeredAt !== null && this.answeredAt >= reportedAt);
-    const common = { holder: this.holder, client: hold?.client ?? null, isAnswered, version: this.version };
+    const common = { holder: this.holder, client: hold?.client ?? null, isAnswered };
     if (hold === null || hold.client !== client || hold.isDraining) {
       const fallback = isEligible ? this.#reason(hold, isAnswered) : "ineligible";
       const reason = hold?.client === client ? "draining" : fallback;
@@ -200,7 +204,12 @@ export class LocalLock {
   }
 
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
-  acquire({ client, share }: LocalGrantee, isRevoking: boolean, confirmedBy: LeaderSession, now: Now): void {
+  acquire(
+    { client, share }: LocalGrantee,
+    isRevoking: boolean,
+    confirmedBy: LeaderSession<ReportItem>,
+    now: Now,
+  ): void {
     const initial = { keptUntil: null, issuedDeadline: null, isRevoking, isDraining: false };
     this.removeWaiter(client);
     const confirmedAfter = confirmedBy.renewals.count;

@@ -1,11 +1,11 @@
 /** The shares that processes of this pod ask for, beside the locks that they ask for by name. */
 import type { Now } from "../../base/types.ts";
 import type { LockOutbox, ShareStatus } from "../effect.ts";
-import type { LocalGrantee, LocalLock } from "./local-lock.ts";
+import type { LocalGrantee, LocalLock, ReportItem } from "./local-lock.ts";
 import { LocalShare } from "./local-lock.ts";
 import type { Assignee, LockUpdate, ShareReportRow } from "../message.ts";
 import { readShareName, setOf, shareName } from "../name.ts";
-import type { LeaderSession, ReportItem } from "./leader-session.ts";
+import type { LeaderSession } from "./leader-session.ts";
 
 export class LocalShares {
   readonly #shares = new Map<string, LocalShare>();
@@ -14,7 +14,13 @@ export class LocalShares {
   #isEligible = true;
 
   /** False: that is the name of a lock. */
-  ask(name: string, client: string, wants: "lock" | "look", session: LeaderSession | null, now: Now): boolean {
+  ask(
+    name: string,
+    client: string,
+    wants: "lock" | "look",
+    session: LeaderSession<ReportItem> | null,
+    now: Now,
+  ): boolean {
     const asked = readShareName(name);
     if (asked === null) return false;
     const key = keyOf(name, client);
@@ -26,7 +32,7 @@ export class LocalShares {
   }
 
   /** It keeps what it has. */
-  leave(name: string, client: string, session: LeaderSession | null): void {
+  leave(name: string, client: string, session: LeaderSession<ReportItem> | null): void {
     const share = this.#shares.get(keyOf(name, client));
     if (share === undefined) return;
     this.#left.add(share);
@@ -36,7 +42,7 @@ export class LocalShares {
   }
 
   /** The process that asks for a share with that lock in it; null: it does so no more. */
-  granteeOf(lock: string, seat: Assignee, session: LeaderSession): LocalGrantee | null {
+  granteeOf(lock: string, seat: Assignee, session: LeaderSession<ReportItem>): LocalGrantee | null {
     const name = shareName(lock.slice(0, lock.lastIndexOf("/")), seat.of);
     const key = keyOf(name, seat.client);
     const share = this.#shares.get(key) ?? new LocalShare(name, setOf(lock), seat);
@@ -70,11 +76,11 @@ export class LocalShares {
   }
 
   /** Whether their processes may get locks has changed: for those of one set, or for all. */
-  requeue(session: LeaderSession | null, set: string | null = null): void {
+  requeue(session: LeaderSession<ReportItem> | null, set: string | null = null): void {
     for (const share of this.#shares.values()) if (set === null || share.set === set) session?.enqueue(share);
   }
 
-  setEligible(isEligible: boolean, session: LeaderSession | null, outbox: LockOutbox): void {
+  setEligible(isEligible: boolean, session: LeaderSession<ReportItem> | null, outbox: LockOutbox): void {
     this.#isEligible = isEligible;
     this.requeue(session);
     for (const { name } of this.#shares.values()) outbox.markChanged(name);
@@ -103,7 +109,7 @@ export class LocalShares {
   }
 
   /** Forgets those that have nothing and do not ask, once the leader knows. */
-  prune(session: LeaderSession | null): void {
+  prune(session: LeaderSession<ReportItem> | null): void {
     for (const share of this.#left) {
       const isBack = share.since !== null;
       if (!isBack && (share.holds.size > 0 || session?.isSynced(share) === false)) continue;

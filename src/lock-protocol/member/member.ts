@@ -29,7 +29,7 @@ import type { LockUpdate, LockUpdateRow } from "../message.ts";
 import { setOf } from "../name.ts";
 import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
-import { expiryOf, LocalLock } from "./local-lock.ts";
+import { expiryOf, LocalLock, type ReportItem } from "./local-lock.ts";
 import { LocalShares } from "./local-shares.ts";
 
 export class LockMember {
@@ -46,10 +46,8 @@ export class LockMember {
   /** While no leader is known: the locks with a change that no leader has acknowledged. */
   readonly #unreported = new Set<LocalLock>();
   /** The session with the current leader, or null if no leader is known. */
-  #session: LeaderSession | null = null;
+  #session: LeaderSession<ReportItem> | null = null;
   #isEligible = true;
-  /** Counts what processes of this pod hear. */
-  #version = 0;
   /** A lower bound on the expiry of all holds. */
   #nextExpiry: HolderMs | null = null;
 
@@ -212,8 +210,6 @@ export class LockMember {
   }
 
   #markChanged(lock: LocalLock, outbox: LockOutbox): void {
-    this.#version += 1;
-    lock.version = this.#version;
     outbox.markChanged(lock.name);
     if (lock.hold?.share) outbox.markChanged(lock.hold.share.name);
   }
@@ -240,7 +236,7 @@ export class LockMember {
    * Held locks are reported first, because they expire unless the new leader renews them in time. A release that a
    * leader has acknowledged is in no later table, so it is not repeated.
    */
-  #openSession(session: LeaderSession): void {
+  #openSession(session: LeaderSession<ReportItem>): void {
     this.#saveUnreported();
     this.#session = session;
     for (const lock of this.#held) session.enqueue(lock);
@@ -255,7 +251,7 @@ export class LockMember {
   }
 
   /** Returns the session with the leadership that began in the given round, or null if that leadership has ended. */
-  #sessionFor(firstRound: number): LeaderSession | null {
+  #sessionFor(firstRound: number): LeaderSession<ReportItem> | null {
     const session = this.#session;
     if (session === null || (session.firstRound !== null && firstRound < session.firstRound)) return null;
     // The same node leads again in the same term, after handovers to another node and back.
@@ -265,7 +261,13 @@ export class LockMember {
     return this.#session;
   }
 
-  #applyRow(row: LockUpdateRow, update: LockUpdate, session: LeaderSession, now: Now, outbox: LockOutbox): void {
+  #applyRow(
+    row: LockUpdateRow,
+    update: LockUpdate,
+    session: LeaderSession<ReportItem>,
+    now: Now,
+    outbox: LockOutbox,
+  ): void {
     const lock = this.#getOrCreate(row.name);
     const before = lock.visibleState;
     this.#applyGrant(lock, row, session, now, outbox);
@@ -278,15 +280,17 @@ export class LockMember {
   #applyGrant(
     lock: LocalLock,
     { token, seat, wanted }: LockUpdateRow,
-    session: LeaderSession,
+    session: LeaderSession<ReportItem>,
     now: Now,
     outbox: LockOutbox,
   ): void {
     if (token === null) return;
     if (lock.hold !== null) {
       if (lock.token !== token) return;
-      const confirmed = { until: expiryOf(lock.hold), confirmedBy: session, confirmedAfter: session.renewals.count };
-      Object.assign(lock.hold, { ...confirmed, isRevoking: wanted === true });
+      lock.hold.until = expiryOf(lock.hold);
+      lock.hold.confirmedBy = session;
+      lock.hold.confirmedAfter = session.renewals.count;
+      lock.hold.isRevoking = wanted === true;
       return;
     }
     const grantee = seat === undefined ? lock.firstWaiter : this.shares.granteeOf(lock.name, seat, session);
@@ -376,7 +380,7 @@ class Tombstones {
   }
 
   /** Removes and returns the tombstones that are no longer needed. */
-  evictExpired(session: LeaderSession | null, now: Now): readonly LocalLock[] {
+  evictExpired(session: LeaderSession<ReportItem> | null, now: Now): readonly LocalLock[] {
     const evicted: LocalLock[] = [];
     for (const lock of this.#locks) {
       // The remaining tombstones are newer.

@@ -19,7 +19,7 @@ const HEARTBEAT_MS = 100;
 const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });
 
 it("LeaderSession does not duplicate a lock that changes again before its report is retransmitted", () => {
-  const session = new LeaderSession({ id: memberId("1".repeat(32)), name: "app-1" }, term(1));
+  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1));
   const lock = new LocalLock("report");
   session.enqueue(lock);
   expect(session.nextBatch(at(0), HEARTBEAT_MS)).toEqual([lock]);
