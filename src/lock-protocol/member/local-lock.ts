@@ -5,14 +5,8 @@
  * A hold expires on the holder clock (N1). Every deadline that is issued to a client is recorded, because the client
  * may act until then even if the hold ends earlier.
  */
-import {
-  type FencingToken,
-  type HolderMs,
-  holderMs,
-  monotonicMs,
-  type MonotonicMs,
-  type Now,
-} from "../../base/types.ts";
+import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
+import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
 import type { Assignee, LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
@@ -30,8 +24,7 @@ export interface Hold {
   /** The expiry that the hold had reached when it was last confirmed. */
   until: HolderMs;
   keptUntil: MonotonicMs | null;
-  /** The latest deadline issued to the client. */
-  issuedDeadline: MonotonicMs | null;
+  issued: IssuedDeadline;
   /** The share to which the lock belongs, or null if it was requested by name. */
   readonly share: LocalShare | null;
   /** The leader has requested the release of the lock, to rebalance its set. */
@@ -135,8 +128,8 @@ export class LocalLock {
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, issuedDeadline, isDraining } = hold;
-    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline, isDraining };
+    const { client, issued, isDraining } = hold;
+    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline: issued.until, isDraining };
   }
 
   isBlocked(now: Now): boolean {
@@ -190,17 +183,9 @@ export class LocalLock {
       const reason = hold?.client === client ? "draining" : fallback;
       return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...common };
     }
-    const leftMs = expiryOf(hold) - now.holderMs;
-    const deadline = monotonicMs(now.monotonicMs + leftMs);
-    hold.issuedDeadline = monotonicMs(Math.max(hold.issuedDeadline ?? deadline, deadline));
-    return {
-      isLeader: true,
-      token: this.token,
-      remainingMs: Math.floor(leftMs),
-      deadline,
-      reason: "holder",
-      ...common,
-    };
+    const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now);
+    hold.issued = hold.issued.extendedTo(deadline);
+    return { isLeader: true, token: this.token, remainingMs, deadline, reason: "holder", ...common };
   }
 
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
@@ -210,7 +195,7 @@ export class LocalLock {
     confirmedBy: LeaderSession<ReportItem>,
     now: Now,
   ): void {
-    const initial = { keptUntil: null, issuedDeadline: null, isRevoking, isDraining: false };
+    const initial = { keptUntil: null, issued: IssuedDeadline.NONE, isRevoking, isDraining: false };
     this.removeWaiter(client);
     const confirmedAfter = confirmedBy.renewals.count;
     this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };
@@ -300,11 +285,11 @@ export class LocalShare {
       const reason = [...this.holds].some(({ hold }) => hold?.isDraining === true) ? "draining" : fallback;
       return { locks: [], remainingMs: 0, deadline: null, reason, isAnswered: this.#isAnswered };
     }
-    const leftMs = held.reduce((least, { hold }) => Math.min(least, expiryOf(hold) - now.holderMs), Infinity);
-    const deadline = monotonicMs(now.monotonicMs + leftMs);
-    for (const { hold } of held) hold.issuedDeadline = monotonicMs(Math.max(hold.issuedDeadline ?? deadline, deadline));
+    const expiresAt = held.reduce((earliest, { hold }) => Math.min(earliest, expiryOf(hold)), Infinity);
+    const { deadline, remainingMs } = deadlineOf(holderMs(expiresAt), now);
+    for (const { hold } of held) hold.issued = hold.issued.extendedTo(deadline);
     const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isRevoking }));
-    return { locks, remainingMs: Math.floor(leftMs), deadline, reason: "holder", isAnswered: true };
+    return { locks, remainingMs, deadline, reason: "holder", isAnswered: true };
   }
 
   get #isAnswered(): boolean {

@@ -319,8 +319,8 @@ export class LockMember {
         next = Math.min(next, end);
         continue;
       }
-      if (hold.issuedDeadline !== null && hold.issuedDeadline > now.monotonicMs) {
-        lock.blockedUntil = hold.issuedDeadline;
+      if (hold.issued.isOutstanding(now)) {
+        lock.blockedUntil = hold.issued.until;
         this.#blocked.add(lock);
         this.shares.requeue(this.#session, setOf(name));
       }
