@@ -5,6 +5,7 @@
  * the Raft core at the time of the step.
  */
 import type { FencingToken, Member, MonotonicMs } from "../base/types.ts";
+import type { Interest, ShareId, Topic } from "./interest.ts";
 import type { LockMessage } from "./message.ts";
 
 export type LockInput =
@@ -15,11 +16,11 @@ export type LockInput =
    * A client requests a lock or a share, or watches a lock. A waiter keeps its place in the queue until it acquires the
    * lock or cancels, and a share request lasts until it is cancelled. Repeating a request has no effect.
    */
-  | { readonly kind: "request"; readonly name: string; readonly client: string; readonly wants: "lock" | "look" }
-  /** The client is not granted anything until its next `ask`. It keeps its holds, and its place in a lock's queue. */
-  | { readonly kind: "suspend"; readonly name: string; readonly client: string }
+  | { readonly kind: "request"; readonly interest: Interest }
+  /** The client is not granted anything until its next request. It keeps its holds, and its place in a lock's queue. */
+  | { readonly kind: "suspend"; readonly interest: Interest }
   /** The client withdraws its request. It keeps the locks that it holds. */
-  | { readonly kind: "cancel"; readonly name: string; readonly client: string }
+  | { readonly kind: "cancel"; readonly interest: Interest }
   /**
    * The holder of this token has stopped, or it has disappeared and all its issued deadlines have passed. The lock
    * stays unavailable for `keepMs`. A stale token is ignored.
@@ -44,9 +45,9 @@ export interface LockEffects {
   /** The number of log entries to append as a reserve of tokens (the core's `reserve` input, N9). Usually 0. */
   readonly reserve: number;
   /** The locks and shares whose status has changed for this pod's clients, without duplicates. */
-  readonly changed: readonly string[];
+  readonly changed: readonly Topic[];
   /** The locks and shares for which a request has received its first response. Other clients see no change. */
-  readonly answered: readonly string[];
+  readonly answered: readonly Topic[];
   /** For logs and metrics only. */
   readonly events: readonly LockEvent[];
 }
@@ -116,8 +117,8 @@ export interface ShareStatus {
 /** A lock that a client in this pod holds. */
 export interface LocalHold {
   readonly name: string;
-  /** What its process asks for: this lock, or a share of its set (see `shareName`). */
-  readonly askedAs: string;
+  /** The share to which the lock belongs, or null if it was requested by name. */
+  readonly share: ShareId | null;
   readonly token: FencingToken;
   readonly client: string;
   /** The latest deadline issued to the client, on CLOCK_MONOTONIC, or null if none has been issued. */
@@ -142,8 +143,8 @@ export class LockOutbox {
   readonly #self: Member;
   readonly #send: LockOutgoing[] = [];
   readonly #loopback: LockMessage[] = [];
-  readonly #changed = new Set<string>();
-  readonly #answered = new Set<string>();
+  readonly #changed = new Set<Topic>();
+  readonly #answered = new Set<Topic>();
   readonly #events: LockEvent[] = [];
 
   constructor(self: Member) {
@@ -164,12 +165,12 @@ export class LockOutbox {
     return this.#loopback.shift();
   }
 
-  markChanged(name: string): void {
-    this.#changed.add(name);
+  markChanged(topic: Topic): void {
+    this.#changed.add(topic);
   }
 
-  markAnswered(name: string): void {
-    this.#answered.add(name);
+  markAnswered(topic: Topic): void {
+    this.#answered.add(topic);
   }
 
   emit(event: LockEvent): void {

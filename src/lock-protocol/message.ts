@@ -155,6 +155,40 @@ export interface LockTableHolder {
 
 export type LockMessage = LockReport | LockUpdate | LockTableChunk;
 
+/** On whose behalf a member holds a lock. This is the decoded form of the `seat` fields, and is not serialized. */
+export type Recipient =
+  /** A client that requested the lock by name. */
+  | { readonly kind: "lock" }
+  | ShareRecipient
+  /** The lock was imported from a leader of version 0.3.0, and its holder has not reported it yet. */
+  | { readonly kind: "unknown" };
+
+export interface ShareRecipient {
+  readonly kind: "share";
+  readonly client: string;
+  /** The partition count that the client uses for the set. */
+  readonly size: number;
+}
+
+/** Decodes the recipient in a report or an update, where an absent `seat` means that the lock was requested by name. */
+export function decodeRowRecipient({ seat }: LockReportRow | LockUpdateRow): Exclude<Recipient, { kind: "unknown" }> {
+  return seat === undefined ? { kind: "lock" } : { kind: "share", client: seat.client, size: seat.of };
+}
+
+export function encodeRowRecipient(recipient: Recipient): { readonly seat?: Assignee } {
+  return recipient.kind === "share" ? { seat: { client: recipient.client, of: recipient.size } } : {};
+}
+
+/** Decodes the recipient in a table, where an absent `seat` means unknown, and null means requested by name. */
+export function decodeTableRecipient({ seat }: LockTableHolder): Recipient {
+  if (seat === undefined) return { kind: "unknown" };
+  return seat === null ? { kind: "lock" } : { kind: "share", client: seat.client, size: seat.of };
+}
+
+export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder, "seat"> {
+  return recipient.kind === "lock" ? { seat: null } : encodeRowRecipient(recipient);
+}
+
 /** Downgrades a message for a peer of revision 2, which treats partitions as ordinary locks. Holders keep them. */
 export function withoutShares(message: LockMessage): LockMessage {
   switch (message.kind) {

@@ -31,12 +31,12 @@ export function isSetName(set: string, size: number): boolean {
   return set !== "" && isLockName(`${set}/${size - 1}`);
 }
 
-/** What a process asks for that wants a share of a set. No lock has such a name. */
+/** Encodes a share as the `name` of a LockRequest (src/ports/named-locks.ts). No lock has such a name. */
 export function shareName(set: string, of: number): string {
   return `${set}/\n${of}`;
 }
 
-/** `set` as `setOf` has it; null: it is the name of a lock. */
+/** Decodes the result of `shareName`, with `set` as `setOf` returns it. Returns null for the name of a lock. */
 export function readShareName(name: string): { readonly set: string; readonly of: number } | null {
   const { set, of } = SHARE.exec(name)?.groups ?? {};
   return set === undefined ? null : { set: `${set}/`, of: Number(of) };

@@ -20,6 +20,7 @@ import {
   type LockStatus,
   type ShareStatus,
 } from "./effect.ts";
+import type { Interest, LockInterest, ShareId } from "./interest.ts";
 import { LockLeader } from "./leader/leader.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
 import { LockMember } from "./member/member.ts";
@@ -62,13 +63,13 @@ export class LockStateMachine {
   }
 
   /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
-  issueStatus(name: string, client: string, now: Now): LockStatus {
-    return this.#member.issueStatus(name, client, now);
+  issueStatus(interest: LockInterest, now: Now): LockStatus {
+    return this.#member.issueStatus(interest, now);
   }
 
   /** Like `issueStatus`, for a share. Returns null if the client has not requested the share. */
-  issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
-    return this.#member.shares.issueStatus(name, client, now);
+  issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
+    return this.#member.shares.issueStatus(share, now);
   }
 
   /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
@@ -88,8 +89,8 @@ export class LockStateMachine {
   }
 
   /** The locks that the client holds because it requested this lock or share. */
-  holdsOf(name: string, client: string): readonly LocalHold[] {
-    return this.#member.holdsOf(name, client);
+  holdsOf(interest: Interest): readonly LocalHold[] {
+    return this.#member.holdsOf(interest);
   }
 
   /** Whether the leader's latest response about this lock was that the table is full. */
@@ -136,11 +137,11 @@ export class LockStateMachine {
         assert(input.from.id !== this.#options.self.id, "a node sends nothing to itself");
         return this.#receive(input.from, input.message, view, now, outbox);
       case "request":
-        return member.request(input.name, input.client, input.wants, now);
+        return member.request(input.interest, now);
       case "suspend":
-        return member.suspend(input.name, input.client);
+        return member.suspend(input.interest);
       case "cancel":
-        return member.cancel(input.name, input.client);
+        return member.cancel(input.interest);
       case "release":
         return member.release(input.name, input.token, input.keepMs, now, outbox);
       case "setEligible":

@@ -26,7 +26,13 @@ import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
 import type { LockOutbox, LockListing } from "../effect.ts";
-import type { LockReport, LockReportRow, LockTableChunk, LockUpdateRow } from "../message.ts";
+import {
+  encodeRowRecipient,
+  type LockReport,
+  type LockReportRow,
+  type LockTableChunk,
+  type LockUpdateRow,
+} from "../message.ts";
 import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
 import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
@@ -270,7 +276,7 @@ export class LockLeader {
     if (next === null || index === null) return;
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
     // The pod's longest waiter now holds the lock. The next report shows whether another client waits there.
-    if (next.seat === null) lock.interests.set(next.session, null);
+    if (next.recipient.kind === "lock") lock.interests.set(next.session, null);
     this.#announce(lock);
     next.session.enqueueGrant(lock);
     this.#due.add(next.session);
@@ -312,8 +318,8 @@ export class LockLeader {
     if (holder !== null) {
       const heldRow = { ...row, holder: holder.session.member.name };
       if (holder.session !== session) return heldRow;
-      const { seat = null, revoking } = holder;
-      return { ...heldRow, token, ...(seat !== null && { seat }), ...(revoking.has(lock) && { wanted: true }) };
+      const { recipient, revoking } = holder;
+      return { ...heldRow, token, ...encodeRowRecipient(recipient), ...(revoking.has(lock) && { wanted: true }) };
     }
     if (kept !== null) return { ...row, holder: kept.by };
     const isWaiting = (interests.get(session) ?? null) !== null;

@@ -1,16 +1,17 @@
 /**
- * A set as the leader has it: who asks for a share of its locks, and how many of them each process has. A lock without
- * a `/` in its name is a set of one, and the rules are the same (P1 and P2, see lock-set.ts).
+ * Placement: which waiter receives a free lock, and how the partitions of a set are balanced among its clients
+ * (docs/internals/named-locks.md, "Placement"). A lock without a `/` in its name is a set of one.
  *
- * While a process has a lock of a set that was shared out as 64, nobody gets one of the same set shared out as 32: the
- * same key could be in both locks.
+ * - Fewest first: a free lock goes to the waiter that holds the fewest locks of its set. Ties go to the longest waiter.
+ * - Rebalance: while one client holds at least two partitions more than another, the leader requests the release of the
+ *   surplus. This revocation is cooperative, and never takes a lock away.
  *
- * How the locks of a set are spread over the processes that ask for them. The rules P1 and P2 of
- * docs/internals/named-locks.md, as plain functions of numbers.
+ * Invariant: while a client holds a partition under one partition count, none is assigned under another, because the
+ * same key could map to both partitions.
  */
 import { MAX_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import type { Assignee } from "../message.ts";
+import type { Recipient, ShareRecipient } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
 
 /** One lock in the leader's table. */
@@ -32,232 +33,251 @@ export interface LockEntry {
   readonly interests: Map<MemberSession<LockEntry>, MonotonicMs | null>;
 }
 
-/** Somebody who may get a lock. */
-export interface Contender {
-  /** Locks of its set that it has, but for those that it was asked to give back. */
-  readonly has: number;
-  /** When it began to wait. */
-  readonly since: number;
-}
-
-/** P1: who has the fewest is next; of equal ones, who waits longest. */
-export function isBefore(one: Contender, other: Contender): boolean {
-  return one.has === other.has ? one.since < other.since : one.has < other.has;
-}
-
-/**
- * P2: how many locks each process has too many. These are the fewest moves after which no two shares differ by more
- * than one. Where it does not come out even, some of those who have too many keep one more.
- *
- * @param has the first of them do
- * @param free locks that nobody has, or that are about to be free: they go to who has the fewest
- */
-export function surplusOf(has: readonly number[], free: number): readonly number[] {
-  const total = has.reduce((sum, count) => sum + count, free);
-  const [share, more] = [Math.floor(total / has.length), total % has.length];
-  let left = more;
-  return has.map((count) => {
-    if (count <= share) return 0;
-    left -= 1;
-    return count - (left >= 0 ? share + 1 : share);
-  });
-}
-
-/** Who gets a lock. */
+/** The member to which a lock is granted, and on whose behalf that member holds the lock. */
 export interface Grantee {
   readonly session: MemberSession<LockEntry>;
-  /** Null: somebody of this pod who asks for that lock. Undefined: an earlier version has given it, and cannot say. */
-  readonly seat: Assignee | null | undefined;
+  readonly recipient: Recipient;
 }
 
-/** What one process has of a set and asks for. Those of a pod that ask for single locks count as one. */
+/** The locks of a set that one client holds. All clients of a pod that request locks by name count as one. */
 export interface Allocation extends Grantee {
-  /** When it began to ask for a share; null: it does not. */
+  /** When the client requested its share, or null if it has no active share request. */
   since: MonotonicMs | null;
   readonly holds: Set<LockEntry>;
-  /** P2: those that it is to give back when that suits. */
+  /** The subset of `holds` whose release the leader has requested. */
   readonly revoking: Set<LockEntry>;
 }
+
+/** Whether the leader has recently received a message from the session's sidecar. */
+export type IsResponsive = (session: MemberSession<LockEntry>) => boolean;
+
+const BY_NAME: Recipient = { kind: "lock" };
 
 export class LockSet {
   readonly name: string;
   readonly locks = new Set<LockEntry>();
-  /** Into how many locks it is shared out; null: nobody asks for a share. */
+  /** The partition count, or null if no share is requested or the count is undecided. */
   size: number | null = null;
-  /** There is no room for so many locks. */
+  /** The partitions do not fit into the table. */
   isRefused = false;
-  readonly #shares: Allocation[] = [];
-  /** Somebody has had a lock of it since it is shared out. */
-  #hasBegun = false;
-  /** Since when processes come, and when the last one came; null: it was spread evenly since. */
-  #joinWindow: { readonly since: MonotonicMs; readonly last: MonotonicMs } | null = null;
+  readonly #allocations: Allocation[] = [];
+  /** Whether a partition has been assigned under the current count. Until then, assignment waits for `isStable`. */
+  #hasAssigned = false;
+  /** When the first and the latest client joined since the last rebalancing, or null if none has. */
+  #joinWindow: { readonly first: MonotonicMs; readonly last: MonotonicMs } | null = null;
 
   constructor(name: string) {
     this.name = name;
   }
 
   get isUnused(): boolean {
-    return this.locks.size === 0 && this.#shares.length === 0;
+    return this.locks.size === 0 && this.#allocations.length === 0;
   }
 
-  /** Those that ask for a share, also under another number. */
+  /** The clients with an active share request, under any partition count. */
   get requesters(): readonly Allocation[] {
-    return this.#shares.filter(({ since }) => since !== null);
+    return this.#allocations.filter(({ since }) => since !== null);
   }
 
-  /** Somebody goes by the number of this set; or nobody asks for a share, and it has none. */
+  /** Whether `size` is up to date: a client uses it, or it is null and all locks were requested by name. */
   get isSizeResolved(): boolean {
-    const { size } = this;
-    return size === null
-      ? this.#shares.every(({ seat }) => seat === null)
-      : this.#shares.some(({ seat }) => seat?.of === size);
+    return this.size === null
+      ? this.#allocations.every(({ recipient }) => recipient.kind === "lock")
+      : this.#allocations.some((allocation) => this.#usesSize(allocation));
   }
 
   /**
    * Only unresponsive pods that hold nothing use the current partition count, while a responsive pod requests another.
    * They would otherwise block the set until they are evicted from the group.
    */
-  isBlockedByUnresponsivePods(isResponsive: (session: MemberSession<LockEntry>) => boolean): boolean {
-    const users = this.#shares.filter(({ seat }) => seat?.of === this.size);
+  isBlockedByUnresponsivePods(isResponsive: IsResponsive): boolean {
+    const users = this.#allocations.filter((allocation) => this.#usesSize(allocation));
     const isInUse = users.some(({ session, holds }) => holds.size > 0 || isResponsive(session));
     return this.size !== null && !isInUse && this.requesters.some(({ session }) => isResponsive(session));
   }
 
-  /** Whether the lock is one of those into which the set is shared out. */
-  includes({ partition: place }: LockEntry): boolean {
-    return this.size !== null && place < this.size;
+  /** Whether the lock is one of the set's partitions. */
+  includes({ partition }: LockEntry): boolean {
+    return this.size !== null && partition < this.size;
   }
 
+  /** Whether the lock is a partition that some share request would accept. */
   isRequested(lock: LockEntry): boolean {
-    return this.includes(lock) && this.#shares.some((share) => this.#counts(share));
+    return this.includes(lock) && this.#allocations.some((allocation) => this.#isAssignable(allocation));
   }
 
-  /** A process asks for a share since then; null: no more. */
-  setRequest(session: MemberSession<LockEntry>, seat: Assignee, since: MonotonicMs | null, now: Now): void {
-    const share = this.#shareOf(session, seat);
-    const isNew = share.since === null && share.holds.size === 0 && since !== null;
-    if (isNew) this.#joinWindow = { since: this.#joinWindow?.since ?? now.monotonicMs, last: now.monotonicMs };
-    share.since = since;
-    this.#drop(share);
+  /** Registers a share request that was made at `since`, or withdraws it if `since` is null. */
+  setRequest(session: MemberSession<LockEntry>, recipient: ShareRecipient, since: MonotonicMs | null, now: Now): void {
+    const allocation = this.#getOrCreate(session, recipient);
+    const isNew = allocation.since === null && allocation.holds.size === 0 && since !== null;
+    if (isNew) this.#joinWindow = { first: this.#joinWindow?.first ?? now.monotonicMs, last: now.monotonicMs };
+    allocation.since = since;
+    this.#dropIfUnused(allocation);
   }
 
-  /** That process of the member is gone, or asks for nothing any more. */
+  /** Withdraws all share requests of the session. Returns false if it had none. */
   cancelRequests(session: MemberSession<LockEntry>): boolean {
-    const gone = this.#shares.filter((share) => share.session === session && share.since !== null);
-    for (const share of gone) {
-      share.since = null;
-      this.#drop(share);
+    const cancelled = this.#allocations.filter((each) => each.session === session && each.since !== null);
+    for (const allocation of cancelled) {
+      allocation.since = null;
+      this.#dropIfUnused(allocation);
     }
-    return gone.length > 0;
+    return cancelled.length > 0;
   }
 
-  assign(lock: LockEntry, session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation {
-    const share = this.#shareOf(session, seat);
-    share.holds.add(lock);
-    if (seat !== null) this.#hasBegun = true;
-    return share;
+  assign(lock: LockEntry, { session, recipient }: Grantee): Allocation {
+    const allocation = this.#getOrCreate(session, recipient);
+    allocation.holds.add(lock);
+    if (recipient.kind !== "lock") this.#hasAssigned = true;
+    return allocation;
   }
 
-  release(lock: LockEntry, share: Allocation): void {
-    share.holds.delete(lock);
-    share.revoking.delete(lock);
-    this.#drop(share);
+  release(lock: LockEntry, allocation: Allocation): void {
+    allocation.holds.delete(lock);
+    allocation.revoking.delete(lock);
+    this.#dropIfUnused(allocation);
   }
 
   /**
-   * Chooses into how many locks the set is shared out, once all those are gone that went by another number.
+   * Chooses a new partition count once the current one is no longer in use. The count of a held partition takes
+   * precedence. Otherwise the oldest request decides, with a preference for responsive pods.
    *
-   * @param isOpen nobody has a lock of which no pod has told this leader (N5)
-   * @param hasRoom whether there can be so many
+   * @param isGraceOver during the grace period, an unreported partition may be held under any count (N5).
+   * @param hasCapacity whether that many partitions fit into the table.
    */
   resolveSize(
     isGraceOver: boolean,
-    isResponsive: (session: MemberSession<LockEntry>) => boolean,
-    hasCapacity: (of: number, isHeld: boolean) => boolean,
+    isResponsive: IsResponsive,
+    hasCapacity: (size: number, isHeld: boolean) => boolean,
   ): void {
     if (this.isSizeResolved && !this.isBlockedByUnresponsivePods(isResponsive)) return;
-    const held = this.#shares.filter(({ seat, holds }) => seat !== null && holds.size > 0);
-    const isUnsaid = held.some(({ seat }) => seat === undefined);
-    const known = held.find(({ seat }) => seat !== undefined);
-    const queue = isGraceOver && !isUnsaid ? this.requesters.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
-    const first = queue.find(({ session }) => isResponsive(session)) ?? queue[0];
-    const of = (known ?? first)?.seat?.of ?? null;
-    this.isRefused = of !== null && !hasCapacity(of, known !== undefined);
-    this.size = this.isRefused ? null : of;
-    this.#hasBegun = held.length > 0;
+    const holders = this.#allocations.filter(({ recipient, holds }) => recipient.kind !== "lock" && holds.size > 0);
+    const shareHolder = holders.find(({ recipient }) => recipient.kind === "share");
+    const mayChoose = isGraceOver && !holders.some(({ recipient }) => recipient.kind === "unknown");
+    const queue = mayChoose ? this.requesters.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0)) : [];
+    const chosen = shareHolder ?? queue.find(({ session }) => isResponsive(session)) ?? queue[0];
+    const size = chosen?.recipient.kind === "share" ? chosen.recipient.size : null;
+    this.isRefused = size !== null && !hasCapacity(size, shareHolder !== undefined);
+    this.size = this.isRefused ? null : size;
+    this.#hasAssigned = holders.length > 0;
   }
 
-  /** P1: who is to have this lock; null: nobody who may. */
-  chooseGrantee(lock: LockEntry, mayGet: (session: MemberSession<LockEntry>) => boolean, now: Now): Grantee | null {
-    let next: (Grantee & Contender) | null = null;
+  /** Chooses the next holder of a free lock, fewest first. Returns null if no responsive member waits for it. */
+  chooseGrantee(lock: LockEntry, isResponsive: IsResponsive, now: Now): Grantee | null {
+    let best: (Grantee & Contender) | null = null;
     for (const [session, since] of lock.interests) {
-      if (since === null || !mayGet(session)) continue;
-      const one = { session, seat: null, has: this.#find(session, null)?.holds.size ?? 0, since };
-      if (next === null || isBefore(one, next)) next = one;
+      if (since === null || !isResponsive(session)) continue;
+      const contender = { session, recipient: BY_NAME, held: this.#find(session, BY_NAME)?.holds.size ?? 0, since };
+      if (best === null || precedes(contender, best)) best = contender;
     }
-    if (this.size === null || lock.partition >= this.size || !(this.#hasBegun || this.isStable(now))) return next;
-    for (const share of this.#shares) {
-      const { session, seat = null, since, holds, revoking } = share;
-      if (since === null || !this.#counts(share) || !mayGet(session)) continue;
-      const one = { session, seat, has: holds.size - revoking.size, since };
-      if (next === null || isBefore(one, next)) next = one;
+    if (!this.includes(lock) || !(this.#hasAssigned || this.isStable(now))) return best;
+    for (const allocation of this.#allocations) {
+      const { session, recipient, since, holds, revoking } = allocation;
+      if (since === null || !this.#isAssignable(allocation) || !isResponsive(session)) continue;
+      const contender = { session, recipient, held: holds.size - revoking.size, since };
+      if (best === null || precedes(contender, best)) best = contender;
     }
-    return next;
+    return best;
   }
 
-  /** When nobody has come for a while: until then a start would cost moves. Null: that is so. */
+  /**
+   * Rebalancing is debounced, so that pods that start together cause no moves. This is the end of the delay, or null if
+   * no client has joined since the last rebalancing.
+   */
   get rebalanceAt(): MonotonicMs | null {
-    const { since, last } = this.#joinWindow ?? { since: null, last: null };
-    return since === null ? null : monotonicMs(Math.min(last + REBALANCE_DELAY_MS, since + MAX_REBALANCE_DELAY_MS));
+    if (this.#joinWindow === null) return null;
+    const { first, last } = this.#joinWindow;
+    return monotonicMs(Math.min(last + REBALANCE_DELAY_MS, first + MAX_REBALANCE_DELAY_MS));
   }
 
   isStable(now: Now): boolean {
     return (this.rebalanceAt ?? -Infinity) <= now.monotonicMs;
   }
 
-  /** P2. @returns locks of which their holder is to hear something else than before */
-  rebalance(isResponsive: (session: MemberSession<LockEntry>) => boolean): readonly LockEntry[] {
+  /** Recomputes the revocations. Returns the locks whose revocation was requested or withdrawn. */
+  rebalance(isResponsive: IsResponsive): readonly LockEntry[] {
     this.#joinWindow = null;
-    const askers = this.#shares.filter((share) => this.#counts(share) && isResponsive(share.session));
-    // Who was asked for more before is asked again. Else each lock that is given back could change who keeps one more.
-    const shares = askers.toSorted((one, other) => one.revoking.size - other.revoking.size);
-    const has = shares.map(({ holds }) => holds.size);
-    const inUse = this.#shares.filter(({ seat }) => seat === null).flatMap(({ holds }) => [...holds]);
-    const others = inUse.filter(({ partition: place }) => place < (this.size ?? 0)).length;
-    const free = (this.size ?? 0) - others - has.reduce((sum, count) => sum + count, 0);
-    const surplus = new Map(surplusOf(has, free).map((count, at) => [shares[at], count]));
-    return this.#shares.flatMap((share) => {
-      const tooMany = surplus.get(share) ?? 0;
-      const { holds, revoking } = share;
-      const newest = [...holds].toReversed().toSorted((a, b) => Number(revoking.has(b)) - Number(revoking.has(a)));
-      const asked = new Set(newest.slice(0, tooMany));
-      const changed = [...holds].filter((lock) => asked.has(lock) !== revoking.has(lock));
+    const active = this.#allocations.filter((each) => this.#isAssignable(each) && isResponsive(each.session));
+    // Clients with fewer revocations keep the extra locks. Otherwise each release could change which clients do.
+    const ordered = active.toSorted((a, b) => a.revoking.size - b.revoking.size);
+    const counts = ordered.map(({ holds }) => holds.size);
+    const heldByName = this.#allocations
+      .filter(({ recipient }) => recipient.kind === "lock")
+      .flatMap(({ holds }) => [...holds])
+      .filter((lock) => this.includes(lock));
+    const free = (this.size ?? 0) - heldByName.length - counts.reduce((sum, count) => sum + count, 0);
+    const surplus = new Map(surplusOf(counts, free).map((count, index) => [ordered[index], count]));
+    return this.#allocations.flatMap((allocation) => {
+      const { holds, revoking } = allocation;
+      // Locks that are already being revoked come first, followed by the most recently granted ones.
+      const candidates = [...holds].toReversed().toSorted((a, b) => Number(revoking.has(b)) - Number(revoking.has(a)));
+      const toRevoke = new Set(candidates.slice(0, surplus.get(allocation) ?? 0));
+      const changed = [...holds].filter((lock) => toRevoke.has(lock) !== revoking.has(lock));
       revoking.clear();
-      for (const lock of asked) revoking.add(lock);
+      for (const lock of toRevoke) revoking.add(lock);
       return changed;
     });
   }
 
-  /** It asks for a share by the number that all go by. */
-  #counts({ since, seat }: Allocation): boolean {
-    return since !== null && seat?.of === this.size;
+  #usesSize({ recipient }: Allocation): boolean {
+    return recipient.kind === "share" && recipient.size === this.size;
   }
 
-  #find(session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation | undefined {
-    const isSame = (other: Assignee | null | undefined): boolean =>
-      seat && other ? seat.client === other.client && seat.of === other.of : seat === other;
-    return this.#shares.find((share) => share.session === session && isSame(share.seat));
+  /** Whether the client has an active share request under the current partition count. */
+  #isAssignable(allocation: Allocation): boolean {
+    return allocation.since !== null && this.#usesSize(allocation);
   }
 
-  #shareOf(session: MemberSession<LockEntry>, seat: Assignee | null | undefined): Allocation {
-    const known = this.#find(session, seat);
+  #find(session: MemberSession<LockEntry>, recipient: Recipient): Allocation | undefined {
+    return this.#allocations.find((each) => each.session === session && isSameRecipient(each.recipient, recipient));
+  }
+
+  #getOrCreate(session: MemberSession<LockEntry>, recipient: Recipient): Allocation {
+    const known = this.#find(session, recipient);
     if (known !== undefined) return known;
-    const share: Allocation = { session, seat, since: null, holds: new Set(), revoking: new Set() };
-    this.#shares.push(share);
-    return share;
+    const allocation: Allocation = { session, recipient, since: null, holds: new Set(), revoking: new Set() };
+    this.#allocations.push(allocation);
+    return allocation;
   }
 
-  #drop(share: Allocation): void {
-    if (share.since === null && share.holds.size === 0) this.#shares.splice(this.#shares.indexOf(share), 1);
+  #dropIfUnused(allocation: Allocation): void {
+    if (allocation.since !== null || allocation.holds.size > 0) return;
+    this.#allocations.splice(this.#allocations.indexOf(allocation), 1);
   }
+}
+
+function isSameRecipient(a: Recipient, b: Recipient): boolean {
+  return a.kind === "share" && b.kind === "share" ? a.client === b.client && a.size === b.size : a.kind === b.kind;
+}
+
+/** A candidate for a free lock. */
+export interface Contender {
+  /** The number of locks of the set that the candidate holds, excluding those that are being revoked. */
+  readonly held: number;
+  /** When the candidate began to wait. */
+  readonly since: number;
+}
+
+/** The fewest-first order: the candidate with fewer locks wins, and the longer wait breaks a tie. */
+export function precedes(a: Contender, b: Contender): boolean {
+  return a.held === b.held ? a.since < b.since : a.held < b.held;
+}
+
+/**
+ * Returns how many locks each client must release. This is the minimum number of moves after which no two shares differ
+ * by more than one lock.
+ *
+ * @param counts the locks held per client. If the total does not divide evenly, the first clients with a surplus keep
+ * one extra lock.
+ * @param free the locks that are free or about to become free. They are assigned fewest first.
+ */
+export function surplusOf(counts: readonly number[], free: number): readonly number[] {
+  const total = counts.reduce((sum, count) => sum + count, free);
+  const quota = Math.floor(total / counts.length);
+  let extras = total % counts.length;
+  return counts.map((count) => {
+    if (count <= quota) return 0;
+    extras -= 1;
+    return count - (extras >= 0 ? quota + 1 : quota);
+  });
 }

@@ -10,10 +10,10 @@
 import { assert } from "../../base/assert.ts";
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import type { LockReportRow, Assignee, ShareReportRow } from "../message.ts";
+import { decodeRowRecipient, type LockReportRow, type ShareReportRow } from "../message.ts";
 import { partitionOf, setOf } from "../name.ts";
 import type { MemberSession } from "./member-session.ts";
-import { type Grantee, type LockEntry, LockSet } from "./lock-set.ts";
+import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock-set.ts";
 
 export class LockTable {
   readonly #maxLocks: number;
@@ -118,7 +118,7 @@ export class LockTable {
     }
     // The member holds a grant of an earlier leader (N5). A token that the table has already seen was released since.
     if (lock.holder === null && held && token !== null && token > (lock.token ?? 0)) {
-      this.setHolder(lock, { session, seat: row.seat ?? null }, token, null);
+      this.setHolder(lock, { session, recipient: decodeRowRecipient(row) }, token, null);
       hasChanged = true;
     }
     this.#learnRecipient(lock, session, row);
@@ -126,14 +126,14 @@ export class LockTable {
     return hasChanged;
   }
 
-  setHolder(lock: LockEntry, { session, seat }: Grantee, token: FencingToken, index: LogIndex | null): void {
+  setHolder(lock: LockEntry, grantee: Grantee, token: FencingToken, index: LogIndex | null): void {
     assert(lock.holder === null, "a lock must be free before it is granted");
     assert(lock.token === null || token > lock.token, "the tokens of a lock must increase");
     lock.token = token;
     lock.index = index;
     lock.kept = null;
-    this.#assign(lock, session, seat);
-    session.holds.add(lock);
+    this.#assign(lock, grantee);
+    grantee.session.holds.add(lock);
     this.#awaited.delete(lock);
     this.#kept.delete(lock);
     this.#idle.delete(lock);
@@ -181,21 +181,18 @@ export class LockTable {
   /** Registers or withdraws a share request, and returns its set. */
   applyShareReport(
     session: MemberSession<LockEntry>,
-    { set: name, of, client, waitedMs }: ShareReportRow,
+    { set: name, of: size, client, waitedMs }: ShareReportRow,
     now: Now,
   ): LockSet {
     const set = this.#getOrCreateSet(name);
-    set.setRequest(session, { client, of }, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
+    const since = waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs);
+    set.setRequest(session, { kind: "share", client, size }, since, now);
     this.#unresolved.add(set);
     return set;
   }
 
   /** Decides the partition count of the sets that have changed, and returns those sets. */
-  resolveSetSizes(
-    isGraceOver: boolean,
-    isResponsive: (session: MemberSession<LockEntry>) => boolean,
-    now: Now,
-  ): readonly LockSet[] {
+  resolveSetSizes(isGraceOver: boolean, isResponsive: IsResponsive, now: Now): readonly LockSet[] {
     if (this.#unresolved.size === 0) return [];
     const sets = [...this.#unresolved];
     this.#unresolved.clear();
@@ -214,7 +211,7 @@ export class LockTable {
   }
 
   /** Rebalances the sets whose delay has elapsed. Returns the locks whose revocation was requested or withdrawn. */
-  rebalance(isResponsive: (session: MemberSession<LockEntry>) => boolean, now: Now): readonly LockEntry[] {
+  rebalance(isResponsive: IsResponsive, now: Now): readonly LockEntry[] {
     for (const set of this.#delayed.takeDue(now.monotonicMs)) this.#unbalanced.add(set);
     if (this.#unbalanced.size === 0) return [];
     const sets = [...this.#unbalanced];
@@ -277,15 +274,16 @@ export class LockTable {
   }
 
   /** A table from version 0.3.0 does not show whether a lock is part of a share. The holder's report does. */
-  #learnRecipient(lock: LockEntry, session: MemberSession<LockEntry>, { held, token, seat }: LockReportRow): void {
-    const isHolder = lock.holder?.session === session && held && token === lock.token;
-    if (isHolder && lock.holder?.seat === undefined) this.#assign(lock, session, seat ?? null);
+  #learnRecipient(lock: LockEntry, session: MemberSession<LockEntry>, row: LockReportRow): void {
+    const { holder } = lock;
+    if (holder?.session !== session || holder.recipient.kind !== "unknown") return;
+    if (row.held && row.token === lock.token) this.#assign(lock, { session, recipient: decodeRowRecipient(row) });
   }
 
   /** Attributes the lock to one of the member's allocations in the set. */
-  #assign(lock: LockEntry, session: MemberSession<LockEntry>, seat: Assignee | null | undefined): void {
+  #assign(lock: LockEntry, grantee: Grantee): void {
     if (lock.holder !== null) lock.set.release(lock, lock.holder);
-    lock.holder = lock.set.assign(lock, session, seat);
+    lock.holder = lock.set.assign(lock, grantee);
     this.#onHolderChange(lock.set);
   }
 

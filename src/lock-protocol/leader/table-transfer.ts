@@ -7,9 +7,9 @@
 import { MAX_TRANSFERRED_WAITERS, MAX_LOCK_PEERS, MAX_LOCK_ROWS } from "../../base/limits.ts";
 import { present } from "../../base/assert.ts";
 import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
-import type { LockTableHolder, LockTableChunk, LockTableRow } from "../message.ts";
+import { decodeTableRecipient, encodeTableRecipient, type LockTableChunk, type LockTableRow } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
-import type { Grantee, LockEntry } from "./lock-set.ts";
+import type { LockEntry } from "./lock-set.ts";
 import type { LockTable } from "./lock-table.ts";
 
 /**
@@ -44,16 +44,15 @@ function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk,
     const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
     return {
       name,
-      holder: holder === null || token === null ? null : { peer: indexOf(holder.session), token, ...seatOf(holder) },
+      holder:
+        holder === null || token === null
+          ? null
+          : { peer: indexOf(holder.session), token, ...encodeTableRecipient(holder.recipient) },
       kept: kept === null ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
       waiting: longest.map(({ session, since }) => ({ peer: indexOf(session), waitedMs: now.monotonicMs - since })),
     };
   });
   return { peers: [...indexes.keys()].map(({ member, bootId }) => ({ member, life: bootId })), rows };
-}
-
-function seatOf({ seat }: Grantee): Pick<LockTableHolder, "seat"> {
-  return seat === undefined ? {} : { seat };
 }
 
 /** Reassembles the newest table from its chunks. */
@@ -93,8 +92,10 @@ export function decodeTable(
       // A lock that was only watched is added when a watcher reports it. Otherwise it would occupy the table for good.
       if (holder === null && kept === null && waiting.length === 0) continue;
       const lock = table.add(name);
-      if (holder !== null)
-        table.setHolder(lock, { session: sessionAt(holder.peer), seat: holder.seat }, holder.token, null);
+      if (holder !== null) {
+        const grantee = { session: sessionAt(holder.peer), recipient: decodeTableRecipient(holder) };
+        table.setHolder(lock, grantee, holder.token, null);
+      }
       if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
       for (const { peer, waitedMs } of waiting) {
         table.addInterest(lock, sessionAt(peer), monotonicMs(now.monotonicMs - waitedMs), now);

@@ -8,7 +8,14 @@
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
-import type { Assignee, LockReportRow, LockUpdateRow, ShareReportRow, ShareUpdateRow } from "../message.ts";
+import { type LockInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
+import {
+  encodeRowRecipient,
+  type LockReportRow,
+  type LockUpdateRow,
+  type ShareReportRow,
+  type ShareUpdateRow,
+} from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
 
 /** The subject of one row in a report. */
@@ -51,11 +58,13 @@ export interface LocalGrantee {
 }
 
 /** A client that waits for the lock or watches it. */
-interface Waiter {
-  readonly wants: "lock" | "look";
-  readonly since: MonotonicMs;
+interface Subscriber {
   /** The send time of the first report that contained the request, or null if none has been sent. */
   reportedAt: HolderMs | null;
+}
+
+interface Waiter extends Subscriber {
+  readonly since: MonotonicMs;
   /** A suspended waiter keeps its place in the queue but is passed over. */
   isSuspended: boolean;
 }
@@ -79,24 +88,28 @@ export class LocalLock {
   answeredAt: HolderMs | null = null;
   /** The wait queue, in order of arrival. */
   readonly #waiters = new Map<string, Waiter>();
+  readonly #watchers = new Map<string, Subscriber>();
 
   constructor(name: string) {
     this.name = name;
   }
 
   /** Returns false if nothing has changed that the leader needs to know. */
-  addWaiter(client: string, wants: Waiter["wants"], now: Now): boolean {
-    const known = this.#waiters.get(client);
-    if (known?.wants === wants) {
-      if (!known.isSuspended) return false;
-      known.isSuspended = false;
-      if (this.firstWaiter?.client !== client) return false;
-      known.reportedAt = null;
+  subscribe({ kind, client }: LockInterest, now: Now): boolean {
+    if (kind === "watch") {
+      if (this.#watchers.has(client)) return false;
+      this.#watchers.set(client, { reportedAt: null });
       return true;
     }
-    // Who looked before, and wants it now, is the last in line.
-    this.#waiters.delete(client);
-    this.#waiters.set(client, { wants, since: now.monotonicMs, reportedAt: null, isSuspended: false });
+    const waiter = this.#waiters.get(client);
+    if (waiter === undefined) {
+      this.#waiters.set(client, { since: now.monotonicMs, reportedAt: null, isSuspended: false });
+      return true;
+    }
+    if (!waiter.isSuspended) return false;
+    waiter.isSuspended = false;
+    if (this.firstWaiter?.client !== client) return false;
+    waiter.reportedAt = null;
     return true;
   }
 
@@ -108,18 +121,19 @@ export class LocalLock {
     return wasFirst;
   }
 
-  removeWaiter(client: string): boolean {
-    return this.#waiters.delete(client);
+  /** Returns false if the client had no such request. */
+  unsubscribe({ kind, client }: LockInterest): boolean {
+    return this.#subscribersOf(kind).delete(client);
   }
 
-  get hasWaiters(): boolean {
-    return this.#waiters.size > 0;
+  get hasSubscribers(): boolean {
+    return this.#waiters.size > 0 || this.#watchers.size > 0;
   }
 
   /** The longest-waiting client that is not suspended, if any. */
   get firstWaiter(): LocalGrantee | null {
-    for (const [client, { wants, since, isSuspended }] of this.#waiters) {
-      if (wants === "lock" && !isSuspended) return { client, since, share: null };
+    for (const [client, { since, isSuspended }] of this.#waiters) {
+      if (!isSuspended) return { client, since, share: null };
     }
     return null;
   }
@@ -129,7 +143,7 @@ export class LocalLock {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
     const { client, issued, isDraining } = hold;
-    return { name, askedAs: hold.share?.name ?? name, token, client, issuedDeadline: issued.until, isDraining };
+    return { name, share: hold.share?.id ?? null, token, client, issuedDeadline: issued.until, isDraining };
   }
 
   isBlocked(now: Now): boolean {
@@ -144,7 +158,7 @@ export class LocalLock {
     const before = this.answeredAt ?? -Infinity;
     if (ackedReportAt === null || ackedReportAt <= before) return false;
     this.answeredAt = ackedReportAt;
-    return [...this.#waiters.values()].some(
+    return this.#subscribers.some(
       ({ reportedAt }) => reportedAt !== null && reportedAt > before && reportedAt <= ackedReportAt,
     );
   }
@@ -156,7 +170,7 @@ export class LocalLock {
 
   /** Builds the row for a report that is being sent now. */
   toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
-    for (const waiter of this.#waiters.values()) waiter.reportedAt ??= now.holderMs;
+    for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
     const { name, token, hold, ended, keepUntil } = this;
     const since = isEligible && !this.isBlocked(now) ? this.firstWaiter?.since : undefined;
     return {
@@ -166,15 +180,15 @@ export class LocalLock {
       renewed: (hold ?? ended)?.confirmedBy === session,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
       waitedMs: since === undefined ? null : now.monotonicMs - since,
-      looks: this.#waiters.size > 0,
-      ...(hold !== null && hold.share !== null && { seat: hold.share.seat }),
+      looks: this.hasSubscribers,
+      ...(hold !== null && hold.share !== null && encodeRowRecipient({ kind: "share", ...hold.share.id })),
     };
   }
 
-  /** Returns the client's status, and records the deadline in it. */
-  issueStatus(client: string, isEligible: boolean, now: Now): LockStatus {
+  /** Returns the client's status, and records the deadline in it. A holder gets a deadline even if it only watches. */
+  issueStatus({ kind, client }: LockInterest, isEligible: boolean, now: Now): LockStatus {
     const hold = this.hold !== null && now.holderMs < expiryOf(this.hold) ? this.hold : null;
-    const reportedAt = this.#waiters.get(client)?.reportedAt ?? null;
+    const reportedAt = this.#subscribersOf(kind).get(client)?.reportedAt ?? null;
     const isAnswered =
       hold !== null || (reportedAt !== null && this.answeredAt !== null && this.answeredAt >= reportedAt);
     const common = { holder: this.holder, client: hold?.client ?? null, isAnswered };
@@ -196,7 +210,7 @@ export class LocalLock {
     now: Now,
   ): void {
     const initial = { keptUntil: null, issued: IssuedDeadline.NONE, isRevoking, isDraining: false };
-    this.removeWaiter(client);
+    this.#waiters.delete(client);
     const confirmedAfter = confirmedBy.renewals.count;
     this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };
     share?.holds.add(this);
@@ -210,6 +224,14 @@ export class LocalLock {
     this.isKnown = false;
   }
 
+  get #subscribers(): readonly Subscriber[] {
+    return [...this.#waiters.values(), ...this.#watchers.values()];
+  }
+
+  #subscribersOf(kind: LockInterest["kind"]): Map<string, Subscriber> {
+    return kind === "lock" ? this.#waiters : this.#watchers;
+  }
+
   #reason(hold: Hold | null, isAnswered: boolean): LocalLockReason {
     if (hold !== null) return hold.client === null ? "kept" : "other-process";
     // The refusal of an earlier request does not apply to this one: the table may have capacity now.
@@ -220,11 +242,8 @@ export class LocalLock {
 }
 
 export class LocalShare {
-  readonly client: string;
-  /** See `shareName`. */
-  readonly name: string;
-  readonly set: string;
-  readonly seat: Assignee;
+  readonly id: ShareId;
+  readonly topic: Topic;
   readonly holds = new Set<LocalLock>();
   /** When the client requested the share, or null if it accepts no further partitions. */
   since: MonotonicMs | null = null;
@@ -235,11 +254,9 @@ export class LocalShare {
   /** The leader's latest row for the set, if any. */
   #row: ShareUpdateRow | null = null;
 
-  constructor(name: string, set: string, seat: Assignee) {
-    this.name = name;
-    this.set = set;
-    this.seat = seat;
-    this.client = seat.client;
+  constructor(id: ShareId) {
+    this.id = id;
+    this.topic = shareTopic(id);
   }
 
   /** Returns false if the request is already active. */
@@ -272,7 +289,8 @@ export class LocalShare {
   toReportRow(mayAcquire: boolean, now: Now): ShareReportRow {
     this.#reportedAt ??= now.holderMs;
     const waitedMs = this.since === null || !mayAcquire ? null : now.monotonicMs - this.since;
-    return { set: this.set, ...this.seat, waitedMs };
+    const { set, client, size } = this.id;
+    return { set, client, of: size, waitedMs };
   }
 
   /** Returns the client's status. Its deadline is the earliest expiry among the locks, and is recorded for each. */
@@ -299,6 +317,6 @@ export class LocalShare {
   get #reason(): ShareStatus["reason"] {
     if (this.#row === null) return "unknown";
     if (this.#row.refused) return "too-many-locks";
-    return this.#row.of === null || this.#row.of === this.seat.of ? "waiting" : "other-size";
+    return this.#row.of === null || this.#row.of === this.id.size ? "waiting" : "other-size";
   }
 }

@@ -1,124 +1,116 @@
-/** The shares that processes of this pod ask for, beside the locks that they ask for by name. */
+/**
+ * The shares that this pod's clients have requested. A share is reported to the leader as one row, whatever the size of
+ * its set. Its partitions are then granted, renewed and released as ordinary locks (member.ts).
+ *
+ * A cancelled share is retained until it holds no locks and the leader has acknowledged the cancellation.
+ */
 import type { Now } from "../../base/types.ts";
 import type { LockOutbox, ShareStatus } from "../effect.ts";
-import type { LocalGrantee, LocalLock, ReportItem } from "./local-lock.ts";
-import { LocalShare } from "./local-lock.ts";
-import type { Assignee, LockUpdate, ShareReportRow } from "../message.ts";
-import { readShareName, setOf, shareName } from "../name.ts";
+import { keyOf, type ShareId, type ShareInterest } from "../interest.ts";
+import type { LockUpdate, ShareRecipient, ShareReportRow } from "../message.ts";
+import { setOf } from "../name.ts";
 import type { LeaderSession } from "./leader-session.ts";
+import { type LocalGrantee, type LocalLock, LocalShare, type ReportItem } from "./local-lock.ts";
 
 export class LocalShares {
   readonly #shares = new Map<string, LocalShare>();
-  /** Their processes ask no more. */
-  readonly #left = new Set<LocalShare>();
+  /** The candidates for `prune`. */
+  readonly #cancelled = new Set<LocalShare>();
   #isEligible = true;
 
-  /** False: that is the name of a lock. */
-  ask(
-    name: string,
-    client: string,
-    wants: "lock" | "look",
-    session: LeaderSession<ReportItem> | null,
-    now: Now,
-  ): boolean {
-    const asked = readShareName(name);
-    if (asked === null) return false;
-    const key = keyOf(name, client);
-    const share = this.#shares.get(key) ?? new LocalShare(name, asked.set, { client, of: asked.of });
-    this.#shares.set(key, share);
-    if (wants === "look") this.leave(name, client, session);
+  request({ set, size, client, more }: ShareInterest, session: LeaderSession<ReportItem> | null, now: Now): void {
+    const share = this.#getOrCreate({ set, size, client });
+    if (!more) this.cancel(share.id, session);
     else if (share.request(now)) session?.enqueue(share);
-    return true;
   }
 
-  /** It keeps what it has. */
-  leave(name: string, client: string, session: LeaderSession<ReportItem> | null): void {
-    const share = this.#shares.get(keyOf(name, client));
+  /** The client keeps the partitions that it holds, but is assigned no more. */
+  cancel(id: ShareId, session: LeaderSession<ReportItem> | null): void {
+    const share = this.#shares.get(shareKey(id));
     if (share === undefined) return;
-    this.#left.add(share);
+    this.#cancelled.add(share);
     if (share.since === null) return;
     share.since = null;
     session?.enqueue(share);
   }
 
-  /** The process that asks for a share with that lock in it; null: it does so no more. */
-  granteeOf(lock: string, seat: Assignee, session: LeaderSession<ReportItem>): LocalGrantee | null {
-    const name = shareName(lock.slice(0, lock.lastIndexOf("/")), seat.of);
-    const key = keyOf(name, seat.client);
-    const share = this.#shares.get(key) ?? new LocalShare(name, setOf(lock), seat);
-    if (share.since !== null) return { client: seat.client, since: share.since, share };
-    // The leader does not know it yet, or has missed it: else it would give the lock to that process again and again.
-    this.#shares.set(key, share);
-    this.#left.add(share);
+  /** Returns the client to which the leader has assigned a partition, or null if it has cancelled its request. */
+  granteeOf(lock: string, { client, size }: ShareRecipient, session: LeaderSession<ReportItem>): LocalGrantee | null {
+    const share = this.#getOrCreate({ set: setOf(lock), size, client });
+    if (share.since !== null) return { client, since: share.since, share };
+    // The leader may have missed the cancellation, and would then grant the lock to this client again and again.
+    this.#cancelled.add(share);
     session.enqueue(share);
     return null;
   }
 
-  /** Null if the client has no such share. */
-  holdsOf(name: string, client: string): ReadonlySet<LocalLock> | null {
-    return this.#shares.get(keyOf(name, client))?.holds ?? null;
+  locksOf(id: ShareId): Iterable<LocalLock> {
+    return this.#shares.get(shareKey(id))?.holds ?? [];
   }
 
-  /** Null: it has not asked for it. */
-  issueStatus(name: string, client: string, now: Now): ShareStatus | null {
-    return this.#shares.get(keyOf(name, client))?.issueStatus(this.#isEligible, now) ?? null;
+  /** Returns null if the client has not requested the share. */
+  issueStatus(id: ShareId, now: Now): ShareStatus | null {
+    return this.#shares.get(shareKey(id))?.issueStatus(this.#isEligible, now) ?? null;
   }
 
-  applyUpdate({ shares = [], heard }: LockUpdate, outbox: LockOutbox): void {
+  applyUpdate({ shares = [], heard: ackedReportAt }: LockUpdate, outbox: LockOutbox): void {
     if (shares.length === 0) return;
     const rows = new Map(shares.map((row) => [row.set, row]));
     for (const share of this.#shares.values()) {
-      const row = rows.get(share.set);
-      const visibleState = row === undefined ? null : share.applyUpdate(row, heard);
-      if (visibleState === "change") outbox.markChanged(share.name);
-      if (visibleState === "answer") outbox.markAnswered(share.name);
+      const row = rows.get(share.id.set);
+      const notification = row === undefined ? null : share.applyUpdate(row, ackedReportAt);
+      if (notification === "change") outbox.markChanged(share.topic);
+      if (notification === "answer") outbox.markAnswered(share.topic);
     }
   }
 
-  /** Whether their processes may get locks has changed: for those of one set, or for all. */
+  /** Queues the shares of one set, or all shares, to be reported again. */
   requeue(session: LeaderSession<ReportItem> | null, set: string | null = null): void {
-    for (const share of this.#shares.values()) if (set === null || share.set === set) session?.enqueue(share);
+    for (const share of this.#shares.values()) if (set === null || share.id.set === set) session?.enqueue(share);
   }
 
   setEligible(isEligible: boolean, session: LeaderSession<ReportItem> | null, outbox: LockOutbox): void {
     this.#isEligible = isEligible;
     this.requeue(session);
-    for (const { name } of this.#shares.values()) outbox.markChanged(name);
+    for (const { topic } of this.#shares.values()) outbox.markChanged(topic);
   }
 
-  /** There is no leader who could say again what was said. */
+  /** Discards the leader's responses, because there is no leader to keep them current. */
   clearResponses(outbox: LockOutbox): void {
     for (const share of this.#shares.values()) {
       share.clearResponse();
-      outbox.markChanged(share.name);
+      outbox.markChanged(share.topic);
     }
   }
 
   /**
-   * @param blocked locks under which a process of this pod may still act by what it was told: it cannot get them again
-   * yet, so nobody here asks for a share with them
+   * @param blocked expired locks under which a local client may still act. The pod could not accept them again yet, so
+   * it reports no active request for their sets.
    */
-  toReportRows(
-    items: readonly ReportItem[],
-    blocked: Iterable<{ readonly name: string }>,
-    now: Now,
-  ): readonly ShareReportRow[] {
-    const sets = new Set([...blocked].map(({ name }) => setOf(name)));
+  toReportRows(items: readonly ReportItem[], blocked: Iterable<LocalLock>, now: Now): readonly ShareReportRow[] {
+    const blockedSets = new Set([...blocked].map(({ name }) => setOf(name)));
     const shares = items.filter((item) => item instanceof LocalShare);
-    return shares.map((share) => share.toReportRow(this.#isEligible && !sets.has(share.set), now));
+    return shares.map((share) => share.toReportRow(this.#isEligible && !blockedSets.has(share.id.set), now));
   }
 
-  /** Forgets those that have nothing and do not ask, once the leader knows. */
+  /** Removes the cancelled shares that hold no locks, once the leader has acknowledged the cancellation. */
   prune(session: LeaderSession<ReportItem> | null): void {
-    for (const share of this.#left) {
-      const isBack = share.since !== null;
-      if (!isBack && (share.holds.size > 0 || session?.isSynced(share) === false)) continue;
-      this.#left.delete(share);
-      if (!isBack) this.#shares.delete(keyOf(share.name, share.client));
+    for (const share of this.#cancelled) {
+      const isActive = share.since !== null;
+      if (!isActive && (share.holds.size > 0 || session?.isSynced(share) === false)) continue;
+      this.#cancelled.delete(share);
+      if (!isActive) this.#shares.delete(shareKey(share.id));
     }
+  }
+
+  #getOrCreate(id: ShareId): LocalShare {
+    const key = shareKey(id);
+    const share = this.#shares.get(key) ?? new LocalShare(id);
+    this.#shares.set(key, share);
+    return share;
   }
 }
 
-function keyOf(name: string, client: string): string {
-  return `${client} ${name}`;
+function shareKey({ set, size, client }: ShareId): string {
+  return keyOf({ kind: "share", set, size, client, more: true });
 }

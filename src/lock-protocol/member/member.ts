@@ -25,7 +25,8 @@ import {
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
-import type { LockUpdate, LockUpdateRow } from "../message.ts";
+import { type Interest, type LockInterest, lockTopic } from "../interest.ts";
+import { decodeRowRecipient, type LockUpdate, type LockUpdateRow } from "../message.ts";
 import { setOf } from "../name.ts";
 import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
@@ -65,10 +66,10 @@ export class LockMember {
     return this.#locks.get(name)?.held ?? null;
   }
 
-  holdsOf(name: string, client: string): readonly LocalHold[] {
-    const locks = this.shares.holdsOf(name, client) ?? [this.#locks.get(name)];
-    const holds = [...locks].flatMap((lock) => lock?.held ?? []);
-    return holds.filter((hold) => hold.client === client && hold.askedAs === name);
+  holdsOf(interest: Interest): readonly LocalHold[] {
+    if (interest.kind === "share") return [...this.shares.locksOf(interest)].flatMap(({ held }) => held ?? []);
+    const hold = interest.kind === "lock" ? this.holdOf(interest.name) : null;
+    return hold?.client === interest.client && hold.share === null ? [hold] : [];
   }
 
   isRefused(name: string): boolean {
@@ -80,26 +81,28 @@ export class LockMember {
     return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
   }
 
-  request(name: string, client: string, wants: "lock" | "look", now: Now): void {
-    if (this.shares.ask(name, client, wants, this.#session, now)) return;
-    const lock = this.#getOrCreate(name);
+  request(interest: Interest, now: Now): void {
+    if (interest.kind === "share") return this.shares.request(interest, this.#session, now);
+    const lock = this.#getOrCreate(interest.name);
+    if (interest.kind === "lock" && lock.hold?.client === interest.client) return;
     // Repeating a request changes nothing, not even a refusal: otherwise the client would never receive that.
-    if (lock.hold?.client === client || !lock.addWaiter(client, wants, now)) return;
+    if (!lock.subscribe(interest, now)) return;
     this.#tombstones.delete(lock);
     if (lock.hold === null) this.#session?.enqueue(lock);
     else this.#session?.enqueueDeferred(lock);
   }
 
-  suspend(name: string, client: string): void {
-    this.shares.leave(name, client, this.#session);
-    const lock = this.#locks.get(name);
-    if (lock?.suspend(client) === true && lock.hold === null) this.#session?.enqueue(lock);
+  suspend(interest: Interest): void {
+    if (interest.kind === "share") return this.shares.cancel(interest, this.#session);
+    if (interest.kind === "watch") return;
+    const lock = this.#locks.get(interest.name);
+    if (lock?.suspend(interest.client) === true && lock.hold === null) this.#session?.enqueue(lock);
   }
 
-  cancel(name: string, client: string): void {
-    this.shares.leave(name, client, this.#session);
-    const lock = this.#locks.get(name);
-    if (lock?.removeWaiter(client) !== true) return;
+  cancel(interest: Interest): void {
+    if (interest.kind === "share") return this.shares.cancel(interest, this.#session);
+    const lock = this.#locks.get(interest.name);
+    if (lock?.unsubscribe(interest) !== true) return;
     if (lock.hold === null) this.#session?.enqueue(lock);
     else this.#session?.enqueueDeferred(lock);
     this.#tombstoneIfUnused(lock);
@@ -123,7 +126,7 @@ export class LockMember {
     this.#isEligible = isEligible;
     for (const lock of this.#locks.values()) {
       if (!isEligible && lock.hold !== null) lock.hold.isDraining = true;
-      if (lock.hasWaiters) this.#session?.enqueue(lock);
+      if (lock.hasSubscribers) this.#session?.enqueue(lock);
       this.#markChanged(lock, outbox);
     }
     this.shares.setEligible(isEligible, this.#session, outbox);
@@ -137,9 +140,9 @@ export class LockMember {
     }
   }
 
-  issueStatus(name: string, client: string, now: Now): LockStatus {
-    const lock = this.#locks.get(name) ?? new LocalLock(name);
-    return lock.issueStatus(client, this.#isEligible, now);
+  issueStatus(interest: LockInterest, now: Now): LockStatus {
+    const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
+    return lock.issueStatus(interest, this.#isEligible, now);
   }
 
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
@@ -210,8 +213,8 @@ export class LockMember {
   }
 
   #markChanged(lock: LocalLock, outbox: LockOutbox): void {
-    outbox.markChanged(lock.name);
-    if (lock.hold?.share) outbox.markChanged(lock.hold.share.name);
+    outbox.markChanged(lockTopic(lock.name));
+    if (lock.hold?.share) outbox.markChanged(lock.hold.share.topic);
   }
 
   /** Keeps the session in step with the leader that the Raft core knows. */
@@ -240,7 +243,7 @@ export class LockMember {
     this.#saveUnreported();
     this.#session = session;
     for (const lock of this.#held) session.enqueue(lock);
-    for (const lock of this.#locks.values()) if (lock.hasWaiters) session.enqueue(lock);
+    for (const lock of this.#locks.values()) if (lock.hasSubscribers) session.enqueue(lock);
     this.shares.requeue(session);
     for (const lock of this.#unreported) session.enqueue(lock);
     this.#unreported.clear();
@@ -271,7 +274,7 @@ export class LockMember {
     const lock = this.#getOrCreate(row.name);
     const before = lock.visibleState;
     this.#applyGrant(lock, row, session, now, outbox);
-    if (lock.applyUpdate(row, update.heard)) outbox.markAnswered(lock.name);
+    if (lock.applyUpdate(row, update.heard)) outbox.markAnswered(lockTopic(lock.name));
     if (lock.visibleState !== before) this.#markChanged(lock, outbox);
     this.#tombstoneIfUnused(lock);
   }
@@ -279,11 +282,12 @@ export class LockMember {
   /** Applies a row that names this pod as the holder: it confirms an existing hold, or grants the lock. */
   #applyGrant(
     lock: LocalLock,
-    { token, seat, wanted }: LockUpdateRow,
+    row: LockUpdateRow,
     session: LeaderSession<ReportItem>,
     now: Now,
     outbox: LockOutbox,
   ): void {
+    const { token, wanted } = row;
     if (token === null) return;
     if (lock.hold !== null) {
       if (lock.token !== token) return;
@@ -293,7 +297,8 @@ export class LockMember {
       lock.hold.isRevoking = wanted === true;
       return;
     }
-    const grantee = seat === undefined ? lock.firstWaiter : this.shares.granteeOf(lock.name, seat, session);
+    const recipient = decodeRowRecipient(row);
+    const grantee = recipient.kind === "lock" ? lock.firstWaiter : this.shares.granteeOf(lock.name, recipient, session);
     // A grant is accepted once (N7). If it is a duplicate, or no client can use it, the lock is reported as released.
     const isNew = lock.token === null || token > lock.token;
     if (isNew) lock.token = token;
@@ -332,7 +337,7 @@ export class LockMember {
 
   #end(lock: LocalLock, now: Now, outbox: LockOutbox): void {
     if (lock.hold === null) return;
-    if (lock.hold.share !== null) outbox.markChanged(lock.hold.share.name);
+    if (lock.hold.share !== null) outbox.markChanged(lock.hold.share.topic);
     lock.end(lock.hold, now);
     this.#held.delete(lock);
     this.#kept.delete(lock);
@@ -342,7 +347,7 @@ export class LockMember {
   }
 
   #tombstoneIfUnused(lock: LocalLock): void {
-    if (lock.hold !== null || lock.hasWaiters) return;
+    if (lock.hold !== null || lock.hasSubscribers) return;
     this.#tombstones.add(lock);
     if (this.#session === null) this.#unreported.add(lock);
   }

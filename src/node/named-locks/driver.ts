@@ -5,6 +5,7 @@
 import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { LocalHold, LockInput, LockStatus, ShareStatus, LockListing } from "../../lock-protocol/effect.ts";
+import type { Interest, LockInterest, ShareId, Topic } from "../../lock-protocol/interest.ts";
 import { LockStateMachine } from "../../lock-protocol/state-machine.ts";
 import type { LockMessage } from "../../lock-protocol/message.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -27,9 +28,9 @@ export interface NamedLockDriverOptions {
   readonly offer: (input: Input) => boolean;
   readonly observe: (event: NodeEvent) => void;
   /** Called with the locks and shares whose status has changed for this pod's clients. */
-  readonly changed: (names: readonly string[]) => void;
+  readonly changed: (topics: readonly Topic[]) => void;
   /** Called with the locks and shares for which a request has received its first response from the leader. */
-  readonly answered: (names: readonly string[]) => void;
+  readonly answered: (topics: readonly Topic[]) => void;
 }
 
 export class NamedLockDriver {
@@ -65,12 +66,12 @@ export class NamedLockDriver {
     if (effects.answered.length > 0) answered(effects.answered);
   }
 
-  issueStatus(name: string, client: string, now: Now): LockStatus {
-    return this.#stateMachine.issueStatus(name, client, now);
+  issueStatus(interest: LockInterest, now: Now): LockStatus {
+    return this.#stateMachine.issueStatus(interest, now);
   }
 
-  issueShareStatus(name: string, client: string, now: Now): ShareStatus | null {
-    return this.#stateMachine.issueShareStatus(name, client, now);
+  issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
+    return this.#stateMachine.issueShareStatus(share, now);
   }
 
   get holds(): readonly LocalHold[] {
@@ -81,8 +82,8 @@ export class NamedLockDriver {
     return this.#stateMachine.holdOf(name);
   }
 
-  holdsOf(name: string, client: string): readonly LocalHold[] {
-    return this.#stateMachine.holdsOf(name, client);
+  holdsOf(interest: Interest): readonly LocalHold[] {
+    return this.#stateMachine.holdsOf(interest);
   }
 
   isRefused(name: string): boolean {

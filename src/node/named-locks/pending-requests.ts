@@ -1,82 +1,83 @@
 /**
- * Which processes of this pod ask for which named locks: they outlive a group, and are asked again in the next one.
+ * Tracks the lock, watch and share requests of this pod's clients, and detects clients that have gone away. A request
+ * spans the HTTP requests (polls) with which its client repeats it. Requests outlive a group, and are resubmitted to
+ * the next one.
  *
- * A process that asks no more leaves the line. What it has is given back when it has stopped: it says so, or it is gone
- * and every deadline that it was told has passed (C4 and C5 of docs/reference/writing-a-client.md).
+ * A client that stops polling is removed from the queue. Its locks are released when it resigns, or when it is gone and
+ * all its issued deadlines have passed (C4 and C5 in docs/reference/writing-a-client.md).
  *
  * A client that has disconnected, or whose long poll has timed out, has probably given up. A lock that was granted to
- * it would be idle until the ask expires, and meanwhile the next waiters would time out too. Such a client is therefore
- * suspended: it keeps its place in the queue, but is passed over until its next request.
+ * it would be idle until the request expires, and meanwhile the next waiters would time out too. Such a client is
+ * therefore suspended: it keeps its place in the queue, but is passed over until its next poll.
  *
- * Each ask has its own deadline, so the cost of a request or a disconnect does not depend on the pod's other locks.
+ * Each request has its own review time, so the cost of a poll or a disconnect does not depend on the pod's other locks.
  */
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import { WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
-import { readShareName } from "../../lock-protocol/name.ts";
+import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ClientSessions } from "../client-sessions.ts";
 import type { NamedLockDriver } from "./driver.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
-const REST_MS = 20;
+const MIN_REVIEW_INTERVAL_MS = 20;
 
-const NEW = { isSuspended: false, hasDisconnected: false };
+/** The status has changed, or some request has received its first response from the leader. */
+export type TopicEvent = "change" | "answer";
 
 export interface PendingRequest {
-  readonly name: string;
-  /** As src/lock-protocol has it: "" for all processes without a name. */
-  readonly client: string;
-  wants: "lock" | "look";
+  interest: Interest;
   readonly since: MonotonicMs;
-  askedAt: MonotonicMs;
+  lastPollAt: MonotonicMs;
   isSuspended: boolean;
-  /** Its client has disconnected before. One that returns opens a connection per request, as curl does. */
+  /** Its client has disconnected before. One that returns opens a connection per poll, as curl does. */
   hasDisconnected: boolean;
 }
 
 export class PendingRequests {
-  readonly processes: ClientSessions;
+  readonly clients: ClientSessions;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  /** By `keyOf`. An ask stays for as long as its client holds a lock through it. */
+  /** By `keyOf`. A request stays for as long as its client holds a lock through it. */
   readonly #requests = new Map<string, PendingRequest>();
-  /** The number of pending requests, by `keyOf`. A request may outlast its ask and create another. */
-  readonly #pending = new Map<string, number>();
-  /** When each ask is reviewed next. */
+  /** The number of polls that await a response, by `keyOf`. A poll may outlast its request and create another. */
+  readonly #openPolls = new Map<string, number>();
+  /** When each request is reviewed next. */
   readonly #reviews = new DeadlineQueue<PendingRequest>();
-  /** By client: the asks that were last reviewed or requested while the client was connected. */
+  /** By client: the requests that were last reviewed or repeated while the client was connected. */
   readonly #connected = new Map<string, Set<PendingRequest>>();
   #driver: NamedLockDriver | null = null;
-  #listener: (names: readonly string[], news: "change" | "answer") => void = () => undefined;
+  #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
   #timer: { readonly at: MonotonicMs; readonly cancel: () => void } | null = null;
   #isDraining = false;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
 
-  /** @param timeoutMs one that has not asked for a lock for so long does not use it; 0: it does */
-  constructor(clock: Clock, processes: ClientSessions, timeoutMs: number) {
+  /** @param timeoutMs a connected holder loses a lock that it has not polled for this long. 0 disables the timeout. */
+  constructor(clock: Clock, clients: ClientSessions, timeoutMs: number) {
     this.#clock = clock;
-    this.processes = processes;
+    this.clients = clients;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
   }
 
+  /** Null while the pod is in no group. */
   get driver(): NamedLockDriver | null {
     return this.#driver;
   }
 
-  /** Processes of this pod would hear something else of these locks than before, or have their first answer. */
-  subscribe(listener: (names: readonly string[], news: "change" | "answer") => void): void {
+  /** Sets the single listener, which outlives the drivers. */
+  subscribe(listener: (topics: readonly Topic[], event: TopicEvent) => void): void {
     this.#listener = listener;
   }
 
-  notify(names: readonly string[], news: "change" | "answer"): void {
-    this.#listener(names, news);
+  notify(topics: readonly Topic[], event: TopicEvent): void {
+    this.#listener(topics, event);
   }
 
-  has(name: string, client: string): boolean {
-    return this.#requests.has(keyOf(name, client));
+  has(interest: Interest): boolean {
+    return this.#requests.has(keyOf(interest));
   }
 
   get all(): Iterable<PendingRequest> {
@@ -87,102 +88,107 @@ export class PendingRequests {
     return this.#requests.size;
   }
 
-  /** This pod is in a group, or in none any more. */
-  attach(room: NamedLockDriver | null): void {
-    const names = new Set([...this.#requests.values()].map(({ name }) => name));
-    this.#driver = room;
-    if (this.#isDraining) room?.step({ kind: "setEligible", eligible: false });
-    for (const { name, client, wants, isSuspended } of this.#requests.values()) {
-      if (!isSuspended) room?.step({ kind: "request", name, client, wants });
+  /** Resubmits the requests to the driver of a new group. Null means that the pod has left its group. */
+  attach(driver: NamedLockDriver | null): void {
+    const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
+    this.#driver = driver;
+    if (this.#isDraining) driver?.step({ kind: "setEligible", eligible: false });
+    for (const { interest, isSuspended } of this.#requests.values()) {
+      if (!isSuspended) driver?.step({ kind: "request", interest });
     }
-    this.notify([...names], "change");
+    this.notify([...topics], "change");
   }
 
-  /** A connection of the client is open until the returned function is called, once. */
-  connects(client: string): () => void {
-    const close = this.processes.trackConnection(client);
+  /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
+  trackConnection(client: string): () => void {
+    const close = this.clients.trackConnection(client);
     return () => {
       close();
-      if (this.processes.isConnected(client)) return;
-      const asks = this.#connected.get(client) ?? [];
+      if (this.clients.isConnected(client)) return;
+      const requests = this.#connected.get(client) ?? [];
       this.#connected.delete(client);
-      for (const ask of asks) {
-        if (!ask.hasDisconnected) this.suspend(ask.name, client);
-        ask.hasDisconnected = true;
-        if (this.has(ask.name, client)) this.#review(ask, this.#clock.monotonic());
+      for (const request of requests) {
+        if (!request.hasDisconnected) this.suspend(request.interest);
+        request.hasDisconnected = true;
+        if (this.has(request.interest)) this.#review(request, this.#clock.monotonic());
       }
     };
   }
 
-  add(name: string, client: string, wants: PendingRequest["wants"], now: Now): void {
-    const key = keyOf(name, client);
-    const askedAt = now.monotonicMs;
-    const ask = this.#requests.get(key) ?? { name, client, wants, since: askedAt, askedAt, ...NEW };
-    ask.wants = wants;
-    ask.askedAt = askedAt;
-    ask.isSuspended = false;
-    this.#requests.set(key, ask);
-    this.#schedule(ask, askedAt + WAITER_TIMEOUT_MS, askedAt);
-    // Who has it asks often.
-    if (this.#driver?.holdOf(name)?.client !== client)
-      this.#driver?.step({ kind: "request", name, client, wants }, now);
+  /** Records a poll, which creates the request or keeps it alive. */
+  add(interest: Interest, now: Now): void {
+    const key = keyOf(interest);
+    const at = now.monotonicMs;
+    const request = this.#requests.get(key) ?? newRequest(interest, at);
+    request.interest = interest;
+    request.lastPollAt = at;
+    request.isSuspended = false;
+    this.#requests.set(key, request);
+    this.#schedule(request, at + WAITER_TIMEOUT_MS, at);
+    // A holder polls frequently, and its polls need no step of the state machine.
+    const isHolder = interest.kind === "lock" && this.#driver?.holdOf(interest.name)?.client === interest.client;
+    if (!isHolder) this.#driver?.step({ kind: "request", interest }, now);
   }
 
-  /** A question waits for its answer until the returned function is called, once. */
-  waits(name: string, client: string): () => void {
-    const key = keyOf(name, client);
-    this.#pending.set(key, (this.#pending.get(key) ?? 0) + 1);
+  /** Tracks a poll that awaits its response. Call the returned function once, when the poll ends. */
+  trackPoll(interest: Interest): () => void {
+    const key = keyOf(interest);
+    this.#openPolls.set(key, (this.#openPolls.get(key) ?? 0) + 1);
     return () => {
-      const left = (this.#pending.get(key) ?? 0) - 1;
-      if (left > 0) this.#pending.set(key, left);
-      else this.#pending.delete(key);
-      const ask = this.#requests.get(key);
-      if (ask === undefined) return;
-      ask.askedAt = this.#clock.monotonic();
-      if (!this.processes.isConnected(client)) this.#review(ask, ask.askedAt);
+      const remaining = (this.#openPolls.get(key) ?? 0) - 1;
+      if (remaining > 0) this.#openPolls.set(key, remaining);
+      else this.#openPolls.delete(key);
+      const request = this.#requests.get(key);
+      if (request === undefined) return;
+      request.lastPollAt = this.#clock.monotonic();
+      if (!this.#followsConnection(interest)) this.#review(request, request.lastPollAt);
     };
   }
 
-  isPending(name: string, client: string): boolean {
-    return this.#pending.has(keyOf(name, client));
+  hasOpenPoll(interest: Interest): boolean {
+    return this.#openPolls.has(keyOf(interest));
   }
 
-  /** Has no effect while another request of the client for the same lock is pending. */
-  suspend(name: string, client: string): void {
-    const ask = this.#requests.get(keyOf(name, client));
-    if (ask === undefined || ask.isSuspended || this.isPending(name, client)) return;
-    ask.isSuspended = true;
-    this.#driver?.step({ kind: "suspend", name, client });
+  /** Has no effect while another poll of the same request awaits its response. */
+  suspend(interest: Interest): void {
+    const request = this.#requests.get(keyOf(interest));
+    if (request === undefined || request.isSuspended || this.hasOpenPoll(interest)) return;
+    request.isSuspended = true;
+    this.#driver?.step({ kind: "suspend", interest });
     // No deadline was issued for these, so nothing can be running under them.
-    for (const hold of this.#holdsOf(ask)) if (hold.issuedDeadline === null) this.release(hold, 0);
+    for (const hold of this.holdsOf(interest)) if (hold.issuedDeadline === null) this.release(hold, 0);
   }
 
   /** The client leaves the queue. It keeps the locks that it holds, and its share gets no more. */
-  cancel(name: string, client: string): void {
-    const ask = this.#requests.get(keyOf(name, client));
-    if (ask === undefined) return;
-    if (this.#holdsOf(ask).length === 0) this.#delete(ask);
-    else if (readShareName(name) !== null) ask.wants = "look";
-    this.#driver?.step({ kind: "cancel", name, client });
+  cancel(interest: Interest): void {
+    const request = this.#requests.get(keyOf(interest));
+    if (request === undefined) return;
+    if (this.holdsOf(interest).length === 0) this.#delete(request);
+    else if (interest.kind === "share") request.interest = { ...interest, more: false };
+    this.#driver?.step({ kind: "cancel", interest });
   }
 
-  /** The process that had it has stopped. One that asks for a share goes on to do so. */
-  release({ name, askedAs, client, token }: LocalHold, keepMs: number): void {
-    const ask = askedAs === name ? this.#requests.get(keyOf(name, client)) : undefined;
-    if (ask !== undefined) this.#delete(ask);
+  /** Releases a lock whose client has stopped working. This ends a lock request, but not a share request. */
+  release({ name, share, client, token }: LocalHold, keepMs: number): void {
+    const request = share === null ? this.#requests.get(keyOf({ kind: "lock", name, client })) : undefined;
+    if (request !== undefined) this.#delete(request);
     this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
+  holdsOf(interest: Interest): readonly LocalHold[] {
+    return this.#driver?.holdsOf(interest) ?? [];
+  }
+
   /**
-   * The pod gives up its locks: no process gets one or is told a deadline. Each lock moves as soon as its process says
-   * that it has stopped, at the latest when the drain time and its deadline have passed.
+   * Starts a drain, in which the pod acquires no locks and issues no deadlines. Each lock is released when its client
+   * resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
   drain(timeoutMs: number): void {
     const until = this.#clock.monotonic() + timeoutMs;
     this.#drainUntil = this.#isDraining ? Math.min(until, this.#drainUntil) : until;
     this.#isDraining = true;
     this.#driver?.step({ kind: "setEligible", eligible: false });
-    for (const ask of this.#requests.values()) this.#review(ask, this.#clock.monotonic());
+    for (const request of this.#requests.values()) this.#review(request, this.#clock.monotonic());
   }
 
   /** The pod may acquire locks again. Those that it held during the drain are still released. */
@@ -191,71 +197,71 @@ export class PendingRequests {
     this.#driver?.step({ kind: "setEligible", eligible: true });
   }
 
-  /** Releases the holds of the ask that have ended, and removes the ask if its client has stopped polling. */
-  #review(ask: PendingRequest, now: MonotonicMs): void {
-    const { name, client, wants, askedAt } = ask;
-    const key = keyOf(name, client);
-    // A grant or a lapse does not trigger a review, so no ask goes unreviewed for longer than this.
-    let next = now + WAITER_TIMEOUT_MS;
+  /** Releases the request's holds that are due, and removes the request if its client has stopped polling. */
+  #review(request: PendingRequest, at: MonotonicMs): void {
+    const { interest, lastPollAt } = request;
+    // A grant or an expiry does not trigger a review, so no request goes unreviewed for longer than this.
+    let next = at + WAITER_TIMEOUT_MS;
     let isHolding = false;
-    for (const hold of this.#holdsOf(ask)) {
-      const end = this.#endOf(hold, ask);
-      if (end <= now) this.release(hold, 0);
-      else [next, isHolding] = [Math.min(next, end), true];
+    for (const hold of this.holdsOf(interest)) {
+      const releaseAt = this.#releaseTimeOf(hold, request);
+      if (releaseAt <= at) this.release(hold, 0);
+      else [next, isHolding] = [Math.min(next, releaseAt), true];
     }
-    const expiresAt = this.#pending.has(key) ? Infinity : askedAt + WAITER_TIMEOUT_MS;
-    if (expiresAt > now) next = Math.min(next, expiresAt);
-    else if (!isHolding || (wants === "lock" && readShareName(name) !== null)) this.cancel(name, client);
-    if (this.#requests.has(key)) this.#schedule(ask, next, now);
+    const expiresAt = this.hasOpenPoll(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
+    if (expiresAt > at) next = Math.min(next, expiresAt);
+    else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
+    if (this.has(interest)) this.#schedule(request, next, at);
   }
 
-  #holdsOf({ name, client }: PendingRequest): readonly LocalHold[] {
-    return this.#driver?.holdsOf(name, client) ?? [];
+  /** When the hold is to be released, unless its client polls before then. */
+  #releaseTimeOf({ issuedDeadline, isDraining }: LocalHold, { interest, lastPollAt }: PendingRequest): number {
+    if (issuedDeadline === null && isDraining) return -Infinity;
+    const drainedAt = isDraining ? Math.max(this.#drainUntil, issuedDeadline ?? 0) : Infinity;
+    if (this.hasOpenPoll(interest)) return drainedAt;
+    // The client has not received the grant, so no work is running under it.
+    if (issuedDeadline === null) return Math.min(drainedAt, lastPollAt + WAITER_TIMEOUT_MS);
+    const unusedAt = Math.max(issuedDeadline, lastPollAt + this.#timeoutMs);
+    return Math.min(drainedAt, unusedAt, this.clients.expiresAt(interest.client, issuedDeadline) ?? Infinity);
   }
 
-  /** When this hold is given back, if nothing is heard of its process until then. */
-  #endOf({ issuedDeadline: toldUntil, isDraining }: LocalHold, { name, client, askedAt }: PendingRequest): number {
-    if (toldUntil === null && isDraining) return -Infinity;
-    const drained = isDraining ? Math.max(this.#drainUntil, toldUntil ?? 0) : Infinity;
-    if (this.#pending.has(keyOf(name, client))) return drained;
-    // Nobody works under a lock that nobody was told of.
-    if (toldUntil === null) return Math.min(drained, askedAt + WAITER_TIMEOUT_MS);
-    const unusedAt = Math.max(toldUntil, askedAt + this.#timeoutMs);
-    return Math.min(drained, unusedAt, this.processes.expiresAt(client, toldUntil) ?? Infinity);
+  /** Whether a disconnect will trigger a review of the request. A watch holds no locks, so it simply times out. */
+  #followsConnection({ kind, client }: Interest): boolean {
+    return kind !== "watch" && this.clients.isConnected(client);
   }
 
-  #delete(ask: PendingRequest): void {
-    this.#requests.delete(keyOf(ask.name, ask.client));
-    this.#reviews.delete(ask);
-    this.#connected.get(ask.client)?.delete(ask);
+  #delete(request: PendingRequest): void {
+    this.#requests.delete(keyOf(request.interest));
+    this.#reviews.delete(request);
+    this.#connected.get(request.interest.client)?.delete(request);
   }
 
-  /** The ask is reviewed by `at`, or earlier if its client disconnects. */
-  #schedule(ask: PendingRequest, at: number, now: MonotonicMs): void {
-    const { client } = ask;
-    if (this.processes.isConnected(client)) {
-      this.#connected.set(client, (this.#connected.get(client) ?? new Set<PendingRequest>()).add(ask));
+  /** The request is reviewed by `reviewAt`, or earlier if its client disconnects. */
+  #schedule(request: PendingRequest, reviewAt: number, now: MonotonicMs): void {
+    const { client } = request.interest;
+    if (this.#followsConnection(request.interest)) {
+      this.#connected.set(client, (this.#connected.get(client) ?? new Set<PendingRequest>()).add(request));
     }
-    this.#reviews.add(ask, monotonicMs(at));
+    this.#reviews.add(request, monotonicMs(reviewAt));
     this.#setTimer(now);
   }
 
   #setTimer(now: MonotonicMs): void {
     const { next } = this.#reviews;
     if (next === null) return;
-    const at = monotonicMs(Math.max(next, now + REST_MS));
+    const at = monotonicMs(Math.max(next, now + MIN_REVIEW_INTERVAL_MS));
     if (this.#timer !== null && this.#timer.at <= at) return;
     this.#timer?.cancel();
     const cancel = this.#clock.wakeAt(at, () => {
       this.#timer = null;
       const firedAt = this.#clock.monotonic();
-      for (const ask of this.#reviews.takeDue(firedAt)) this.#review(ask, firedAt);
+      for (const request of this.#reviews.takeDue(firedAt)) this.#review(request, firedAt);
       this.#setTimer(firedAt);
     });
     this.#timer = { at, cancel };
   }
 }
 
-function keyOf(name: string, client: string): string {
-  return `${client} ${name}`;
+function newRequest(interest: Interest, at: MonotonicMs): PendingRequest {
+  return { interest, since: at, lastPollAt: at, isSuspended: false, hasDisconnected: false };
 }

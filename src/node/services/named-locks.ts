@@ -1,127 +1,139 @@
 /**
- * The application's side of named locks (src/ports/named-locks.ts).
+ * Implements the NamedLocks port (src/ports/named-locks.ts) for a node: it registers the clients' requests, builds
+ * their responses, and notifies pending long polls.
  *
- * The change counter of a lock rises whenever one of this pod's processes would hear something else of it. All locks
- * share one count, which begins as that of `/leader` does, so that no index comes twice.
+ * The index of a lock or share increases whenever its status changes for a client in this pod. All indexes come from
+ * one counter. As for `/leader`, the counter starts from the wall clock, so that a restarted sidecar does not repeat an
+ * index.
  */
+import { assert } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Member, type MonotonicMs, type Now, term, type Term } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
 import type { LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
+import { type Interest, isAcquiring, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import { readShareName } from "../../lock-protocol/name.ts";
 import type { Application, Reason } from "../../ports/application.ts";
 import type {
-  LockResponse,
-  LockNotification,
-  LockRequest,
-  LockReason,
   LockListResponse,
+  LockNotification,
+  LockReason,
+  LockRequest,
+  LockResponse,
   NamedLocks,
-  ShareResponse,
   ShareReason,
+  ShareResponse,
 } from "../../ports/named-locks.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
+import type { PendingRequests, TopicEvent } from "../named-locks/pending-requests.ts";
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
-import type { PendingRequests } from "../named-locks/pending-requests.ts";
 
 const MS_PER_SECOND = 1_000;
 
-/** These last for longer than anybody waits for an answer. */
-const SETTLED: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
+/** These states outlast any request, so a client does not wait for a response from the leader. */
+const LASTING_REASONS: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
 
-type Listener = (news: LockNotification) => void;
+type Listener = (notification: LockNotification) => void;
+
+/** The polls that wait for one topic. */
+interface Subscription {
+  /** The name of the lock, or null if the topic is a share. */
+  readonly lock: string | null;
+  readonly listeners: Map<Listener, Interest>;
+}
 
 export class NodeLocks implements NamedLocks {
   readonly #node: TenureNode;
-  readonly #asks: PendingRequests;
+  readonly #requests: PendingRequests;
   readonly #limits: CapacityLimits;
   readonly #application: Pick<Application, "standing">;
-  /** Of each lock, with the process that waits. */
-  readonly #listeners = new Map<string, Map<Listener, string>>();
-  /** The one that has changed last comes last, with the largest index. */
-  readonly #indexes = new Map<string, number>();
-  /** Of locks that have no index of their own any more, or not yet. */
-  #oldIndex: number;
-  #count: number;
-  /** Locks whose listeners are to be told. */
-  #pendingNotifications = new Map<string, "change" | "answer">();
-  /** What is said of a lock of which nothing is known. */
-  #reason: LockReason = "starting";
+  readonly #subscriptions = new Map<Topic, Subscription>();
+  /** A bounded cache of indexes. Invariant: iteration is in ascending order of index. */
+  readonly #indexes = new Map<Topic, number>();
+  /** The index of all topics that are not in #indexes. It is at least as high as any evicted index. */
+  #defaultIndex: number;
+  #lastIndex: number;
+  #pendingNotifications = new Map<Topic, TopicEvent>();
+  /** The reason that was last computed for locks whose status is unknown. */
+  #unknownReason: LockReason = "starting";
 
   constructor(node: TenureNode, application: Pick<Application, "standing">) {
     this.#node = node;
-    this.#asks = node.pod.lockRequests;
+    this.#requests = node.pod.lockRequests;
     this.#limits = capacityLimits(node.options);
     this.#application = application;
-    this.#count = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
-    this.#oldIndex = this.#count;
-    this.#asks.subscribe((names, news) => {
-      if (news === "change") this.#change(names);
-      else for (const name of names) this.#scheduleNotify(name, news);
+    this.#lastIndex = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
+    this.#defaultIndex = this.#lastIndex;
+    this.#requests.subscribe((topics, event) => {
+      if (event === "change") this.#recordChanges(topics);
+      else for (const topic of topics) this.#scheduleNotify(topic, event);
     });
-    node.onChange((now) => this.#lookAtGroup(now));
+    node.onChange((now) => this.#onGroupChange(now));
   }
 
-  ask(question: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean } {
-    const { name, client } = question;
-    // One reading for all of it, because each costs a system call.
+  ask(request: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean } {
+    const interest = interestOf(request);
+    assert(interest.kind !== "share", "a lock request must name a lock");
+    // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
-    this.#noteAsk(question, now);
-    const { driver: room } = this.#asks;
-    const [process, asker] = [client ?? "", askerOf(question)];
-    const standing = room?.issueStatus(name, process, now) ?? null;
-    const { isAnswered = false, reason } = (asker === process ? standing : room?.issueStatus(name, asker, now)) ?? {};
-    if (reason === "too-many-locks") this.#refuse(question);
-    const answer = this.#answer(name, standing, now);
-    return { answer, isAnswered: isAnswered || SETTLED.has(answer.reason) };
+    this.#register(interest, now);
+    const status = this.#requests.driver?.issueStatus(interest, now) ?? null;
+    if (status?.reason === "too-many-locks") this.#refuse(interest);
+    const answer = this.#lockResponse(topicOf(interest), status, now);
+    return { answer, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(answer.reason) };
   }
 
-  share(question: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean } {
-    const { name, client } = question;
+  share(request: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean } {
+    const interest = interestOf(request);
+    assert(interest.kind === "share", "a share request must name a share");
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
-    this.#noteAsk(question, now);
-    const standing = this.#asks.driver?.issueShareStatus(name, client ?? "", now) ?? null;
-    if (standing?.reason === "too-many-locks") this.#refuse(question);
-    const { locks = [], remainingMs = 0, deadline = null, isAnswered = false } = standing ?? {};
-    const reason = this.#shareReasonOf(standing, now);
-    const time = { remainingMs, deadlineMonotonicNs: this.#nsOf(deadline) };
-    const answer = { locks, self, group, term: this.#termAt(now), ...time, reason, index: this.#indexOf(name) };
-    return { answer, isAnswered: isAnswered || SETTLED.has(reason) };
+    this.#register(interest, now);
+    const status = this.#requests.driver?.issueShareStatus(interest, now) ?? null;
+    if (status?.reason === "too-many-locks") this.#refuse(interest);
+    const { locks = [], remainingMs = 0, deadline = null, isAnswered = false } = status ?? {};
+    const reason = this.#shareReasonOf(status, now);
+    const time = { remainingMs, deadlineMonotonicNs: this.#toNs(deadline) };
+    const index = this.#indexOf(topicOf(interest));
+    const answer = { locks, self, group, term: this.#termAt(now), ...time, reason, index };
+    return { answer, isAnswered: isAnswered || LASTING_REASONS.has(reason) };
   }
 
   connects(client: string): () => void {
-    return this.#asks.connects(client);
+    return this.#requests.trackConnection(client);
   }
 
-  waits(question: LockRequest, tell: Listener): () => void {
-    const { name, client } = question;
-    const isOver = this.#asks.waits(name, askerOf(question));
-    const isOverForProcess = client === null ? null : this.#asks.processes.trackWait(client);
-    const listeners = this.#listeners.get(name) ?? new Map<Listener, string>();
-    this.#listeners.set(name, listeners.set(tell, askerOf(question)));
+  waits(request: LockRequest, notify: Listener): () => void {
+    const interest = interestOf(request);
+    const topic = topicOf(interest);
+    const endPoll = this.#requests.trackPoll(interest);
+    const endWait = request.client === null ? null : this.#requests.clients.trackWait(request.client);
+    const lock = interest.kind === "share" ? null : interest.name;
+    const subscription = this.#subscriptions.get(topic) ?? { lock, listeners: new Map<Listener, Interest>() };
+    subscription.listeners.set(notify, interest);
+    this.#subscriptions.set(topic, subscription);
     return () => {
-      isOver();
-      isOverForProcess?.();
-      listeners.delete(tell);
-      if (listeners.size === 0) this.#listeners.delete(name);
+      endPoll();
+      endWait?.();
+      subscription.listeners.delete(notify);
+      if (subscription.listeners.size === 0) this.#subscriptions.delete(topic);
     };
   }
 
-  suspend(question: LockRequest): void {
-    this.#asks.suspend(question.name, askerOf(question));
+  suspend(request: LockRequest): void {
+    this.#requests.suspend(interestOf(request));
   }
 
-  leave(question: LockRequest): void {
-    const [{ name }, asker] = [question, askerOf(question)];
-    if (this.#asks.isPending(name, asker)) return;
-    this.#asks.suspend(name, asker);
-    this.#asks.cancel(name, asker);
+  leave(request: LockRequest): void {
+    const interest = interestOf(request);
+    if (this.#requests.hasOpenPoll(interest)) return;
+    this.#requests.suspend(interest);
+    this.#requests.cancel(interest);
   }
 
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
-    const hold = this.#asks.driver?.holdOf(name) ?? null;
+    const hold = this.#requests.driver?.holdOf(name) ?? null;
     if (hold?.client !== (client ?? "")) {
       throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
     }
@@ -131,29 +143,29 @@ export class NodeLocks implements NamedLocks {
         `this client holds the lock "${name}" with token ${hold.token}, not ${token}`,
       );
     }
-    this.#asks.release(hold, keepMs);
+    this.#requests.release(hold, keepMs);
   }
 
   list(): LockListResponse {
     const { group, name: self, clock } = this.#node.options;
     const now = clock.now();
-    const { driver: room } = this.#asks;
-    const holds = room?.holds ?? [];
-    const table = room?.table(now) ?? null;
+    const { driver } = this.#requests;
+    const holds = driver?.holds ?? [];
+    const table = driver?.table(now) ?? null;
     const core = this.#node.replica?.core;
     const leader = core?.members.find(({ id }) => id === core.lockView(now).leader)?.name ?? null;
-    const held = new Set(holds.map(({ askedAs, client }) => `${client} ${askedAs}`));
     return {
       group,
       self,
       leader,
-      held: holds.map(({ name, token, client }) => ({ name, token, client: nameOf(client) })),
-      waiting: [...this.#asks.all]
-        .filter(({ name, client, wants }) => wants === "lock" && !held.has(`${client} ${name}`))
-        .map(({ name, client, since }) => {
-          const what = readShareName(name)?.set ?? name;
-          return { name: what, client: nameOf(client), waitedMs: Math.round(now.monotonicMs - since) };
-        }),
+      held: holds.map(({ name, token, client }) => ({ name, token, client: clientIdOf(client) })),
+      waiting: [...this.#requests.all]
+        .filter(({ interest }) => isAcquiring(interest) && this.#requests.holdsOf(interest).length === 0)
+        .map(({ interest, since }) => ({
+          name: interest.kind === "share" ? interest.set : interest.name,
+          client: clientIdOf(interest.client),
+          waitedMs: Math.round(now.monotonicMs - since),
+        })),
       locks:
         table?.map(({ name, holder, keptMs, waiting }) => ({
           name,
@@ -165,9 +177,23 @@ export class NodeLocks implements NamedLocks {
     };
   }
 
-  #answer(name: string, standing: LockStatus | null, now: Now): LockResponse {
+  #register(interest: Interest, now: Now): void {
+    const requests = this.#requests;
+    const { maxLockRequests } = this.#limits;
+    if (requests.size >= maxLockRequests && !requests.has(interest)) throw podIsFull(maxLockRequests);
+    if (clientIdOf(interest.client) !== null) requests.clients.touch(interest.client);
+    requests.add(interest, now);
+  }
+
+  /** A refusal ends the request, so that the client's next one is sent to the leader again. */
+  #refuse(interest: Interest): never {
+    this.#requests.cancel(interest);
+    throw groupIsFull(this.#limits.maxLocks);
+  }
+
+  #lockResponse(topic: Topic, status: LockStatus | null, now: Now): LockResponse {
     const { name: self, group } = this.#node.options;
-    const { isLeader = false, holder = null, token = null, remainingMs = 0, deadline = null } = standing ?? {};
+    const { isLeader = false, holder = null, token = null, remainingMs = 0, deadline = null } = status ?? {};
     return {
       isLeader,
       name: isLeader ? self : holder,
@@ -176,10 +202,10 @@ export class NodeLocks implements NamedLocks {
       token,
       term: this.#termAt(now),
       remainingMs,
-      deadlineMonotonicNs: this.#nsOf(deadline),
-      reason: this.#reasonOf(standing, now),
-      index: this.#indexOf(name),
-      client: nameOf(standing?.client ?? ""),
+      deadlineMonotonicNs: this.#toNs(deadline),
+      reason: this.#lockReasonOf(status, now),
+      index: this.#indexOf(topic),
+      client: clientIdOf(status?.client ?? ""),
     };
   }
 
@@ -187,126 +213,112 @@ export class NodeLocks implements NamedLocks {
     return this.#node.replica?.core.lockView(now).term ?? term(0);
   }
 
-  #noteAsk(question: LockRequest, now: Now): void {
-    const { name, client, wants } = question;
-    const [asks, asker] = [this.#asks, askerOf(question)];
-    const { maxLockRequests } = this.#limits;
-    if (asks.size >= maxLockRequests && !asks.has(name, asker)) throw podIsFull(maxLockRequests);
-    if (client !== null) asks.processes.touch(client);
-    asks.add(name, asker, wants, now);
-  }
-
-  /** A refusal ends the request, so that the client's next one is sent to the leader again. */
-  #refuse(question: LockRequest): never {
-    this.#asks.cancel(question.name, askerOf(question));
-    throw groupIsFull(this.#limits.maxLocks);
-  }
-
-  #nsOf(deadline: MonotonicMs | null): string | null {
+  #toNs(deadline: MonotonicMs | null): string | null {
     return deadline === null ? null : this.#node.options.clock.toMonotonicNs(deadline).toString();
   }
 
-  #indexOf(name: string): number {
-    return this.#indexes.get(name) ?? this.#oldIndex;
+  #indexOf(topic: Topic): number {
+    return this.#indexes.get(topic) ?? this.#defaultIndex;
   }
 
-  #shareReasonOf(standing: ShareStatus | null, now: Now): ShareReason {
-    switch (standing?.reason) {
-      case undefined:
-      case "unknown":
-      case "too-many-locks":
-        return this.#whyUnknown(now, MIN_REVISION_SHARES);
-      case "ineligible":
-        return this.#node.pod.stopping ? "draining" : "ineligible";
-      default:
-        return standing?.reason ?? "starting";
-    }
+  #shareReasonOf(status: ShareStatus | null, now: Now): ShareReason {
+    const reason = status?.reason ?? "unknown";
+    if (reason === "unknown" || reason === "too-many-locks") return this.#explainUnknown(now, MIN_REVISION_SHARES);
+    return reason === "ineligible" && this.#node.pod.stopping ? "draining" : reason;
   }
 
-  #reasonOf(standing: LockStatus | null, now: Now): LockReason {
-    switch (standing?.reason) {
-      case undefined:
-      case "unknown":
-      case "too-many-locks":
-        return this.#whyUnknown(now);
-      case "ineligible":
-        return this.#node.pod.stopping ? "draining" : "ineligible";
-      default:
-        return standing?.reason ?? "starting";
-    }
+  #lockReasonOf(status: LockStatus | null, now: Now): LockReason {
+    const reason = status?.reason ?? "unknown";
+    if (reason === "unknown" || reason === "too-many-locks") return this.#explainUnknown(now, MIN_REVISION_LOCKS);
+    return reason === "ineligible" && this.#node.pod.stopping ? "draining" : reason;
   }
 
-  /** Nobody could say who has a lock. @param revision what the leader must know, see the transport */
-  #whyUnknown(now: Now, revision = MIN_REVISION_LOCKS): Reason | "old-version" {
+  /**
+   * Derives from the state of the group why the leader has not reported a lock's status.
+   *
+   * @param revision the protocol revision that the leader needs for the request.
+   */
+  #explainUnknown(now: Now, revision: number): Reason | "old-version" {
     const { reason } = this.#application.standing(now);
-    const isGroupWell = reason === "holder" || reason === "other-process" || reason === "follower";
-    if (!isGroupWell) return reason;
-    return this.#isOld(revision, now) ? "old-version" : "waiting";
+    const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
+    if (!isGroupHealthy) return reason;
+    return this.#isUnsupported(revision, now) ? "old-version" : "waiting";
   }
 
-  /** Most voters run a version without named locks, or the leader does not know what it must. */
-  #isOld(revision: number, now: Now): boolean {
-    const { replica: life, self, peers } = this.#node;
-    if (life === null) return false;
-    const { voters } = life.core.configuration;
-    const { leader } = life.core.lockView(now);
-    const areOld = (known: number): readonly Member[] =>
-      voters.filter((voter) => voter.id !== self?.id && !peers.knows(known, voter));
-    const withLocks = voters.length - areOld(MIN_REVISION_LOCKS).length;
-    return withLocks < majoritySize(voters.length) || areOld(revision).some(({ id }) => id === leader);
+  /** Whether the leader lacks the revision, or fewer than a quorum of the voters support named locks. */
+  #isUnsupported(revision: number, now: Now): boolean {
+    const { replica, self, peers } = this.#node;
+    if (replica === null) return false;
+    const { voters } = replica.core.configuration;
+    const { leader } = replica.core.lockView(now);
+    const votersBelow = (minimum: number): readonly Member[] =>
+      voters.filter((voter) => voter.id !== self?.id && !peers.knows(minimum, voter));
+    const withLocks = voters.length - votersBelow(MIN_REVISION_LOCKS).length;
+    return withLocks < majoritySize(voters.length) || votersBelow(revision).some(({ id }) => id === leader);
   }
 
-  #lookAtGroup(now?: Now): void {
-    if (this.#listeners.size === 0) return;
-    const reason = this.#whyUnknown(now ?? this.#node.options.clock.now());
-    if (reason === this.#reason) return;
-    this.#reason = reason;
-    this.#change([...this.#listeners.keys()]);
+  /** A change in the group can change the reason in the response to any pending poll. */
+  #onGroupChange(now?: Now): void {
+    if (this.#subscriptions.size === 0) return;
+    const reason = this.#explainUnknown(now ?? this.#node.options.clock.now(), MIN_REVISION_LOCKS);
+    if (reason === this.#unknownReason) return;
+    this.#unknownReason = reason;
+    this.#recordChanges([...this.#subscriptions.keys()]);
   }
 
-  #change(names: readonly string[]): void {
-    for (const name of names) {
-      this.#count += 1;
-      this.#indexes.delete(name);
-      this.#indexes.set(name, this.#count);
-      this.#scheduleNotify(name, "change");
+  #recordChanges(topics: readonly Topic[]): void {
+    for (const topic of topics) {
+      this.#lastIndex += 1;
+      this.#indexes.delete(topic);
+      this.#indexes.set(topic, this.#lastIndex);
+      this.#scheduleNotify(topic, "change");
     }
     const { maxLockRequests } = this.#limits;
     // Evicted in bulk, because each new iterator has to skip the deleted entries at the front of a Map.
     if (this.#indexes.size <= 1.5 * maxLockRequests) return;
-    for (const [name, index] of this.#indexes) {
+    for (const [topic, index] of this.#indexes) {
       if (this.#indexes.size <= maxLockRequests) return;
-      this.#indexes.delete(name);
-      this.#oldIndex = index;
+      this.#indexes.delete(topic);
+      this.#defaultIndex = index;
     }
   }
 
-  /** Not within the call, so that an answer and its index belong together. */
-  #scheduleNotify(name: string, news: "change" | "answer"): void {
-    if (!this.#listeners.has(name)) return;
-    this.#pendingNotifications.set(name, news === "change" ? news : (this.#pendingNotifications.get(name) ?? news));
+  /** Listeners run in a microtask, so that they cannot change an index while a response is being built. */
+  #scheduleNotify(topic: Topic, event: TopicEvent): void {
+    if (!this.#subscriptions.has(topic)) return;
+    const queued = this.#pendingNotifications.get(topic);
+    this.#pendingNotifications.set(topic, queued === "change" ? queued : event);
     if (this.#pendingNotifications.size > 1) return;
     queueMicrotask(() => {
-      const all = this.#pendingNotifications;
+      const batch = this.#pendingNotifications;
       this.#pendingNotifications = new Map();
-      for (const [each, what] of all) this.#notify(each, what);
+      for (const notification of batch) this.#notify(...notification);
     });
   }
 
-  #notify(name: string, news: "change" | "answer"): void {
-    const { driver: room } = this.#asks;
-    const holder = room?.holdOf(name)?.client ?? null;
-    const toOthers = room?.isRefused(name) === true ? "refusal" : news;
-    for (const [listener, asker] of this.#listeners.get(name) ?? []) listener(asker === holder ? "turn" : toOthers);
+  #notify(topic: Topic, event: TopicEvent): void {
+    const subscription = this.#subscriptions.get(topic);
+    if (subscription === undefined) return;
+    const { lock, listeners } = subscription;
+    const { driver } = this.#requests;
+    const holder = lock === null ? undefined : driver?.holdOf(lock)?.client;
+    const forOthers = lock !== null && driver?.isRefused(lock) === true ? "refusal" : event;
+    for (const [listener, { kind, client }] of listeners) {
+      listener(kind === "lock" && client === holder ? "turn" : forOthers);
+    }
   }
 }
 
-/** Who only looks is another one than who waits: to look costs nobody its place. */
-function askerOf({ name, client, wants }: LockRequest): string {
-  return wants === "look" && readShareName(name) === null ? `?${client ?? ""}` : (client ?? "");
+function interestOf(request: LockRequest): Interest {
+  const { name, wants } = request;
+  const client = request.client ?? "";
+  const share = readShareName(name);
+  if (share !== null) return { kind: "share", set: share.set, size: share.of, client, more: wants === "lock" };
+  return { kind: wants === "lock" ? "lock" : "watch", name, client };
 }
 
-function nameOf(client: string): string | null {
+/** The lock protocol uses "" for clients without an ID, and the API uses null. */
+function clientIdOf(client: string): string | null {
   return client === "" ? null : client;
 }
 

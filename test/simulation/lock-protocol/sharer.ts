@@ -3,11 +3,17 @@
  * leaves and returns at random, and may crash, in which case it counts as active until its last issued deadline.
  */
 import type { FencingToken } from "../../../src/base/types.ts";
-import { shareName } from "../../../src/lock-protocol/name.ts";
+import type { ShareInterest } from "../../../src/lock-protocol/interest.ts";
 import type { LockPod } from "./pod.ts";
 
 const PARTITIONS = 6;
-const SHARE = shareName("shared", PARTITIONS);
+const shareOf = (client: string): ShareInterest => ({
+  kind: "share",
+  set: "shared/",
+  size: PARTITIONS,
+  client,
+  more: true,
+});
 /** Per poll. */
 const LEAVE_PROBABILITY = 0.05;
 const RETURN_PROBABILITY = 0.3;
@@ -41,11 +47,11 @@ export class Sharer {
       this.#client = `${this.#name}/${this.#incarnations}`;
     }
     const client = this.#client;
-    this.pod.stepLocks({ kind: "request", name: SHARE, client, wants: "lock" });
+    this.pod.stepLocks({ kind: "request", interest: shareOf(client) });
     this.#poll(client);
     if (!prng.happens(LEAVE_PROBABILITY)) return;
     this.#client = null;
-    this.pod.stepLocks({ kind: "cancel", name: SHARE, client });
+    this.pod.stepLocks({ kind: "cancel", interest: shareOf(client) });
     const isCrash = prng.happens(options.crashes);
     for (const [lock, token] of this.#holds) {
       const until = this.pod.locks.holdOf(lock)?.issuedDeadline ?? null;
@@ -58,7 +64,7 @@ export class Sharer {
 
   #poll(client: string): void {
     const { world, clock, locks, now } = this.pod;
-    const { locks: held = [], deadline = null } = locks.issueShareStatus(SHARE, client, now) ?? {};
+    const { locks: held = [], deadline = null } = locks.issueShareStatus(shareOf(client), now) ?? {};
     const names = new Set(held.map(({ name }) => name));
     for (const lock of this.#holds.keys()) if (!names.has(lock)) this.#holds.delete(lock);
     if (deadline === null) return;

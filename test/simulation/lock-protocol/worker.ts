@@ -3,6 +3,7 @@
  * lock. If it crashes, its pod releases the lock when the last issued deadline has passed.
  */
 import type { FencingToken, MonotonicMs } from "../../../src/base/types.ts";
+import { lockTopic } from "../../../src/lock-protocol/interest.ts";
 import type { LockPod } from "./pod.ts";
 
 interface Work {
@@ -25,7 +26,7 @@ export class Worker {
   }
 
   waitsFor(changed: ReadonlySet<string>): boolean {
-    return this.#lock !== null && this.#work === null && changed.has(this.#lock);
+    return this.#lock !== null && this.#work === null && changed.has(lockTopic(this.#lock));
   }
 
   /** How long the client has waited for the lock, in true time, or null if it is not waiting for it. */
@@ -48,7 +49,7 @@ export class Worker {
     if (this.#lock === null || this.#work !== null) return;
     const { agenda, options } = this.pod.world;
     // The request is repeated, because the sidecar may have restarted.
-    this.pod.stepLocks({ kind: "request", name: this.#lock, client: this.name, wants: "lock" });
+    this.pod.stepLocks({ kind: "request", interest: { kind: "lock", name: this.#lock, client: this.name } });
     agenda.after(options.pollMs, () => this.#request());
     this.poll();
   }
@@ -57,7 +58,8 @@ export class Worker {
     const { world, isRunning } = this.pod;
     const { agenda, prng, options } = world;
     if (this.#lock === null || !isRunning) return;
-    const { isLeader, token, deadline } = this.pod.locks.issueStatus(this.#lock, this.name, this.pod.now);
+    const interest = { kind: "lock", name: this.#lock, client: this.name } as const;
+    const { isLeader, token, deadline } = this.pod.locks.issueStatus(interest, this.pod.now);
     if (!isLeader || token === null || deadline === null) return;
     if (this.#work !== null) {
       if (token === this.#work.token) this.#work.deadline = deadline;

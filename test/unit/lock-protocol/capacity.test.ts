@@ -4,7 +4,6 @@ import { MAX_LOCK_ROWS, MAX_LOCKS } from "../../../src/base/limits.ts";
 import { fencingToken, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
 import type { LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
-import { shareName } from "../../../src/lock-protocol/name.ts";
 import { decodeDiallerFrame } from "../../../src/transport/codec.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { H } from "../../support/timing.ts";
@@ -42,11 +41,14 @@ const rowsOf = (updates: readonly LockUpdate[]) => updates.flatMap(({ rows }) =>
 
 it("a member keeps the refusal of a share when the request is repeated", () => {
   const fixture = new LockFixture();
-  const request = { kind: "request", name: shareName("orders", 8), client: "a", wants: "lock" } as const;
+  const request = {
+    kind: "request",
+    interest: { kind: "share", set: "orders/", size: 8, client: "a", more: true },
+  } as const;
   fixture.step(0, request);
   fixture.receive(1, HOLDER, updateOf(0, null, { number: 1, shares: [{ set: "orders/", of: null, refused: true }] }));
   expect(fixture.step(2, request).send).toEqual([]);
-  expect(fixture.locks.issueShareStatus(request.name, "a", fixture.now(2))?.reason).toBe("too-many-locks");
+  expect(fixture.locks.issueShareStatus(request.interest, fixture.now(2))?.reason).toBe("too-many-locks");
 });
 
 describe("a leader with a full table", () => {

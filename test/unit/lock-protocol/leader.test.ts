@@ -5,7 +5,7 @@ import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
 import type { LockReport, LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
-import { reportOf, USABLE_TTL, LockFixture, TTL } from "./support/fixture.ts";
+import { reportOf, USABLE_TTL, LockFixture, lockOf, TTL } from "./support/fixture.ts";
 import { D, H } from "../../support/timing.ts";
 
 const [ONE, TWO] = [memberAt(1), memberAt(2)];
@@ -49,7 +49,7 @@ describe("LockLeader", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, WAITING);
     sendReport(fixture, 20, TWO, { waitedMs: 5, looks: true });
-    fixture.step(30, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(30, { kind: "request", interest: lockOf("a") });
     const release = { token: fencingToken(1_011), renewed: true, waitedMs: 0, looks: true };
     const sent = fixture.receive(40, ONE, reportOf(40, release));
     expect(updatesTo(sent, TWO)[0]?.rows).toMatchObject([{ token: 1_012, holder: "m2" }]);

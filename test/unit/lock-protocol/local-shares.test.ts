@@ -3,13 +3,13 @@ import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing, ShareStatus } from "../../../src/lock-protocol/effect.ts";
 import type { LockUpdate, LockUpdateRow, ShareReportRow } from "../../../src/lock-protocol/message.ts";
-import { shareName } from "../../../src/lock-protocol/name.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { D } from "../../support/timing.ts";
 import { USABLE_TTL, LockFixture, TTL, updateOf } from "./support/fixture.ts";
 
 const LEADER = memberAt(1);
-const NAME = shareName("orders", 8);
+const SHARE_ID = { set: "orders/", size: 8, client: "a" };
+const SHARE = { kind: "share", ...SHARE_ID, more: true } as const;
 const ASSIGNEE = { client: "a", of: 8 };
 const SET = { set: "orders/", of: 8, refused: false };
 
@@ -18,7 +18,7 @@ class Pod {
   #seq = 0;
 
   constructor() {
-    this.fixture.step(0, { kind: "request", name: NAME, client: "a", wants: "lock" });
+    this.fixture.step(0, { kind: "request", interest: SHARE });
   }
 
   /** Delivers an update that echoes a timestamp from 1 ms earlier. */
@@ -34,7 +34,7 @@ class Pod {
   }
 
   status(atMs: number, client = "a"): ShareStatus | null {
-    return this.fixture.locks.issueShareStatus(NAME, client, this.fixture.now(atMs));
+    return this.fixture.locks.issueShareStatus({ ...SHARE, client }, this.fixture.now(atMs));
   }
 }
 
@@ -44,7 +44,10 @@ const shareRowsOf = (sent: readonly LockOutgoing[]): readonly ShareReportRow[] =
 describe("a share", () => {
   it("is reported as one row, whatever its size, and again to a new leader", () => {
     const fixture = new LockFixture();
-    const request = { kind: "request", name: shareName("orders", 1_024), client: "a", wants: "lock" } as const;
+    const request = {
+      kind: "request",
+      interest: { kind: "share", set: "orders/", size: 1_024, client: "a", more: true },
+    } as const;
     expect(shareRowsOf(fixture.step(0, request).send)).toEqual([
       { set: "orders/", client: "a", of: 1_024, waitedMs: 0 },
     ]);
@@ -72,15 +75,15 @@ describe("a share", () => {
     });
     expect(pod.status(20, "b")).toBeNull();
     expect(pod.fixture.locks.holds).toMatchObject([
-      { askedAs: NAME, issuedDeadline: 10 + USABLE_TTL },
-      { askedAs: NAME },
+      { share: SHARE_ID, issuedDeadline: 10 + USABLE_TTL },
+      { share: SHARE_ID },
     ]);
   });
 
   it("releases a grant for a cancelled request, and reports the cancellation again", () => {
     const pod = new Pod();
     pod.receive(2, [], { shares: [SET] });
-    pod.fixture.step(5, { kind: "cancel", name: NAME, client: "a" });
+    pod.fixture.step(5, { kind: "cancel", interest: SHARE });
     // The member loses its leader, and finds it again.
     pod.fixture.setView({ leader: null });
     pod.fixture.step(6);

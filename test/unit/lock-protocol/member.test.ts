@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, term } from "../../../src/base/types.ts";
 import type { LockReport, LockMessage } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
-import { USABLE_TTL, BOOT_ID, LockFixture, TTL, updateOf } from "./support/fixture.ts";
+import { USABLE_TTL, BOOT_ID, LockFixture, lockOf, TTL, updateOf } from "./support/fixture.ts";
 import { D, H } from "../../support/timing.ts";
 
 const LEADER = memberAt(1);
@@ -13,7 +13,7 @@ const GRANT = { token: TOKEN, holder: "m0" };
 /** The client "a" has requested the lock at time 0, and acquired it 1 ms later. */
 function holding(): LockFixture {
   const fixture = new LockFixture();
-  fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+  fixture.step(0, { kind: "request", interest: lockOf("a") });
   fixture.receive(1, LEADER, updateOf(0, GRANT));
   return fixture;
 }
@@ -25,7 +25,7 @@ function reportsOf(sent: readonly { readonly message: LockMessage }[]): readonly
 describe("a hold", () => {
   it("expires one TTL after the origin timestamp that the update echoes (N1)", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.receive(300, LEADER, updateOf(0, GRANT));
     expect(fixture.holds(USABLE_TTL - 1)).toBe(true);
     expect(fixture.holds(USABLE_TTL)).toBe(false);
@@ -45,7 +45,7 @@ describe("a hold", () => {
 
   it("blocks the lock after its expiry until the issued deadline has passed (N1)", () => {
     const fixture = holding();
-    fixture.step(2, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.step(2, { kind: "request", interest: lockOf("b") });
     fixture.holds(5);
     // After a suspend, the holder clock is ahead, but the deadline of "a" has not passed on CLOCK_MONOTONIC.
     const asleep = { monotonicMs: fixture.now(100).monotonicMs, holderMs: holderMs(USABLE_TTL + 100) };
@@ -91,8 +91,9 @@ describe("a hold", () => {
     fixture.step(0);
     const promised = (atMs: number, leader: number): number | undefined => {
       fixture.setView({ leader: memberAt(leader), term: term(leader + 2) });
-      return reportsOf(fixture.step(atMs, { kind: "request", name: `${leader}`, client: "a", wants: "look" }).send)[0]
-        ?.promisedMs;
+      return reportsOf(
+        fixture.step(atMs, { kind: "request", interest: { kind: "watch", name: `${leader}`, client: "a" } }).send,
+      )[0]?.promisedMs;
     };
     const closedMs = 90_000;
     fixture.receive(10, LEADER, updateOf(9, null, { closedMs }));
@@ -106,7 +107,7 @@ describe("a hold", () => {
   it("is not revived by a delayed update (N7)", () => {
     const fixture = holding();
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
-    fixture.step(20, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.step(20, { kind: "request", interest: lockOf("b") });
     fixture.receive(30, LEADER, updateOf(0, GRANT, { number: 2, since: 1 }));
     expect(fixture.holds(31, "b")).toBe(false);
   });
@@ -119,7 +120,7 @@ describe("a hold", () => {
     const backAt = 2_000 + TTL + D;
     fixture.step(backAt - 1);
     fixture.setView({ leader: LEADER });
-    fixture.step(backAt, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.step(backAt, { kind: "request", interest: lockOf("b") });
     fixture.receive(backAt + 1, LEADER, updateOf(backAt, GRANT));
     expect(fixture.holds(backAt + 2, "b")).toBe(false);
   });
@@ -129,15 +130,13 @@ describe("a hold", () => {
     const release = reportsOf(fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
     expect(release[0]?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true }]);
     fixture.receive(11, LEADER, updateOf(10, { holder: null }, { number: 2, since: 1 }));
-    const [again] = reportsOf(
-      fixture.step(10 + TTL - 1, { kind: "request", name: "x", client: "a", wants: "lock" }).send,
-    );
+    const [again] = reportsOf(fixture.step(10 + TTL - 1, { kind: "request", interest: lockOf("a") }).send);
     expect(again?.rows).toMatchObject([{ token: TOKEN }]);
   });
 
   it("is not created by an update for an earlier sidecar process (N8)", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.receive(1, LEADER, updateOf(0, GRANT, { word: { life: BOOT_ID + 1, at: holderMs(0) } }));
     expect(fixture.holds(2)).toBe(false);
   });
@@ -150,15 +149,15 @@ describe("a hold", () => {
 
   it("belongs to one client", () => {
     const fixture = holding();
-    fixture.step(5, { kind: "request", name: "x", client: "b", wants: "lock" });
-    expect(fixture.locks.issueStatus("x", "b", fixture.now(6))).toMatchObject({
+    fixture.step(5, { kind: "request", interest: lockOf("b") });
+    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(6))).toMatchObject({
       isLeader: false,
       reason: "other-process",
       client: "a",
       isAnswered: true,
     });
     expect(fixture.locks.holds).toEqual([
-      { name: "x", askedAs: "x", token: TOKEN, client: "a", issuedDeadline: null, isDraining: false },
+      { name: "x", share: null, token: TOKEN, client: "a", issuedDeadline: null, isDraining: false },
     ]);
   });
 });
@@ -167,7 +166,7 @@ describe("a lock with a keep time", () => {
   it("has no holder, and is released when the keep time ends", () => {
     const fixture = holding();
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 500 });
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
     expect(fixture.locks.wakeAt(fixture.now(11))).toBe(510);
     expect(reportsOf(fixture.step(510).send)[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 0 }]);
   });
@@ -186,16 +185,19 @@ describe("a lock with a keep time", () => {
 describe("LockMember", () => {
   it("marks a request as answered only by an update that follows it", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(1))).toMatchObject({ reason: "unknown", isAnswered: false });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(1))).toMatchObject({
+      reason: "unknown",
+      isAnswered: false,
+    });
     fixture.receive(2, LEADER, updateOf(0, { holder: "m2" }));
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
       reason: "follower",
       holder: "m2",
       isAnswered: true,
     });
-    fixture.step(4, { kind: "request", name: "x", client: "b", wants: "lock" });
-    expect(fixture.locks.issueStatus("x", "b", fixture.now(5))).toMatchObject({
+    fixture.step(4, { kind: "request", interest: lockOf("b") });
+    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(5))).toMatchObject({
       reason: "follower",
       isAnswered: false,
     });
@@ -203,17 +205,17 @@ describe("LockMember", () => {
 
   it("passes a grant to the longest-waiting local client", () => {
     const fixture = new LockFixture();
-    for (const client of ["a", "b"]) fixture.step(0, { kind: "request", name: "x", client, wants: "lock" });
-    fixture.step(1, { kind: "cancel", name: "x", client: "a" });
-    fixture.step(2, { kind: "request", name: "x", client: "a", wants: "lock" });
+    for (const client of ["a", "b"]) fixture.step(0, { kind: "request", interest: lockOf(client) });
+    fixture.step(1, { kind: "cancel", interest: lockOf("a") });
+    fixture.step(2, { kind: "request", interest: lockOf("a") });
     fixture.receive(3, LEADER, updateOf(0, GRANT));
     expect([fixture.holds(4, "a"), fixture.holds(4, "b")]).toEqual([false, true]);
   });
 
   it("releases a grant for which no client waits any more", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
-    fixture.step(1, { kind: "cancel", name: "x", client: "a" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
+    fixture.step(1, { kind: "cancel", interest: lockOf("a") });
     const [first] = reportsOf(fixture.receive(2, LEADER, updateOf(0, GRANT)));
     expect(first?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true, waitedMs: null, looks: false }]);
   });
@@ -221,7 +223,7 @@ describe("LockMember", () => {
   it("keeps one report in flight, and retransmits it after a timeout", () => {
     const fixture = new LockFixture();
     const request = (atMs: number, client: string): readonly LockReport[] =>
-      reportsOf(fixture.step(atMs, { kind: "request", name: client, client, wants: "lock" }).send);
+      reportsOf(fixture.step(atMs, { kind: "request", interest: { kind: "lock", name: client, client } }).send);
     const names = (reports: readonly LockReport[]): readonly string[] =>
       reports.flatMap(({ rows }) => rows.map(({ name }) => name));
     expect(names(request(0, "a"))).toEqual(["a"]);
@@ -232,47 +234,70 @@ describe("LockMember", () => {
 
   it("requests no lock while the pod is ineligible", () => {
     const fixture = holding();
-    fixture.step(1, { kind: "request", name: "x", client: "b", wants: "lock" });
+    fixture.step(1, { kind: "request", interest: lockOf("b") });
     fixture.step(2, { kind: "setEligible", eligible: false });
     fixture.receive(3, LEADER, updateOf(2, null, { number: 1, since: 1 }));
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({ isLeader: false, reason: "draining" });
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
+      isLeader: false,
+      reason: "draining",
+    });
     const [first] = reportsOf(fixture.step(4, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
     expect(first?.rows).toMatchObject([{ held: false, waitedMs: null, looks: true }]);
   });
 
   it("keeps a refusal for a repeated request, but reports a new request to the leader", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.receive(1, LEADER, updateOf(0, { refused: true }));
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(2)).reason).toBe("too-many-locks");
-    expect(reportsOf(fixture.step(3, { kind: "request", name: "x", client: "a", wants: "lock" }).send)).toEqual([]);
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(3)).reason, "a repetition keeps the refusal").toBe(
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(2)).reason).toBe("too-many-locks");
+    expect(reportsOf(fixture.step(3, { kind: "request", interest: lockOf("a") }).send)).toEqual([]);
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3)).reason, "a repetition keeps the refusal").toBe(
       "too-many-locks",
     );
-    expect(reportsOf(fixture.step(4, { kind: "request", name: "x", client: "b", wants: "lock" }).send)).toHaveLength(1);
-    expect(fixture.locks.issueStatus("x", "b", fixture.now(4)).reason, "a new request is not refused yet").toBe(
+    expect(reportsOf(fixture.step(4, { kind: "request", interest: lockOf("b") }).send)).toHaveLength(1);
+    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(4)).reason, "a new request is not refused yet").toBe(
       "unknown",
     );
   });
 
   it("reports the holder as unknown while there is no leader", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.receive(1, LEADER, updateOf(0, { holder: "m2" }));
     fixture.setView({ leader: null });
     expect(fixture.step(2).changed).toEqual(["x"]);
-    expect(fixture.locks.issueStatus("x", "a", fixture.now(3))).toMatchObject({ reason: "unknown", holder: null });
+    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({ reason: "unknown", holder: null });
   });
+});
+
+describe("a watcher", () => {
+  const watch = { ...lockOf("a"), kind: "watch" } as const;
+
+  it("subscribes to the lock without waiting for it", () => {
+    const [report] = reportsOf(new LockFixture().step(0, { kind: "request", interest: watch }).send);
+    expect(report?.rows).toMatchObject([{ looks: true, waitedMs: null }]);
+  });
+
+  it.each(["request", "suspend", "cancel"] as const)(
+    "does not lose its place in the queue by a %s of the watch",
+    (kind) => {
+      const fixture = new LockFixture();
+      for (const client of ["a", "b"]) fixture.step(0, { kind: "request", interest: lockOf(client) });
+      fixture.step(1, { kind, interest: watch });
+      fixture.receive(2, LEADER, updateOf(0, GRANT));
+      expect(fixture.holds(3, "a")).toBe(true);
+    },
+  );
 });
 
 describe("an additional local waiter", () => {
   it("receives its own response, which is not a change for the other clients", () => {
     const fixture = new LockFixture();
-    fixture.step(0, { kind: "request", name: "x", client: "a", wants: "lock" });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
     const receive = (atMs: number, message: LockMessage) =>
       fixture.step(atMs, { kind: "message", from: LEADER, message });
     expect(receive(1, updateOf(0, { holder: "m2" }))).toMatchObject({ changed: ["x"], answered: ["x"] });
-    expect(fixture.step(2, { kind: "request", name: "x", client: "b", wants: "lock" }).changed).toEqual([]);
+    expect(fixture.step(2, { kind: "request", interest: lockOf("b") }).changed).toEqual([]);
     const update = updateOf(2, { holder: "m2" }, { number: 2, since: 1 });
     expect(receive(3, update)).toMatchObject({ changed: [], answered: ["x"] });
   });

@@ -1,6 +1,6 @@
 /** Exhaustive tests of placement on small sets: one round balances the shares with the fewest moves, and is stable. */
 import { expect, it } from "vitest";
-import { isBefore, surplusOf } from "../../../src/lock-protocol/leader/lock-set.ts";
+import { precedes, surplusOf } from "../../../src/lock-protocol/leader/lock-set.ts";
 
 /** Each client releases its surplus, and the free locks are then assigned fewest first. */
 function round(held: readonly number[], free: number): { readonly after: readonly number[]; readonly moves: number } {
@@ -8,9 +8,9 @@ function round(held: readonly number[], free: number): { readonly after: readonl
   const moves = surplus.reduce((sum, count) => sum + count, 0);
   const after = held.map((count, at) => count - (surplus[at] ?? 0));
   for (let each = 0; each < moves + free; each += 1) {
-    const contenders = after.map((count, since) => ({ at: since, has: count, since }));
-    const next = contenders.reduce((one, other) => (isBefore(other, one) ? other : one));
-    after[next.at] = next.has + 1;
+    const contenders = after.map((count, since) => ({ at: since, held: count, since }));
+    const next = contenders.reduce((one, other) => (precedes(other, one) ? other : one));
+    after[next.at] = next.held + 1;
   }
   return { after, moves };
 }

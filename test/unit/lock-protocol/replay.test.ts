@@ -14,7 +14,7 @@ function follower() {
   const reply = (row: Partial<LockUpdateRow>): void =>
     void fixture.receive(now, memberAt(1), updateOf(now, row, { since: number, number: (number += 1) }));
   const request = (name: string): void =>
-    void fixture.step((now += 0.01), { kind: "request", name, client: "a", wants: "lock" });
+    void fixture.step((now += 0.01), { kind: "request", interest: { kind: "lock", name, client: "a" } });
   const release = (name: string): void =>
     void fixture.step((now += 0.01), { kind: "release", name, token: TOKEN, keepMs: 0 });
   return {

@@ -9,6 +9,7 @@ import {
   term,
 } from "../../../../src/base/types.ts";
 import type { LockEffects, LockInput, LockOutgoing } from "../../../../src/lock-protocol/effect.ts";
+import type { LockInterest } from "../../../../src/lock-protocol/interest.ts";
 import { LockStateMachine } from "../../../../src/lock-protocol/state-machine.ts";
 import type {
   LockReport,
@@ -91,8 +92,13 @@ export class LockFixture {
 
   /** Whether the client holds the lock "x". */
   holds(atMs: number, client = "a"): boolean {
-    return this.locks.issueStatus("x", client, nowOf(atMs)).isLeader;
+    return this.locks.issueStatus(lockOf(client), nowOf(atMs)).isLeader;
   }
+}
+
+/** The client's request for the lock "x". */
+export function lockOf(client: string): LockInterest {
+  return { kind: "lock", name: "x", client };
 }
 
 /** Builds a report with at most one row, by default for the lock "x". */

@@ -1,0 +1,56 @@
+/**
+ * What a client in this pod can request: to acquire a lock, to watch a lock, or to receive a share of a set.
+ *
+ * `client` is the client ID, or "" for all clients without one, which count as a single client. None of these types is
+ * serialized.
+ */
+
+export interface LockInterest {
+  /** A client can both wait for and watch a lock. The two requests are independent of each other. */
+  readonly kind: "lock" | "watch";
+  readonly name: string;
+  readonly client: string;
+}
+
+/** Identifies one client's share of a set. */
+export interface ShareId {
+  /** Includes the trailing `/`; see `setOf`. */
+  readonly set: string;
+  /** The partition count that the client uses for the set. */
+  readonly size: number;
+  readonly client: string;
+}
+
+export interface ShareInterest extends ShareId {
+  readonly kind: "share";
+  /** Whether the client accepts further partitions. If not, it keeps those that it holds. */
+  readonly more: boolean;
+}
+
+export type Interest = LockInterest | ShareInterest;
+
+/** An opaque key for the subject of change notifications: one lock, or one set with one partition count. */
+export type Topic = string;
+
+export function lockTopic(name: string): Topic {
+  return name;
+}
+
+/** Cannot collide with the topic of a lock, because lock names contain no control characters. */
+export function shareTopic({ set, size }: ShareId): Topic {
+  return `${set}\n${size}`;
+}
+
+export function topicOf(interest: Interest): Topic {
+  return interest.kind === "share" ? shareTopic(interest) : lockTopic(interest.name);
+}
+
+/** An opaque map key that is equal for repetitions of one request. It does not depend on `more`. */
+export function keyOf(interest: Interest): string {
+  return `${interest.kind} ${interest.client} ${topicOf(interest)}`;
+}
+
+/** Whether the client wants to be granted a lock. */
+export function isAcquiring(interest: Interest): boolean {
+  return interest.kind === "share" ? interest.more : interest.kind === "lock";
+}
