@@ -19,6 +19,7 @@ import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ClientSessions } from "../client-sessions.ts";
+import { DeadlineTimer } from "../timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
@@ -48,9 +49,9 @@ export class PendingRequests {
   readonly #reviews = new DeadlineQueue<PendingRequest>();
   /** By client: the requests that were last reviewed or repeated while the client was connected. */
   readonly #connected = new Map<string, Set<PendingRequest>>();
+  readonly #timer: DeadlineTimer;
   #driver: NamedLockDriver | null = null;
   #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
-  #timer: { readonly at: MonotonicMs; readonly cancel: () => void } | null = null;
   #isDraining = false;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
@@ -60,6 +61,11 @@ export class PendingRequests {
     this.#clock = clock;
     this.clients = clients;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
+    this.#timer = new DeadlineTimer(
+      clock,
+      (now) => this.#nextReviewAt(now),
+      () => this.#reviewDue(),
+    );
   }
 
   /** Null while the pod is in no group. */
@@ -110,7 +116,7 @@ export class PendingRequests {
       for (const request of requests) {
         if (!request.hasDisconnected) this.suspend(request.interest);
         request.hasDisconnected = true;
-        if (this.has(request.interest)) this.#review(request, this.#clock.monotonic());
+        if (this.has(request.interest)) this.#review(request, this.#clock.now());
       }
     };
   }
@@ -124,7 +130,7 @@ export class PendingRequests {
     request.lastPollAt = at;
     request.isSuspended = false;
     this.#requests.set(key, request);
-    this.#schedule(request, at + WAITER_TIMEOUT_MS, at);
+    this.#schedule(request, at + WAITER_TIMEOUT_MS, now);
     // A holder polls frequently, and its polls need no step of the state machine.
     const isHolder = interest.kind === "lock" && this.#driver?.holdOf(interest.name)?.client === interest.client;
     if (!isHolder) this.#driver?.step({ kind: "request", interest }, now);
@@ -141,7 +147,7 @@ export class PendingRequests {
       const request = this.#requests.get(key);
       if (request === undefined) return;
       request.lastPollAt = this.#clock.monotonic();
-      if (!this.#followsConnection(interest)) this.#review(request, request.lastPollAt);
+      if (!this.#followsConnection(interest)) this.#review(request, this.#clock.now());
     };
   }
 
@@ -188,7 +194,7 @@ export class PendingRequests {
     this.#drainUntil = this.#isDraining ? Math.min(until, this.#drainUntil) : until;
     this.#isDraining = true;
     this.#driver?.step({ kind: "setEligible", eligible: false });
-    for (const request of this.#requests.values()) this.#review(request, this.#clock.monotonic());
+    for (const request of this.#requests.values()) this.#review(request, this.#clock.now());
   }
 
   /** The pod may acquire locks again. Those that it held during the drain are still released. */
@@ -198,7 +204,8 @@ export class PendingRequests {
   }
 
   /** Releases the request's holds that are due, and removes the request if its client has stopped polling. */
-  #review(request: PendingRequest, at: MonotonicMs): void {
+  #review(request: PendingRequest, now: Now): void {
+    const at = now.monotonicMs;
     const { interest, lastPollAt } = request;
     // A grant or an expiry does not trigger a review, so no request goes unreviewed for longer than this.
     let next = at + WAITER_TIMEOUT_MS;
@@ -211,7 +218,7 @@ export class PendingRequests {
     const expiresAt = this.hasOpenPoll(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
     if (expiresAt > at) next = Math.min(next, expiresAt);
     else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
-    if (this.has(interest)) this.#schedule(request, next, at);
+    if (this.has(interest)) this.#schedule(request, next, now);
   }
 
   /** When the hold is to be released, unless its client polls before then. */
@@ -237,28 +244,26 @@ export class PendingRequests {
   }
 
   /** The request is reviewed by `reviewAt`, or earlier if its client disconnects. */
-  #schedule(request: PendingRequest, reviewAt: number, now: MonotonicMs): void {
+  #schedule(request: PendingRequest, reviewAt: number, now: Now): void {
     const { client } = request.interest;
     if (this.#followsConnection(request.interest)) {
       this.#connected.set(client, (this.#connected.get(client) ?? new Set<PendingRequest>()).add(request));
     }
     this.#reviews.add(request, monotonicMs(reviewAt));
-    this.#setTimer(now);
+    this.#timer.rearm(now);
   }
 
-  #setTimer(now: MonotonicMs): void {
+  /** A review that is already due needs no new timer: one is armed or firing, and `#reviewDue` rearms it afterwards. */
+  #nextReviewAt(now: Now): MonotonicMs | null {
     const { next } = this.#reviews;
-    if (next === null) return;
-    const at = monotonicMs(Math.max(next, now + MIN_REVIEW_INTERVAL_MS));
-    if (this.#timer !== null && this.#timer.at <= at) return;
-    this.#timer?.cancel();
-    const cancel = this.#clock.wakeAt(at, () => {
-      this.#timer = null;
-      const firedAt = this.#clock.monotonic();
-      for (const request of this.#reviews.takeDue(firedAt)) this.#review(request, firedAt);
-      this.#setTimer(firedAt);
-    });
-    this.#timer = { at, cancel };
+    if (next === null || next <= now.monotonicMs) return null;
+    return monotonicMs(Math.max(next, now.monotonicMs + MIN_REVIEW_INTERVAL_MS));
+  }
+
+  #reviewDue(): void {
+    const now = this.#clock.now();
+    for (const request of this.#reviews.takeDue(now.monotonicMs)) this.#review(request, now);
+    this.#timer.rearm(now);
   }
 }
 
