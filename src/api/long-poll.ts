@@ -1,8 +1,14 @@
 /**
- * `GET /leader?index=N&wait=30s`: answers when there is something new, from the clocks of that moment.
+ * Long polling (`?index=N&wait=30s`) for `/leader`, named locks and shares. The status is read again for every
+ * response, so its deadline is computed from the clocks at the moment it is sent.
  *
- * A process asks for a named lock, or looks who has it; or it asks for a share of a set. The answer waits until the
- * leader of the group has said who has what, because before that a "no" would mean nothing.
+ * A poll returns immediately if the current index is higher than the client's, and otherwise at the next change or when
+ * the wait expires. A client can have an index above the current one if the sidecar has restarted and the wall clock
+ * was set back. Its poll also waits for the next change, unless the client holds a named lock or partition, which that
+ * very request may have acquired.
+ *
+ * A request for a named lock or share also waits until the leader has reported the status, even without an index,
+ * because a negative response would be meaningless before then.
  */
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
@@ -13,161 +19,175 @@ import { sendError, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
 
-interface Answer {
-  readonly isDue: boolean;
+/** The status of a polled resource at one moment. */
+interface Reading {
+  readonly index: number;
+  /** False while the leader has not reported the status. It is then sent only when the wait ends. */
+  readonly isKnown: boolean;
+  /** The client holds a named lock or partition. This very request may have acquired it. */
+  readonly hasGrant: boolean;
+  /** The client is in the wait queue of a named lock. */
+  readonly isQueued: boolean;
   readonly send: () => void;
-  /** In line: for a while, it hears of nothing but its turn (LOCK_NEWS_MS). */
-  readonly isInLine: boolean;
 }
 
-/** Throws as `Waiters.add` and `NamedLocks.ask` do. */
-export function handleLockRequest(
-  res: ServerResponse,
-  question: LockRequest,
-  query: LockQuery,
-  locks: NamedLocks,
-  waiters: Waiters,
-): void {
-  const { tryMs, poll } = query;
-  const ask = (): Answer => {
-    const { answer, isAnswered } = locks.ask(question);
-    const { isLeader, reason, index } = answer;
-    const send = (): void => {
-      sendLock(res, answer);
-      // A try never stands in line.
-      if (tryMs !== null && !isLeader) locks.leave(question);
-    };
-    const isInLine = question.wants === "lock" && !isLeader && reason !== "draining";
-    return { isDue: index !== poll?.index && (isAnswered || isLeader), send, isInLine };
-  };
-  respondWhenReady(res, question, query, ask, locks, waiters);
+/** The part of a long poll that differs between routes. */
+interface PollSource {
+  read(): Reading;
+  /** Returns a function that unsubscribes. */
+  subscribe(notify: (notification: LockNotification) => void): () => void;
+  /** The client has disconnected, or its request could not be registered as a waiter. */
+  onAbort?(): void;
+  /** The wait has expired while the client was still queued. */
+  onQueueTimeout?(): void;
 }
 
-/** The same for a share. */
-export function handleShareRequest(
-  res: ServerResponse,
-  question: LockRequest,
-  poll: LongPollQuery | null,
-  locks: NamedLocks,
-  waiters: Waiters,
-): void {
-  const ask = (): Answer => {
-    const { answer, isAnswered } = locks.share(question);
-    return { isDue: answer.index !== poll?.index && isAnswered, send: () => sendShare(res, answer), isInLine: false };
-  };
-  respondWhenReady(res, question, { tryMs: null, poll }, ask, locks, waiters);
-}
-
-function respondWhenReady(
-  res: ServerResponse,
-  question: LockRequest,
-  { tryMs, poll }: LockQuery,
-  ask: () => Answer,
-  locks: NamedLocks,
-  waiters: Waiters,
-): void {
-  const waitMs = tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS;
-  const first = ask();
-  let isResting = poll !== null && first.isInLine;
-  if ((first.isDue && !isResting) || waitMs === 0) return first.send();
-  let isOver = false;
-  const end = (): void => {
-    if (isOver) return;
-    isOver = true;
-    stopWaiting();
-    clearTimeout(timer);
-    clearTimeout(rest);
-  };
-  /** Runs from timers and notifications, where an uncaught refusal would end the process. */
-  const askAgain = (isLast: boolean): void => {
-    if (isOver) return;
-    const { isDue, send, isInLine } = orRefusal(res, ask);
-    if (!isDue && !isLast) return;
-    end();
-    send();
-    // The long poll has timed out, and only another request shows that the client still wants the lock.
-    if (isLast && isInLine && poll !== null) locks.suspend(question);
-  };
-  const giveUp = (): void => (tryMs === null ? locks.suspend(question) : locks.leave(question));
-  const changed = (): void => askAgain(false);
-  const isNews = (news: LockNotification): boolean =>
-    news === "turn" || news === "refusal" || (!isResting && (news === "change" || poll === null));
-  const waiter = {
-    changed,
-    closing(): void {
-      res.setHeader("Connection", "close");
-      askAgain(true);
-    },
-  };
-  let stopWaiting: () => void;
-  try {
-    stopWaiting = waiters.add(waiter, (tell) => locks.waits(question, (news) => void (isNews(news) && tell())));
-  } catch (error) {
-    giveUp();
-    throw error;
-  }
-  const endRest = (): void => {
-    isResting = false;
-    changed();
-  };
-  const rest = isResting ? setTimeout(endRest, WAITER_NOTIFY_DELAY_MS) : undefined;
-  const timer = setTimeout(() => askAgain(true), waitMs);
-  res.once("close", () => {
-    if (isOver) return;
-    end();
-    giveUp();
-  });
-}
-
-/** Turns an error that has an HTTP status into the response. Any other error is a fault of the node, and is fatal. */
-function orRefusal(res: ServerResponse, ask: () => Answer): Answer {
-  try {
-    return ask();
-  } catch (error) {
-    if (!(error instanceof TenureError) || ERRORS[error.code].status === 0) throw error;
-    return { isDue: true, send: () => sendError(res, error.code, error.message), isInLine: false };
-  }
-}
-
-/**
- * Answers at once if the index is larger than the one that the client has seen, else at the next change; also where it
- * is of an earlier life of this process, and the wall clock was set back since. Throws as `Waiters.add` does.
- */
+/** `GET /leader` with an index. Throws like `Waiters.add`. */
 export function longPoll(
   res: ServerResponse,
   query: LongPollQuery,
   client: string | null,
-  application: Pick<Application, "leader" | "waits">,
+  application: Pick<Application, "leader" | "waits" | "onChange">,
   waiters: Waiters,
 ): void {
-  const first = application.leader(client);
-  if (first.index > query.index || query.waitMs === 0) {
-    sendLeader(res, first);
-    return;
-  }
-  let isOver = false;
+  const source: PollSource = {
+    read() {
+      const response = application.leader(client);
+      const send = (): void => sendLeader(res, response);
+      return { index: response.index, isKnown: true, hasGrant: false, isQueued: false, send };
+    },
+    subscribe(notify) {
+      const unsubscribe = application.onChange(() => notify("change"));
+      const endWait = application.waits(client);
+      return () => {
+        unsubscribe();
+        endWait();
+      };
+    },
+  };
+  respondWhenReady(res, source, query.index, query.waitMs, waiters);
+}
+
+/** `GET` or `PUT /locks/NAME/leader`. Throws like `Waiters.add` and `NamedLocks.ask`. */
+export function handleLockRequest(
+  res: ServerResponse,
+  request: LockRequest,
+  { tryMs, poll }: LockQuery,
+  locks: NamedLocks,
+  waiters: Waiters,
+): void {
+  const source: PollSource = {
+    read() {
+      const { answer, isAnswered } = locks.ask(request);
+      const { isLeader, reason, index } = answer;
+      const send = (): void => {
+        sendLock(res, answer);
+        // A try-lock does not stay in the queue.
+        if (tryMs !== null && !isLeader) locks.leave(request);
+      };
+      const isQueued = request.wants === "lock" && !isLeader && reason !== "draining";
+      return { index, isKnown: isAnswered || isLeader, hasGrant: isLeader, isQueued, send };
+    },
+    subscribe: (notify) => locks.waits(request, notify),
+    onAbort: () => (tryMs === null ? locks.suspend(request) : locks.leave(request)),
+    onQueueTimeout() {
+      // After a long poll has timed out, only another request shows that the client still wants the lock.
+      if (poll !== null) locks.suspend(request);
+    },
+  };
+  respondWhenReady(res, source, poll?.index ?? null, tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
+}
+
+/** `PUT /shares/SET`. Throws like `Waiters.add` and `NamedLocks.share`. */
+export function handleShareRequest(
+  res: ServerResponse,
+  request: LockRequest,
+  poll: LongPollQuery | null,
+  locks: NamedLocks,
+  waiters: Waiters,
+): void {
+  const source: PollSource = {
+    read() {
+      const { answer, isAnswered } = locks.share(request);
+      const send = (): void => sendShare(res, answer);
+      return { index: answer.index, isKnown: isAnswered, hasGrant: answer.locks.length > 0, isQueued: false, send };
+    },
+    subscribe: (notify) => locks.waits(request, notify),
+    onAbort: () => locks.suspend(request),
+  };
+  respondWhenReady(res, source, poll?.index ?? null, poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
+}
+
+/** @param seenIndex the index of the client's previous response, or null if the request is not a long poll. */
+function respondWhenReady(
+  res: ServerResponse,
+  source: PollSource,
+  seenIndex: number | null,
+  waitMs: number,
+  waiters: Waiters,
+): void {
+  const first = source.read();
+  // A grant that the request itself has caused is already in the first reading, but counts as the next change.
+  const staleIndex = seenIndex === null || first.hasGrant ? seenIndex : Math.min(seenIndex, first.index);
+  const isReady = ({ index, isKnown }: Reading): boolean => isKnown && index !== staleIndex;
+  // A contended lock changes holders constantly. At first, a queued client is woken only by a grant or a refusal.
+  let isMuted = seenIndex !== null && first.isQueued;
+  if ((isReady(first) && !isMuted) || waitMs === 0) return first.send();
+
+  let isFinished = false;
   const finish = (): void => {
-    if (isOver) return;
-    isOver = true;
-    leave();
-    waitsNoMore();
-    clearTimeout(timer);
+    isFinished = true;
+    removeWaiter();
+    clearTimeout(timeout);
+    clearTimeout(muteTimer);
   };
-  const answer = (now = application.leader(client)): void => {
-    sendLeader(res, now);
+  const check = (isFinal: boolean): void => {
+    if (isFinished) return;
+    const reading = readOrError(source);
+    if (!(reading instanceof TenureError || isReady(reading) || isFinal)) return;
     finish();
+    if (reading instanceof TenureError) return sendError(res, reading.code, reading.message);
+    reading.send();
+    if (isFinal && reading.isQueued) source.onQueueTimeout?.();
   };
-  const leave = waiters.add({
-    changed() {
-      const now = application.leader(client);
-      if (now.index !== first.index) answer(now);
-    },
-    closing() {
+  const isRelevant = (event: LockNotification): boolean =>
+    event === "turn" || event === "refusal" || (!isMuted && (event === "change" || seenIndex === null));
+  const waiter = {
+    changed: (): void => check(false),
+    closing(): void {
       res.setHeader("Connection", "close");
-      answer();
+      check(true);
     },
+  };
+  let removeWaiter: () => void;
+  try {
+    removeWaiter = waiters.add(waiter, (changed) => source.subscribe((event) => void (isRelevant(event) && changed())));
+  } catch (error) {
+    source.onAbort?.();
+    throw error;
+  }
+  const unmute = (): void => {
+    isMuted = false;
+    check(false);
+  };
+  const muteTimer = isMuted ? setTimeout(unmute, WAITER_NOTIFY_DELAY_MS) : undefined;
+  const timeout = setTimeout(() => check(true), waitMs);
+  res.once("close", () => {
+    if (isFinished) return;
+    finish();
+    source.onAbort?.();
   });
-  const waitsNoMore = application.waits(client);
-  const timer = setTimeout(() => answer(), query.waitMs);
-  res.once("close", finish);
+}
+
+/**
+ * Later readings run from timers and notifications, where an uncaught error would end the process. An error that has an
+ * HTTP status is therefore returned, to be sent as the response. Any other error is a bug in the node, and is fatal.
+ */
+function readOrError(source: PollSource): Reading | TenureError {
+  try {
+    return source.read();
+  } catch (error) {
+    if (!(error instanceof TenureError) || ERRORS[error.code].status === 0) throw error;
+    return error;
+  }
 }

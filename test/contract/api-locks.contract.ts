@@ -91,14 +91,16 @@ describe("requesting a named lock", () => {
   });
 });
 
-describe.each([
+const KINDS = [
   { kind: "a lock", name: "report", request: (query: string) => put(`/locks/report/leader?${query}`) },
   {
     kind: "a share",
     name: shareName("orders", 8),
     request: (query: string) => ({ ...put(`/shares/orders?${query}`), headers: asJson, body: '{"of":8}' }),
   },
-])("a pending request for $kind that is refused later", ({ name, request }) => {
+];
+
+describe.each(KINDS)("a pending request for $kind that is refused later", ({ name, request }) => {
   it.each(["a notification", "its timeout", "shutdown"])("receives too_many_locks on %s", async (trigger) => {
     const { ask, api, locks, faults } = await startBench();
     locks.knowNothing("no-quorum");
@@ -112,6 +114,28 @@ describe.each([
     const response = await ask(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
     expect([response.status, json(response)]).toMatchObject([503, { error: { code: "too_many_locks" } }]);
     expect(faults).toEqual([]);
+  });
+});
+
+describe.each(KINDS)("a long poll for $kind with an index above the current one", ({ name, request }) => {
+  const query = `client=a&index=${Number.MAX_SAFE_INTEGER}&wait=5m`;
+
+  it("returns at the next change, as for /leader", async () => {
+    const { ask, locks } = await startBench();
+    locks.giveTo(name, "app-2");
+    const subscribe = locks.waits.bind(locks);
+    locks.waits = (lockRequest, notify) => {
+      setImmediate(() => locks.giveTo(name, "app-3"));
+      return subscribe(lockRequest, notify);
+    };
+    // A watcher polls the lock, because the response to a queued client is delayed in any case.
+    const poll = { ...request(query), ...(name === "report" && { method: "GET" }) };
+    expect(json(await ask(poll))).toMatchObject({ index: 3 });
+  });
+
+  it("returns immediately if the request itself is granted", async () => {
+    const { ask } = await startBench();
+    expect((await ask(request(query))).status).toBe(200);
   });
 });
 

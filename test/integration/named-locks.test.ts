@@ -68,6 +68,23 @@ describe("a named lock", () => {
     expect(request(0, "a", "orders/1")).toMatchObject({ isLeader: true, index: before });
   });
 
+  it("has a higher index after a restart, although it changed more than once per millisecond", async () => {
+    const { world, pod, request, acquire } = await start(1);
+    const { index: initial } = request(0, "a");
+    const startedAtMs = world.clock.nowMs;
+    await acquire(0, "a");
+    for (let cycle = 0; cycle < 3_000; cycle += 1) {
+      pod(0).resign(NAME, "a", null, 0);
+      await acquire(0, "a");
+    }
+    const { index } = request(0, "a");
+    await world.kill(0);
+    await world.start(0);
+    expect(index - initial, "changes outnumber milliseconds").toBeGreaterThan(world.clock.nowMs - startedAtMs);
+    const restarted = new NodeLocks(world.node(0), new NodeApplication(world.node(0)));
+    expect(restarted.ask({ name: NAME, client: "a", wants: "lock" }).answer.index).toBeGreaterThan(index);
+  });
+
   it("is held by one client of a pod at a time", async () => {
     const { world, pod, request, acquire } = await start(1);
     await acquire(0, "a");

@@ -3,8 +3,8 @@
  * their responses, and notifies pending long polls.
  *
  * The index of a lock or share increases whenever its status changes for a client in this pod. All indexes come from
- * one counter. As for `/leader`, the counter starts from the wall clock, so that a restarted sidecar does not repeat an
- * index.
+ * one counter, which starts from the wall clock so that the indexes of a restarted sidecar exceed all earlier ones. It
+ * starts from microseconds, because a busy pod has more than one change per millisecond.
  */
 import { assert } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
@@ -29,7 +29,7 @@ import type { PendingRequests, TopicEvent } from "../named-locks/pending-request
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
 
-const MS_PER_SECOND = 1_000;
+const MICROSECONDS_PER_SECOND = 1_000_000;
 
 /** These states outlast any request, so a client does not wait for a response from the leader. */
 const LASTING_REASONS: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
@@ -63,7 +63,7 @@ export class NodeLocks implements NamedLocks {
     this.#requests = node.pod.lockRequests;
     this.#limits = capacityLimits(node.options);
     this.#application = application;
-    this.#lastIndex = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
+    this.#lastIndex = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MICROSECONDS_PER_SECOND));
     this.#defaultIndex = this.#lastIndex;
     this.#requests.subscribe((topics, event) => {
       if (event === "change") this.#recordChanges(topics);
