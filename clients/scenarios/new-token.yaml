@@ -1,5 +1,5 @@
-# The pod loses the lock and gets it again between two answers. Another pod may have had it in between, so the function
-# has to end, and begins again with the new token.
+# The pod loses and regains the lock between two responses. Another pod may have held it in between, so the function
+# must return, and is called again with the new token.
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }

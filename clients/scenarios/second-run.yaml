@@ -1,4 +1,4 @@
-# One function for each lock in a process. A second one is refused, and the first goes on.
+# A process can run one function per lock. A second `run` is rejected, and the first continues.
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }

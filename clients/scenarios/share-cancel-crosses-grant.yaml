@@ -1,10 +1,9 @@
-# A share is cancelled while the response with a grant is in flight. The client lists its locks and releases them.
+# A share is cancelled while its grants are in flight. The client releases partitions that it has not received.
 - { share: orders }
 - { sidecar: withholds grants }
-- { sidecar: shares, locks: { orders/2: 7, orders/5: 8 } }
+- { assigns: { orders/2: 7, orders/5: 8 } }
 - { program: runs }
-- { until: granted }
+- { until: grant withheld }
 - { signal: SIGTERM }
-- { seen: resign, lock: orders/2, token: 7, more: false }
-- { seen: resign, lock: orders/5, token: 8, more: false }
+- { seen: [release, release], more: false }
 - { seen: ended }

@@ -1,7 +1,7 @@
-# The first grant of a share has no time left. The client polls again without a long wait.
+# The first grant of a share has no time left. The client renews without a long wait.
 - { share: orders }
 - { sidecar: is about to expire }
-- { sidecar: shares, locks: { orders/2: 7 } }
+- { assigns: { orders/2: 7 } }
 - { program: runs }
 - { seen: held, lock: orders/2, token: 7, within: 8000 }
 - { program: steps, lock: orders/2 }

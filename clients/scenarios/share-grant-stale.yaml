@@ -1,10 +1,10 @@
-# The grant of a share expires in the socket of a paused process. The client polls again without a long wait.
+# The grant of a share expires in the socket of a paused process. The client renews without a long wait.
 - { share: orders }
 - { program: runs }
 - { quiet: 500 }
 - { signal: SIGSTOP }
 - { quiet: 100 }
-- { sidecar: shares, locks: { orders/2: 7 } }
+- { assigns: { orders/2: 7 } }
 - { quiet: 4200 }
 - { signal: SIGCONT }
 - { seen: held, lock: orders/2, token: 7, within: 8000 }

@@ -1,16 +1,17 @@
-# One lock of a share is lost: only its function ends. Then the sidecar crashes, and takes the rest along.
+# The loss of one partition stops only its function. The remaining partition is lost when the sidecar crashes.
 - { share: orders }
-- { sidecar: shares, locks: { orders/2: 7, orders/5: 8 } }
+- { assigns: { orders/2: 7, orders/5: 8 } }
 - { program: runs }
 - { seen: [held, held] }
-- { sidecar: shares, locks: { orders/5: 8 } }
+- { assigns: { orders/5: 8 } }
 - { seen: lost, lock: orders/2, by: deadline }
 - { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7, transport: session }
 - { quiet: 300 }
-- { sidecar: is gone }
+- { sidecar: is unreachable }
 - { seen: lost, lock: orders/5, by: deadline }
 - { program: returns, lock: orders/5 }
 - { quiet: 300 }
-- { sidecar: is back }
-- { sidecar: shares, locks: { orders/2: 12 } }
+- { sidecar: recovers }
+- { assigns: { orders/2: 12 } }
 - { seen: held, lock: orders/2, token: 12 }

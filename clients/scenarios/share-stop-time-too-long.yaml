@@ -1,5 +1,6 @@
 # Even a renewed lease is shorter than twice the stop time, so `run` fails without calling the function.
 - { share: orders }
-- { sidecar: shares, locks: { orders/2: 7 } }
+- { assigns: { orders/2: 7 } }
 - { program: runs, stopMs: 3000 }
-- { seen: failed, ignoring: resign }
+- { seen: failed, ignoring: release }
+- { until: { holds: 0 } }

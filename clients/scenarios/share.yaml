@@ -1,19 +1,19 @@
-# A process has some locks of a set. The function runs for each of them, and gives each back when it is wanted elsewhere.
+# The function runs once for each partition. A partition that is wanted elsewhere is released when its function returns.
 - { share: orders }
 - { program: runs }
 - { quiet: 100 }
-- { sidecar: shares, locks: { orders/2: 7 } }
+- { assigns: { orders/2: 7 } }
 - { seen: held, lock: orders/2, token: 7 }
-- { sidecar: shares, locks: { orders/2: 7, orders/5: 8 } }
+- { assigns: { orders/2: 7, orders/5: 8 } }
 - { seen: held, lock: orders/5, token: 8 }
 - { program: steps, lock: orders/2 }
 - { seen: step, lock: orders/2, token: 7 }
-- { sidecar: shares, locks: { orders/2: 7, orders/5: 8 }, wanted: [orders/5] }
+- { assigns: { orders/2: 7, orders/5: 8 }, wanted: [orders/5] }
 - { seen: wanted, lock: orders/5 }
 - { program: returns, lock: orders/5 }
-- { seen: resign, lock: orders/5, token: 8, connections: 1, more: true }
+- { seen: release, lock: orders/5, token: 8, connections: 1, more: true }
 - { quiet: 600 }
-- { sidecar: shares, locks: { orders/2: 7, orders/5: 9 } }
+- { assigns: { orders/2: 7, orders/5: 9 } }
 - { seen: held, lock: orders/5, token: 9 }
 - { program: ends, lock: orders/2 }
 - { seen: step ended, lock: orders/2 }

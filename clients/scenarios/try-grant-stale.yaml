@@ -1,6 +1,6 @@
 # A grant expires in the socket of a paused process. The job starts only with the renewed lease.
 - { lock: nightly-report }
-- { sidecar: knows nothing }
+- { sidecar: awaits an election }
 - { program: tries }
 - { quiet: 500 }
 - { signal: SIGSTOP }

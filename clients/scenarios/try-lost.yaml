@@ -1,11 +1,11 @@
-# The lock is lost while the job is at work. The job is told to end, and its step is broken off. Its process goes on, also when the job does not.
+# The lock is lost during a job. The job is notified and its step times out, but the process does not exit.
 - { lock: nightly-report }
 - { sidecar: holds, token: 7 }
 - { program: tries }
 - { seen: held, token: 7 }
 - { program: steps }
 - { seen: step, token: 7 }
-- { sidecar: is gone }
+- { sidecar: is unreachable }
 - { seen: [lost, time is up], by: deadline }
 - { quiet: 3000 }
 - { program: returns }

@@ -1,7 +1,7 @@
 # The response with a grant never arrives. The job has not run, so its lock is released without a keep time.
-- { lock: nightly-report }
+- { lock: nightly-report, transport: polling }
 - { sidecar: withholds grants }
 - { sidecar: holds, token: 7 }
 - { program: tries, keepMs: 4000 }
-- { seen: resign, token: 7, kept: false }
+- { seen: release, token: 7, kept: false }
 - { seen: unknown }

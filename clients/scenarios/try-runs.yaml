@@ -1,9 +1,11 @@
-# A job of each pod runs here. Its lock is kept for a while, because the clock of another pod may be late.
+# The job runs in this process. A keep time applies afterwards, because another pod's clock may be behind.
 - { lock: nightly-report }
 - { sidecar: holds, token: 7 }
 - { program: tries }
 - { seen: held, token: 7 }
+- { job: { keepMs: 20000 }, transport: session }
 - { program: returns }
-- { seen: resign, token: 7, connections: 0, kept: true }
+- { seen: release, token: 7, connections: 0, kept: true, transport: polling }
+- { seen: release, token: 7, keepMs: null, transport: session }
 - { seen: ran }
 - { seen: exit, status: 0 }

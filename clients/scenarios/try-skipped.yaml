@@ -1,4 +1,4 @@
-# Another pod has the lock, so the job is skipped here, at once.
+# Another pod holds the lock, so the job is skipped immediately.
 - { lock: nightly-report }
 - { program: tries }
 - { seen: skipped }

@@ -2,5 +2,8 @@
 - { lock: nightly-report }
 - { sidecar: holds, token: 7 }
 - { program: tries, stopMs: 3000, keepMs: 6000 }
-- { seen: resign, token: 7, kept: false }
+- { seen: release, token: 7, kept: false, transport: polling }
+# In a session, `hello` states the lease, so the client may fail before it requests the lock.
+- { seen: release, token: 7, kept: false, optional: true, transport: session }
 - { seen: failed }
+- { until: { holds: 0 } }

@@ -4,4 +4,4 @@
 - { sidecar: holds, token: 7 }
 - { program: tries }
 - { seen: unknown }
-- { told: "rejected the request: too_many_locks: the limit of 4096 locks is reached" }
+- { logs: too_many_locks, once: true }

@@ -1,6 +1,6 @@
-# Pending requests complete all the time, so a try retries this error. If it persists, the failure names it.
-- { lock: nightly-report }
+# Pending requests complete continuously, so a try retries this error. If the error persists, the failure names it.
+- { lock: nightly-report, transport: polling }
 - { rejects: too_many_waiters }
 - { program: tries, keepMs: 4000 }
 - { seen: unknown }
-- { told: "rejected the request: too_many_waiters: the limit of 2048 pending requests is reached" }
+- { logs: too_many_waiters, once: true }

@@ -1,4 +1,4 @@
-/** Which addresses of a sidecar the clients take, and which they refuse before they ask. */
+/** The sidecar addresses that the clients accept, and those that they reject without sending a request. */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ describe("the client for TypeScript", () => {
     ["HTTP://[::1]:4041/leader", "http://[::1]:4041"],
     ["[::1]", "http://[::1]:4040"],
     ["http://localhost/", "http://localhost:80"],
-  ])("takes %j as %s", (given, meant) => expect(addressOf(given)).toBe(meant));
+  ])("normalizes %j to %s", (given, expected) => expect(addressOf(given)).toBe(expected));
 
   it.each([
     ["https://127.0.0.1:4040", "is not of http"],
@@ -26,21 +26,21 @@ describe("the client for TypeScript", () => {
     ["127.0.0.1:4040s", "has no valid host and port"],
     ["127.0.0.1:0", "has no port from 1 to 65535"],
     ["http://127.0.0.1:70000", "has no port from 1 to 65535"],
-  ])("refuses %s", (given, why) => expect(() => addressOf(given)).toThrow(why));
+  ])("rejects %s", (given, message) => expect(() => addressOf(given)).toThrow(message));
 });
 
 describe.skipIf(!existsSync(TENURE_RUN))("tenure-run (needs go, and npm run build)", () => {
-  // They name a sidecar of the test: one that is taken by mistake leads to nobody else.
+  // The addresses derive from the test's own sidecar, so one that is accepted by mistake reaches no other server.
   it.each([
     ["https://127.0.0.1:PORT", "is not of http"],
     ["127.0.0.1:PORTS", "invalid port"],
     ["127.0.0.1:9PORT", "has no port from 1 to 65535"],
-  ])("refuses %s", async (given, why) => {
+  ])("rejects %s", async (given, message) => {
     const sidecar = await FakeSidecar.start(() => {});
     onTestFinished(() => sidecar.close());
     const env = { ...process.env, TENURE_URL: given.replace("PORT", String(sidecar.port)) };
     const { status, stderr } = spawnSync(TENURE_RUN, ["echo", "started"], { env, timeout: 10_000 });
-    expect(stderr.toString()).toContain(why);
+    expect(stderr.toString()).toContain(message);
     expect(status).toBe(125);
   });
 });

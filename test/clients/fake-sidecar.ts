@@ -1,93 +1,109 @@
 /**
- * A sidecar that says what a scenario wants. It gives a token to the first client that asks, as a real one. While it
- * "holds", each answer has a whole lease, as from a sidecar that renews.
+ * A sidecar whose state a scenario controls: clients/scenarios/README.md. Like a real sidecar, it gives each token to
+ * the first request in the queue. Every grant and renewal has a full lease.
  */
-import { EventEmitter, once } from "node:events";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { once } from "node:events";
+import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
-import { json } from "node:stream/consumers";
+import { FakePolling } from "./fake-polling.ts";
+import { FakeSessions } from "./fake-session.ts";
+import { type ErrorCode, FakeState, type Health, type Resignation } from "./fake-state.ts";
+import type { Job } from "./session-messages.ts";
 
-/** What each answer has left: long enough for a busy machine. */
-const LEASE_MS = 4_000;
+export type { Resignation } from "./fake-state.ts";
+
 const HOST = "127.0.0.1";
-/** Into how many locks its set is shared out. */
-const SHARE_SIZE = 64;
-const CLIENT = /^[\w.-]{1,64}$/u;
-/** The process that has the token in `holds for another process`. */
 const OTHER_PROCESS = "other-17-9f86d081884c7d65";
 
-const LIMITS = {
-  too_many_locks: "the limit of 4096 locks is reached",
-  too_many_waiters: "the limit of 2048 pending requests is reached",
-} as const;
+/** How named locks and shares are served. With `polling`, `/session` returns 404, as in version 0.5.0. */
+export type Transport = "session" | "polling";
 
-type State = "is back" | "hangs" | "is gone" | "fails" | "hangs up";
-
-/** What this process has of a share: names, with their tokens. */
+/** The partitions that are assigned to the client, with their tokens. */
 export type Share = Readonly<Record<string, number>>;
 
-export interface Resignation {
-  readonly token: number | null;
-  /** That of a share. */
-  readonly lock?: string;
-  /** Whether the client takes more locks of the share than it has. */
-  readonly more?: boolean;
-  readonly connections: number;
-  /** Whether nobody is to get the lock for a while. */
-  readonly kept: boolean;
+/** Actions that apply to one lock, and the reason that the lock has afterwards. */
+const LOCK_ACTIONS = {
+  holds: "holder",
+  "holds for another process": "holder",
+  denies: "follower",
+  "denies a duplicate": "already-ran",
+  drains: "draining",
+  revokes: "revoked",
+  "awaits an election": "waiting",
+} as const;
+
+type LockAction = keyof typeof LOCK_ACTIONS;
+
+export type Action =
+  | LockAction
+  | "grants all"
+  | "hangs"
+  | "fails"
+  | "is unreachable"
+  | "recovers"
+  | "drops connections"
+  | "closes reused connections"
+  | "ignores client IDs"
+  | "rejects the next release"
+  | "is about to expire"
+  | "withholds grants"
+  | "delays responses"
+  | "sends delayed responses"
+  | "accepts requests";
+
+export interface Counts {
+  /** Locks that a client has received and not released. */
+  readonly holds: number;
+  /** Requests in the queues of all locks. */
+  readonly waiters: number;
+  readonly sessionRequests: number;
+  readonly jobRequests: number;
+  readonly renewals: number;
 }
 
 export class FakeSidecar {
-  /** The name of its one lock; null: the one without a name. */
+  /** The lock to which `play` applies by default; null is the default lock. */
   lock: string | null = null;
-  /** The set of which it has shares, in place of a lock. */
+  /** The set to which `shareOut` applies. */
   set: string | null = null;
-  /** The last one that was given, on CLOCK_MONOTONIC. */
-  deadlineNs = 0n;
-  /** Resolves when a client has come. */
-  readonly asked: Promise<unknown>;
-  readonly #onResign: (resignation: Resignation) => void;
-  /** It closes no idle connection: what ends one is the client's doing. */
-  readonly #server = createServer({ keepAliveTimeout: 0 }, (req, res) => {
-    this.#take(req, res).catch(() => res.destroy());
-  });
-  readonly #changes = new EventEmitter().setMaxListeners(0);
-  /** Those on which somebody asked for the lock. */
-  readonly #asking = new Set<Socket>();
-  #state: State = "is back";
-  #isOlder = false;
-  #keepsLock = false;
-  #isAboutToExpire = false;
-  #withholdsGrants = false;
-  #hasWithheldGrant = false;
-  #rejection: { readonly code: keyof typeof LIMITS; readonly isOnce: boolean } | null = null;
-  #index = 1;
-  #reason = "follower";
-  /** The last token that this pod had, and the client that has it. */
-  #token = 0;
-  #client: string | null = null;
-  #share: Share = {};
-  #wanted: readonly string[] = [];
-  #takesMore = true;
+  readonly #state: FakeState;
+  readonly #polling: FakePolling;
+  readonly #sessions: FakeSessions;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
 
-  private constructor(onResign: (resignation: Resignation) => void) {
-    this.#onResign = onResign;
-    this.asked = once(this.#server, "connection");
+  private constructor(onRelease: (release: Resignation) => void, transport: Transport) {
+    this.#state = new FakeState(onRelease);
+    this.#polling = new FakePolling(this.#state, transport === "session");
+    this.#sessions = new FakeSessions(this.#state);
+    // Idle connections stay open, so a closed connection was closed by the client.
+    this.#server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+      void this.#polling.handle(request, response);
+    });
+    if (transport === "session") {
+      this.#server.on("upgrade", (request, socket, head) => void this.#sessions.upgrade(request, socket, head));
+    }
     this.#server.on("connection", (socket: Socket) => {
-      if (this.#state === "is gone") socket.destroy();
+      this.#sockets.add(socket);
+      socket.on("error", () => {}).once("close", () => this.#sockets.delete(socket));
+      if (this.#state.health !== "healthy") this.#state.requests += 1;
+      if (this.#state.health === "unreachable") socket.destroy();
     });
   }
 
-  /** @param onResign told of each `POST /resign` */
-  static async start(onResign: (resignation: Resignation) => void): Promise<FakeSidecar> {
-    const sidecar = new FakeSidecar(onResign);
+  /** @param onRelease called when a client releases a lock that it was granted */
+  static async start(
+    onRelease: (release: Resignation) => void,
+    transport: Transport = "session",
+  ): Promise<FakeSidecar> {
+    const sidecar = new FakeSidecar(onRelease, transport);
     await once(sidecar.#server.listen(0, HOST), "listening");
     return sidecar;
   }
 
   get port(): number {
     const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("the fake sidecar does not listen");
+    if (address === null || typeof address === "string") throw new Error("the fake sidecar is not listening");
     return address.port;
   }
 
@@ -95,215 +111,149 @@ export class FakeSidecar {
     return `http://${HOST}:${this.port}`;
   }
 
-  /** How many connections are open on which somebody asked for the lock. */
+  /** The number of open connections on which a client has polled. */
   get connections(): number {
-    return this.#asking.size;
+    return this.#polling.connections;
   }
 
-  /** Whether a client holds a lock without having received the response. */
+  /** Increases with each new request for a lock, and with each connection while the sidecar is unhealthy. */
+  get requests(): number {
+    return this.#state.requests;
+  }
+
+  get counts(): Counts {
+    return {
+      holds: this.#state.locks.filter(({ owner }) => owner !== null).length,
+      waiters: this.#polling.waiters + this.#sessions.waiters,
+      sessionRequests: this.#state.sessionRequests,
+      jobRequests: this.jobs.length,
+      renewals: this.#sessions.log.renewals,
+    };
+  }
+
+  /** The `job` field of each request that had one. */
+  get jobs(): readonly Job[] {
+    return this.#sessions.log.jobs;
+  }
+
+  /** The protocol violations of the client. */
+  get violations(): readonly string[] {
+    return this.#state.violations;
+  }
+
+  /** Whether a client holds a lock without having received the grant. */
   get hasWithheldGrant(): boolean {
-    return this.#hasWithheldGrant;
+    return this.#state.hasWithheldGrant;
   }
 
-  /** Rejects requests for locks with this error code, until `has room` or only once. */
-  reject(code: keyof typeof LIMITS, isOnce: boolean): void {
-    this.#rejection = { code, isOnce };
+  get hasDelayedResponse(): boolean {
+    return (this.#state.delayed?.length ?? 0) > 0;
   }
 
-  /** One line of a scenario. */
-  play(what: string, token = 0): void {
-    switch (what) {
-      case "holds":
-        return this.#say("holder", token);
-      case "holds for another process":
-        return this.#say("holder", token, OTHER_PROCESS);
-      case "follows":
-        return this.#say("follower");
-      case "drains":
-        return this.#say("draining");
-      case "knows nothing":
-        return this.#say("waiting");
-      case "is older":
-        this.#isOlder = true;
-        return;
-      case "keeps the lock":
-        this.#keepsLock = true;
-        return;
-      case "is about to expire":
-        this.#isAboutToExpire = true;
-        return;
-      case "withholds grants":
-        this.#withholdsGrants = true;
-        return;
-      case "has room":
-        this.#rejection = null;
-        return;
-      case "is back":
-      case "hangs":
-      case "is gone":
-      case "fails":
-      case "hangs up":
-        this.#state = what;
-        if (what === "is gone" || what === "fails") this.#server.closeAllConnections();
-        this.#changes.emit("state");
-        return;
-      default:
-        throw new Error(`no sidecar ${what}`);
+  /** Whether the holder has stopped renewing the lock without releasing it. */
+  isAbandoned(name: string | null): boolean {
+    const { owner, isAbandoned } = this.#state.lock(name);
+    if (owner === null) return false;
+    return name !== null && this.#sessions.hasClient(owner) ? isAbandoned : !this.#polling.isConnected(owner);
+  }
+
+  /** The time until the last deadline that was issued for the lock. It is negative after the deadline. */
+  remainingMs(name: string | null): number {
+    return Number(this.#state.lock(name).deadlineNs - process.hrtime.bigint()) / 1e6;
+  }
+
+  /** Rejects requests for locks with this error, either once or until the action `accepts requests`. */
+  reject(code: ErrorCode, isOnce: boolean): void {
+    this.#state.rejection = { code, isOnce };
+  }
+
+  /** Shifts the monotonic clock of the sidecar relative to that of the client. */
+  shiftClock(offsetMs: number): void {
+    this.#polling.clockOffsetMs = offsetMs;
+  }
+
+  /** Executes a `sidecar` line of a scenario. */
+  play(action: Action, token = 0, name = this.lock): void {
+    if (isLockAction(action)) {
+      const lock = this.#state.lock(name);
+      // The holder of a draining lock can still release it.
+      this.#state.update(lock, LOCK_ACTIONS[action], action === "drains" ? lock.token : token);
+      if (action === "holds for another process") lock.owner = OTHER_PROCESS;
+    } else this.#configure(action, token);
+    this.#state.notify();
+  }
+
+  /** Assigns exactly these partitions of the set to the client. */
+  shareOut(share: Share, wanted: readonly string[]): void {
+    for (const name of Object.keys(share)) this.#state.lock(name);
+    for (const lock of this.#state.partitions(this.set ?? "")) {
+      const token = share[lock.name ?? ""] ?? 0;
+      this.#state.update(lock, token === 0 ? "follower" : "holder", token);
+      lock.isWanted = wanted.includes(lock.name ?? "");
     }
-  }
-
-  /** From now on, the client has these locks of the set. */
-  shareOut(locks: Share, wanted: readonly string[]): void {
-    [this.#share, this.#wanted] = [locks, wanted];
-    // The client keeps its other locks, and may release one before it polls again.
-    this.#say("holder", this.#token, this.#client);
+    this.#state.notify();
   }
 
   async close(): Promise<void> {
-    this.play("is gone");
+    this.play("is unreachable");
     await new Promise((resolve) => void this.#server.close(resolve));
   }
 
-  #say(reason: string, token = this.#token, client: string | null = null): void {
-    [this.#reason, this.#token, this.#client] = [reason, token, client];
-    this.#index += 1;
-    this.#changes.emit("answer");
-  }
-
-  async #take(req: IncomingMessage, res: ServerResponse): Promise<void> {
-    // One that closes a connection which nobody used for a while may do so just when the next question comes.
-    if (this.#state === "hangs up" && this.#asking.has(req.socket)) return void req.socket.destroy();
-    while (this.#state === "hangs") await once(this.#changes, "state");
-    if (this.#state === "fails") return void res.writeHead(500, { Connection: "close" }).end("no!");
-    const { pathname, searchParams } = new URL(req.url ?? "", "http://sidecar");
-    // A proxy would be asked for a whole URL.
-    const question = req.url?.startsWith("/") === true ? `${req.method} ${decodeURIComponent(pathname)}` : "";
-    const [way, place] = this.lock === null ? ["GET", ""] : ["PUT", `/locks/${this.lock}`];
-    if (this.#rejection !== null && req.method !== "POST") {
-      const { code, isOnce } = this.#rejection;
-      if (isOnce) this.#rejection = null;
-      return void res.writeHead(503).end(JSON.stringify({ error: { code, message: LIMITS[code] } }));
-    }
-    if (this.set !== null) return this.#takeForShare(req, question, searchParams, res);
-    if (question === `${way} ${place}/leader`) return this.#answer(req.socket, searchParams, res);
-    if (question === `POST ${place}/resign`) return this.#takeBack(req, searchParams, res);
-    res.writeHead(404).end('{"error":{"code":"not_found","message":"there is no such path"}}');
-  }
-
-  async #takeForShare(req: IncomingMessage, question: string, query: URLSearchParams, res: ServerResponse) {
-    const body = (await json(req)) as { readonly of?: number; readonly more?: boolean; readonly token?: number };
-    if (question === `PUT /shares/${this.set}` && body.of === SHARE_SIZE) {
-      this.#takesMore = body.more ?? true;
-      return this.#answerShare(req.socket, query, res);
-    }
-    const lock = /^POST \/locks\/(.*)\/resign$/u.exec(question)?.[1] ?? "";
-    const { [lock]: token, ...rest } = this.#share;
-    this.#onResign({
-      lock,
-      token: body.token ?? null,
-      more: this.#takesMore,
-      connections: this.connections,
-      kept: false,
-    });
-    if (token === undefined || token !== body.token || query.get("client") !== this.#client) {
-      return void res.writeHead(409).end('{"error":{"code":"not_holder","message":"nothing to give back"}}');
-    }
-    this.shareOut(rest, this.#wanted);
-    res.writeHead(200, { "Content-Type": "application/json" }).end('{"released":true}');
-  }
-
-  async #answerShare(socket: Socket, query: URLSearchParams, res: ServerResponse): Promise<void> {
-    await this.#waitForNews(socket, query);
-    if (res.destroyed) return;
-    this.#client = query.get("client");
-    const isHolder = this.#reason === "holder" && Object.keys(this.#share).length > 0;
-    const remainingMs = isHolder ? this.#grant() : 0;
-    if (isHolder && this.#takesMore && this.#withholdGrant()) return;
-    const answer = {
-      locks: Object.entries(isHolder ? this.#share : {}).map(([name, token]) => {
-        return { name, token, wanted: this.#wanted.includes(name) };
-      }),
-      self: "app-1",
-      group: "app",
-      term: 12,
-      remainingMs,
-      deadlineMonotonicNs: isHolder ? String(this.deadlineNs) : null,
-      reason: isHolder || this.#reason !== "holder" ? this.#reason : "waiting",
-      index: this.#index,
-    };
-    res.writeHead(isHolder ? 200 : 503, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
-  }
-
-  /** Sets the deadline of a grant and returns its remaining time. */
-  #grant(): number {
-    const remainingMs = this.#isAboutToExpire ? 0 : LEASE_MS;
-    this.#isAboutToExpire = false;
-    this.deadlineNs = process.hrtime.bigint() + BigInt(remainingMs) * 1_000_000n;
-    return remainingMs;
-  }
-
-  /** Returns true if the response with a grant must not be sent. */
-  #withholdGrant(): boolean {
-    this.#hasWithheldGrant ||= this.#withholdsGrants;
-    return this.#withholdsGrants;
-  }
-
-  /** A long poll. */
-  async #waitForNews(socket: Socket, query: URLSearchParams): Promise<void> {
-    if (!this.#asking.has(socket)) {
-      this.#asking.add(socket);
-      for (const end of ["end", "close"]) socket.once(end, () => this.#asking.delete(socket));
-    }
-    const index = query.get("index");
-    if (index !== null && Number(index) >= this.#index) {
-      const patience = AbortSignal.timeout(Number.parseInt(query.get("wait") ?? "30000", 10));
-      await once(this.#changes, "answer", { signal: patience }).catch(() => null);
-      while (this.#state === "hangs") await once(this.#changes, "state");
+  #configure(action: Exclude<Action, LockAction>, token: number): void {
+    const state = this.#state;
+    switch (action) {
+      case "grants all":
+        return state.grantAll(token);
+      case "hangs":
+        return this.#setHealth("hanging");
+      case "fails":
+        return this.#setHealth("failing");
+      case "is unreachable":
+        return this.#setHealth("unreachable");
+      case "recovers":
+        return this.#setHealth("healthy");
+      case "drops connections":
+        return this.#dropConnections();
+      case "closes reused connections":
+        this.#polling.closesReusedConnections = true;
+        return;
+      case "ignores client IDs":
+        this.#polling.ignoresClientIds = true;
+        return;
+      case "rejects the next release":
+        this.#polling.rejectsNextRelease = true;
+        return;
+      case "is about to expire":
+        state.isAboutToExpire = true;
+        return;
+      case "withholds grants":
+        state.withholdsGrants = true;
+        return;
+      case "delays responses":
+        state.delayed = [];
+        return;
+      case "sends delayed responses":
+        for (const send of state.delayed ?? []) send();
+        state.delayed = null;
+        return;
+      case "accepts requests":
+        state.rejection = null;
+        return;
+      default:
+        throw new Error(`unknown sidecar action: ${String(action)}`);
     }
   }
 
-  async #answer(socket: Socket, query: URLSearchParams, res: ServerResponse): Promise<void> {
-    await this.#waitForNews(socket, query);
-    const tryMs = Number.parseInt(query.get("try") ?? "0", 10);
-    if (tryMs > 0 && this.#reason === "waiting") {
-      await once(this.#changes, "answer", { signal: AbortSignal.timeout(tryMs) }).catch(() => null);
-    }
-    if (res.destroyed) return;
-    const client = this.#isOlder ? null : query.get("client");
-    if (client !== null && !CLIENT.test(client)) return void res.writeHead(400).end("{}");
-    const isHolder = this.#reason === "holder";
-    if (isHolder) this.#client ??= client;
-    const isLeader = isHolder && (client === null || client === this.#client);
-    const remainingMs = isLeader ? this.#grant() : 0;
-    if (isLeader && this.#withholdGrant()) return;
-    const answer = {
-      isLeader,
-      name: isHolder ? "app-1" : this.#reason === "waiting" ? null : "app-0",
-      self: "app-1",
-      group: "app",
-      token: isLeader ? this.#token : null,
-      term: 12,
-      remainingMs,
-      deadlineMonotonicNs: isLeader ? String(this.deadlineNs) : null,
-      reason: isHolder && !isLeader ? "other-process" : this.#reason,
-      index: this.#index,
-      ...(this.#isOlder ? {} : { client: this.#client }),
-    };
-    res.writeHead(isLeader ? 200 : 503, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
+  #setHealth(health: Health): void {
+    this.#state.health = health;
+    if (health === "unreachable" || health === "failing") this.#dropConnections();
   }
 
-  async #takeBack(req: IncomingMessage, query: URLSearchParams, res: ServerResponse): Promise<void> {
-    const { token: sent, keepMs = 0 } = (await json(req)) as { readonly token?: number; readonly keepMs?: number };
-    const isHis = this.lock === null || query.get("client") === this.#client;
-    // Without a token, the request releases the client's named lock. If the client has none, nothing has happened.
-    const token = sent ?? (this.lock !== null && isHis ? this.#token : null);
-    if (token !== null || this.lock === null)
-      this.#onResign({ token, connections: this.connections, kept: keepMs > 0 });
-    const isRefused = this.#keepsLock || token !== this.#token || !isHis;
-    this.#keepsLock = false;
-    if (isRefused)
-      return void res.writeHead(409).end('{"error":{"code":"not_holder","message":"nothing to give back"}}');
-    this.#say("follower");
-    res.writeHead(200, { "Content-Type": "application/json" }).end('{"released":true}');
+  #dropConnections(): void {
+    for (const socket of this.#sockets) socket.destroy();
   }
+}
+
+function isLockAction(action: Action): action is LockAction {
+  return action in LOCK_ACTIONS;
 }

@@ -1,15 +1,17 @@
-/** The driver of each client, and what it needs. */
+/** How to build and start the driver of each client library. */
 import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 export interface Language {
   readonly name: string;
-  /** Programs without which its tests are skipped. */
+  /** The tests are skipped if one of these programs is missing. */
   readonly needs: readonly string[];
-  /** How long before the deadline it may take the lease for ended, if its clock is not that of the sidecar. */
+  /** How early the client may consider a deadline to have passed, if it cannot read the sidecar's clock. */
   readonly earlyMs?: number;
-  /** The command of the driver, made in this directory if it has to be made. */
+  /** Whether the language has no way to cancel a call that is waiting. */
+  readonly lacksCancellation?: boolean;
+  /** Builds the driver in this directory if necessary, and returns its command line. */
   command(directory: string): readonly string[];
 }
 
@@ -18,9 +20,14 @@ const DRIVERS = join(import.meta.dirname, "drivers");
 
 export const LANGUAGES: readonly Language[] = [
   { name: "typescript", needs: [], command: () => [process.execPath, join(DRIVERS, "driver.ts")] },
-  // It counts from before its question, so it is early by what the answer took: on a busy machine, that is much.
+  // Go counts from the time of the request, so its deadline is early by the duration of a long poll.
   { name: "go", needs: ["go"], earlyMs: 700, command: compileGo },
-  { name: "python", needs: ["python3"], command: () => ["python3", join(DRIVERS, "driver.py")] },
+  {
+    name: "python",
+    needs: ["python3"],
+    lacksCancellation: true,
+    command: () => ["python3", join(DRIVERS, "driver.py")],
+  },
   { name: "java", needs: ["javac"], command: (directory) => compileJava(directory) },
   { name: "python asyncio", needs: ["python3"], command: () => ["python3", join(DRIVERS, "aio_driver.py")] },
 ];
@@ -32,15 +39,15 @@ function compileGo(directory: string): readonly string[] {
 }
 
 /**
- * Compiles a program of `drivers` with the client.
+ * Compiles a program in `drivers` together with the client, and returns its command line.
  *
- * @param shedLock where its archives are: then the provider is there, too
+ * @param shedLock the class path of ShedLock; if it is given, the ShedLock provider is compiled too
  */
 export function compileJava(directory: string, program = "Driver", shedLock = ""): readonly string[] {
   const modules = join(CLIENTS, "java", shedLock === "" ? "client" : "*");
   const sources = globSync(join(modules, "src", "main", "java", "**", "*.java"));
   const classes = [directory, shedLock].join(delimiter);
-  // Many of them run for a few seconds each, so they have to start soon: no optimizer, and no code that is made then.
+  // Each driver runs for only a few seconds, so these options and those of the JVM minimize the startup time.
   const options = ["--release", "17", "-XDstringConcat=inline", "-d", directory, "-cp", classes];
   execFileSync("javac", [...options, join(DRIVERS, `${program}.java`), ...sources]);
   return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, program];

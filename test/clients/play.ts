@@ -1,52 +1,59 @@
-/** Plays a scenario: clients/scenarios/README.md. */
+/** Executes a scenario against a fake sidecar and a driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Driver, PATIENCE_MS, type Seen } from "./driver.ts";
-import { FakeSidecar, type Share } from "./fake-sidecar.ts";
 import { Timeout } from "../support/timeout.ts";
+import { Driver, type DriverEvent, PATIENCE_MS } from "./driver.ts";
+import { type Counts, FakeSidecar, type Transport } from "./fake-sidecar.ts";
+import { type Condition, headerOf, type Line } from "./scenario.ts";
 
-export interface Line {
-  readonly address?: string;
-  readonly lock?: string;
-  /** A set of 64 locks. */
-  readonly share?: string;
-  readonly locks?: Share;
-  readonly wanted?: readonly string[];
-  readonly more?: boolean;
-  readonly sidecar?: string;
-  readonly rejects?: "too_many_locks" | "too_many_waiters";
-  readonly once?: boolean;
-  readonly until?: "granted";
-  readonly program?: string;
-  readonly signal?: NodeJS.Signals;
-  readonly seen?: string | readonly string[];
-  readonly ignoring?: string;
-  readonly token?: number;
-  readonly status?: number;
-  readonly connections?: number;
-  readonly kept?: boolean;
-  readonly by?: "deadline";
-  readonly after?: "deadline";
-  readonly within?: number;
-  readonly quiet?: number;
-  readonly told?: string;
+const LOG_TIMEOUT_MS = 10_000;
+/** How long to wait for the request of a further call, which the client may have queued locally. */
+const FURTHER_REQUEST_TIMEOUT_MS = 1_500;
+const STARTING_COMMANDS = new Set(["runs", "tries", "locks", "elects"]);
+/** A client that omits one of these events keeps working without its lock, so the test must not be retried. */
+const SAFETY_EVENTS = new Set(["lost", "revoked"]);
+
+/** The fields of a `seen` line, and the events to which each applies. */
+const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> = {
+  call: ({ seen }) => seen !== "release" && seen !== "exit",
+  token: ({ seen }) => ["held", "step", "elected", "release"].includes(seen),
+  lock: ({ seen, call }) =>
+    ["held", "release"].includes(seen) || (call === undefined && /^(?:lost|step|wanted)/u.test(seen)),
+  status: ({ seen }) => seen === "exit",
+  // A session has no polling connections.
+  connections: ({ connections }) => connections !== undefined,
+  more: ({ seen }) => seen === "release",
+  kept: ({ seen }) => seen === "release",
+  keepMs: ({ seen }) => seen === "release",
+};
+
+export interface PlayOptions {
+  readonly transport?: Transport;
+  /** The tolerance of `after: deadline`. */
+  readonly earlyMs?: number;
 }
 
-/** Throws with the line that was not as it says. */
-export async function play(scenario: readonly Line[], command: readonly string[], earlyMs = 0): Promise<void> {
-  const sidecar = await FakeSidecar.start((resignation) => driver.add({ seen: "resign", ...resignation }));
-  const address = scenario[0]?.address?.replace("PORT", String(sidecar.port));
-  const { lock, share } = scenario[0] ?? {};
-  sidecar.lock = lock ?? null;
-  sidecar.set = share ?? null;
-  const about = { ...(lock !== undefined && { lock }), ...(share !== undefined && { share }) };
-  const driver = new Driver(command, address ?? sidecar.url);
+/** Throws an error that names the first line that failed. */
+export async function play(
+  lines: readonly Line[],
+  command: readonly string[],
+  options: PlayOptions = {},
+): Promise<void> {
+  const { transport = "session", earlyMs = 0 } = options;
+  const header = headerOf(lines);
+  const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "release", ...release }), transport);
+  sidecar.lock = header.lock ?? null;
+  sidecar.set = header.share ?? null;
+  const driver = new Driver(command, header.address?.replace("PORT", String(sidecar.port)) ?? sidecar.url);
+  const player = new Player(sidecar, driver, earlyMs);
   try {
-    for (const [index, line] of scenario.entries()) {
-      const fault = await playLine({ ...about, ...line }, sidecar, driver, earlyMs);
-      if (fault === null) continue;
-      const place = `line ${index + 1}, ${JSON.stringify(line)}`;
-      if (fault instanceof Timeout) throw new Timeout(`${place}: ${fault.message}\n${driver.stderr}`);
-      throw new Error(`${place}: ${fault}\n${driver.stderr}`);
+    for (const [index, line] of lines.entries()) {
+      if (line === header || (line.transport ?? transport) !== transport) continue;
+      const failure = await player.execute(line).catch((error: unknown) => error as Error);
+      const [violation] = sidecar.violations;
+      if (violation === undefined && failure === undefined) continue;
+      const problem = violation === undefined ? failure?.message : `the client violated the protocol: ${violation}`;
+      const message = `line ${index + 1}, ${JSON.stringify(line)}: ${problem}\n${driver.stderr}`;
+      throw violation === undefined && failure instanceof Timeout ? new Timeout(message) : new Error(message);
     }
   } finally {
     driver.kill("SIGKILL");
@@ -54,57 +61,137 @@ export async function play(scenario: readonly Line[], command: readonly string[]
   }
 }
 
-async function playLine(
-  line: Line,
-  sidecar: FakeSidecar,
-  driver: Driver,
-  earlyMs: number,
-): Promise<string | Timeout | null> {
-  if (line.locks !== undefined) sidecar.shareOut(line.locks, line.wanted ?? []);
-  else if (line.rejects !== undefined) sidecar.reject(line.rejects, line.once ?? false);
-  else if (line.until !== undefined) return untilGranted(sidecar);
-  else if (line.sidecar !== undefined) sidecar.play(line.sidecar, line.token);
-  else if (line.program !== undefined) {
-    driver.order(line.program, line);
-    if (line.program === "runs" || line.program === "tries") await Promise.race([sidecar.asked, delay(PATIENCE_MS)]);
-  } else if (line.signal !== undefined) driver.kill(line.signal);
-  else if (line.told !== undefined) return driver.told(line.told);
-  else if (line.quiet !== undefined) {
-    const seen = await driver.next(line.quiet);
-    return seen === null ? null : `saw ${JSON.stringify(seen)}`;
-  } else if (line.seen !== undefined) {
-    const expected = [line.seen].flat();
-    while (expected.length > 0) {
-      const seen = await driver.next(line.within);
-      if (seen === null) {
-        const fault = `nothing was seen for ${line.within ?? PATIENCE_MS} ms`;
-        // A client that does not report a lost lock keeps working without it, which is a safety failure.
-        return expected.includes("lost") ? fault : new Timeout(fault);
-      }
-      if (seen.seen === line.ignoring) continue;
-      const fault = faultOf(seen, line, expected, Number(sidecar.deadlineNs - process.hrtime.bigint()) / 1e6, earlyMs);
-      if (fault !== null) return `${fault}: ${JSON.stringify(seen)}`;
-      expected.splice(expected.indexOf(seen.seen), 1);
-    }
+class Player {
+  readonly #sidecar: FakeSidecar;
+  readonly #driver: Driver;
+  readonly #earlyMs: number;
+  #hasStarted = false;
+
+  constructor(sidecar: FakeSidecar, driver: Driver, earlyMs: number) {
+    this.#sidecar = sidecar;
+    this.#driver = driver;
+    this.#earlyMs = earlyMs;
   }
-  return null;
+
+  async execute({ times = 1, transport: _, ...template }: Line): Promise<void> {
+    const { requests } = this.#sidecar;
+    for (let count = 0; count < times; count += 1) {
+      await this.#executeOnce(JSON.parse(JSON.stringify(template).replaceAll("$N", String(count))) as Line);
+    }
+    if (!STARTING_COMMANDS.has(template.program ?? "")) return;
+    // The next line starts once the call has reached the sidecar, however long the driver takes to start.
+    const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : PATIENCE_MS;
+    await this.#poll(() => this.#sidecar.requests > requests || this.#driver.hasEvent, timeoutMs);
+    this.#hasStarted = true;
+  }
+
+  async #executeOnce(line: Line): Promise<void> {
+    const sidecar = this.#sidecar;
+    if (line.sidecar !== undefined) sidecar.play(line.sidecar, line.token, line.lock);
+    else if (line.assigns !== undefined) sidecar.shareOut(line.assigns, line.wanted ?? []);
+    else if (line.rejects !== undefined) sidecar.reject(line.rejects, line.once ?? false);
+    else if (line.clockOffsetMs !== undefined) sidecar.shiftClock(line.clockOffsetMs);
+    else if (line.program !== undefined) this.#sendCommand(line.program, line);
+    else if (line.signal !== undefined) this.#driver.kill(line.signal);
+    else if (line.until !== undefined) await this.#expectCondition(line.until, line.lock ?? sidecar.lock);
+    else if (line.quiet !== undefined) await this.#expectQuiet(line.quiet, line.renewals);
+    else if (line.logs !== undefined) await this.#expectLog(line.logs, line.once ?? false);
+    else if (line.job !== undefined) this.#expectJob(line.job);
+    else if (line.seen !== undefined) await this.#expectEvents([line.seen].flat(), line);
+    else if (line.seenOneOf !== undefined) await this.#expectEvent(line.seenOneOf, line);
+    else throw new Error("the line has no action");
+  }
+
+  #sendCommand(program: string, line: Line): void {
+    const { lock, set } = this.#sidecar;
+    // A command for a mutex call that has started identifies the call by its label alone.
+    const needsLock = lock !== null && (line.call === undefined || program === "locks");
+    this.#driver.order(program, { ...(needsLock && { lock }), ...(set !== null && { share: set }), ...line });
+  }
+
+  async #expectCondition(condition: Condition, lock: string | null): Promise<void> {
+    if (await this.#poll(() => this.#isMet(condition, lock), PATIENCE_MS)) return;
+    throw new Timeout(`the condition was not met; the sidecar has ${JSON.stringify(this.#sidecar.counts)}`);
+  }
+
+  #isMet(condition: Condition, lock: string | null): boolean {
+    const sidecar = this.#sidecar;
+    if (condition === "grant withheld") return sidecar.hasWithheldGrant;
+    if (condition === "response delayed") return sidecar.hasDelayedResponse;
+    if (condition === "abandoned") return sidecar.isAbandoned(lock);
+    // The margin covers rounding in the client.
+    if (condition === "deadline") return sidecar.remainingMs(lock) < -100;
+    return Object.entries(condition).every(([name, count]) => sidecar.counts[name as keyof Counts] === count);
+  }
+
+  async #expectQuiet(durationMs: number, [min, max]: Line["renewals"] = [0, Infinity]): Promise<void> {
+    const before = this.#sidecar.counts.renewals;
+    const event = await this.#driver.next(durationMs);
+    if (event !== null) throw new Error(`unexpected event ${JSON.stringify(event)}`);
+    const renewals = this.#sidecar.counts.renewals - before;
+    if (renewals > max) throw new Error(`the client sent ${renewals} renewals`);
+    if (renewals < min) throw new Timeout(`the client sent only ${renewals} renewals`);
+  }
+
+  async #expectLog(text: string, isOnce: boolean): Promise<void> {
+    const count = (): number => this.#driver.stderr.split("\n").filter((line) => line.includes(text)).length;
+    if (!(await this.#poll(() => count() > 0, LOG_TIMEOUT_MS))) throw new Error("the text was not logged");
+    if (isOnce && count() > 1) throw new Error(`the text was logged ${count()} times`);
+  }
+
+  #expectJob({ keepMs, dueAt, periodMs }: NonNullable<Line["job"]>): void {
+    const { jobs } = this.#sidecar;
+    const [job] = jobs;
+    if (job === undefined) throw new Error("no request had a job");
+    const isRepeated = jobs.every(({ run, calledAt, dueAt: due }) => {
+      return run === job.run && calledAt === job.calledAt && due === job.dueAt;
+    });
+    if (!isRepeated) throw new Error(`the requests of one call differ: ${JSON.stringify(jobs)}`);
+    // The client may read its clock separately for `calledAt` and for the due time.
+    const dueTimes = periodMs === undefined ? [dueAt] : [-250, 250].map((ms) => dueTime(job.calledAt + ms, periodMs));
+    if (job.keepMs !== keepMs || !dueTimes.includes(job.dueAt)) throw new Error(`the job is ${JSON.stringify(job)}`);
+  }
+
+  async #expectEvents(kinds: string[], line: Line): Promise<void> {
+    if (line.optional === true && !kinds.includes((await this.#driver.peek(line.within))?.seen ?? "")) return;
+    while (kinds.length > 0) kinds.splice(kinds.indexOf(await this.#expectEvent(kinds, line)), 1);
+  }
+
+  /** Consumes an event of one of these kinds, and returns its kind. */
+  async #expectEvent(kinds: readonly string[], line: Line): Promise<string> {
+    let event = await this.#driver.next(line.within);
+    while (event !== null && event.seen === line.ignoring) event = await this.#driver.next(line.within);
+    if (event === null) {
+      const message = `no event for ${line.within ?? PATIENCE_MS} ms; expected ${kinds.join(", ")}`;
+      throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Timeout(message);
+    }
+    const mismatch = kinds.includes(event.seen) ? this.#findMismatch(event, line) : "unexpected event";
+    if (mismatch !== null) throw new Error(`${mismatch}: ${JSON.stringify(event)}`);
+    return event.seen;
+  }
+
+  #findMismatch(event: DriverEvent, line: Line): string | null {
+    for (const [field, applies] of Object.entries(FIELD_APPLIES)) {
+      const expected = line[field as keyof Line];
+      if (expected !== undefined && applies(event) && expected !== event[field as keyof DriverEvent]) {
+        return `wrong ${field}`;
+      }
+    }
+    if (line.by === undefined && line.after === undefined) return null;
+    const remainingMs = this.#sidecar.remainingMs(line.lock ?? this.#sidecar.lock);
+    if (line.by !== undefined && remainingMs < 0) return `${-remainingMs} ms after the deadline`;
+    if (line.after !== undefined && remainingMs > this.#earlyMs) return `${remainingMs} ms before the deadline`;
+    return null;
+  }
+
+  /** Returns whether the condition was met in time. A protocol violation ends the wait. */
+  async #poll(isMet: () => boolean, timeoutMs: number): Promise<boolean> {
+    const endMs = performance.now() + timeoutMs;
+    while (!isMet() && performance.now() < endMs && this.#sidecar.violations.length === 0) await delay(10);
+    return isMet();
+  }
 }
 
-async function untilGranted(sidecar: FakeSidecar): Promise<Timeout | null> {
-  const endMs = performance.now() + PATIENCE_MS;
-  while (!sidecar.hasWithheldGrant && performance.now() < endMs) await delay(20);
-  return sidecar.hasWithheldGrant ? null : new Timeout(`nothing was granted for ${PATIENCE_MS} ms`);
-}
-
-function faultOf(seen: Seen, line: Line, expected: readonly string[], leftMs: number, earlyMs: number): string | null {
-  if (!expected.includes(seen.seen)) return "saw something else";
-  if (line.token !== undefined && line.token !== seen.token) return "another token";
-  if (line.share !== undefined && line.lock !== undefined && line.lock !== seen.lock) return "another lock";
-  if (line.more !== undefined && line.more !== seen.more) return "takes more, or not";
-  if (line.status !== undefined && line.status !== seen.status) return "another status";
-  if (line.connections !== undefined && line.connections !== seen.connections) return "other connections";
-  if (line.kept !== undefined && line.kept !== seen.kept) return "kept, or not";
-  if (line.by === "deadline" && leftMs < 0) return `${-leftMs} ms too late`;
-  if (line.after === "deadline" && leftMs > earlyMs) return `${leftMs} ms too early`;
-  return null;
+function dueTime(nowMs: number, periodMs: number): number {
+  return Math.floor((nowMs + Math.min(periodMs / 10, 5_000)) / periodMs) * periodMs;
 }

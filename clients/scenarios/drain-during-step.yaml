@@ -1,0 +1,21 @@
+# The sidecar drains during a step. The next pod starts as soon as the lock is released, so the client releases it only
+# after the function has returned. It then waits for the lock again.
+- { program: runs }
+- { quiet: 100 }
+- { sidecar: holds, token: 7 }
+- { seen: held, token: 7 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { sidecar: drains }
+- { seen: lost, by: deadline }
+- { quiet: 300 }
+- { program: ends }
+- { seen: step ended }
+- { program: steps }
+- { seen: no step }
+- { quiet: 100 }
+- { program: returns }
+- { seen: release, token: 7 }
+- { quiet: 100 }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

@@ -1,0 +1,12 @@
+# An election can use a named lock. After the maximum hold time, leadership is revoked and no longer renewed.
+- { lock: scheduler }
+- { sidecar: holds, token: 7 }
+- { program: elects, maxHoldMs: 700, blocks: true }
+- { seen: elected, token: 7 }
+- { seen: revoked }
+- { until: abandoned }
+- { quiet: 200 }
+- { program: continues }
+- { seen: release, token: 7 }
+- { sidecar: holds, token: 9 }
+- { seen: elected, token: 9 }

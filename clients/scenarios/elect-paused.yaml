@@ -1,0 +1,11 @@
+# `isLeader` compares the deadline with the clock, so it is false after a pause even before a timer has fired.
+- { sidecar: holds, token: 7 }
+- { program: elects }
+- { seen: elected, token: 7 }
+- { signal: SIGSTOP }
+- { quiet: 100 }
+- { sidecar: hangs }
+- { until: deadline }
+- { program: checks }
+- { signal: SIGCONT }
+- { seen: [not leading, revoked] }

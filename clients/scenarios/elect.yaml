@@ -1,0 +1,24 @@
+# The callbacks alternate, and a handover waits for `onRevoked`. Closing the election revokes and releases leadership.
+- { program: elects, blocks: true }
+- { program: checks }
+- { seen: not leading }
+- { sidecar: holds, token: 7 }
+- { seen: elected, token: 7 }
+- { program: checks }
+- { seen: leading }
+- { sidecar: drains }
+- { seen: revoked, by: deadline }
+- { program: checks }
+- { seen: not leading }
+- { quiet: 300 }
+- { program: continues }
+- { seen: release, token: 7 }
+- { sidecar: holds, token: 9 }
+- { seen: elected, token: 9 }
+- { program: closes }
+- { seen: revoked }
+- { quiet: 300 }
+- { program: continues }
+- { seen: release, token: 9 }
+- { seen: closed }
+- { until: { waiters: 0 } }

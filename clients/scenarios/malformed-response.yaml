@@ -1,0 +1,14 @@
+# A malformed response neither grants the lock nor ends it before the stop time.
+- { sidecar: fails }
+- { program: runs }
+- { quiet: 300 }
+- { sidecar: holds, token: 7 }
+- { sidecar: recovers }
+- { seen: held, token: 7 }
+- { sidecar: fails }
+- { quiet: 200 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { program: ends }
+- { seen: step ended }
+- { seen: lost, by: deadline }

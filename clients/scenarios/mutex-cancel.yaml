@@ -1,0 +1,14 @@
+# A cancelled call leaves the queue. If its grant is in flight, the client releases the lock, and the body never runs.
+- { lock: orders/7 }
+- { program: locks, call: a }
+- { until: { waiters: 1 } }
+- { program: cancels, call: a }
+- { seen: cancelled, call: a }
+- { until: { waiters: 0 } }
+- { sidecar: withholds grants }
+- { sidecar: holds, token: 7 }
+- { program: locks, call: b }
+- { until: grant withheld }
+- { program: cancels, call: b }
+- { seen: [release, cancelled], call: b, token: 7, kept: false }
+- { quiet: 300 }

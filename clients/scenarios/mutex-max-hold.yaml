@@ -1,0 +1,14 @@
+# After the maximum hold time, the client signals the loss and stops renewing that lock, but not its other locks.
+- { sidecar: grants all, token: 7 }
+- { program: locks, call: a, lock: orders/1 }
+- { seen: held, call: a }
+- { program: locks, call: b, lock: orders/2, maxHoldMs: 700 }
+- { seen: held, call: b }
+- { seen: lost, call: b }
+- { until: abandoned, lock: orders/2 }
+- { until: deadline, lock: orders/2 }
+- { quiet: 100 }
+- { program: returns, call: b }
+- { seen: [release, lock lost], call: b, lock: orders/2 }
+- { program: returns, call: a }
+- { seen: [release, returned], call: a, lock: orders/1 }

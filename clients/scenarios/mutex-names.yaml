@@ -1,0 +1,40 @@
+# Every valid name reaches the sidecar unchanged. An invalid name is rejected without being sent.
+- { sidecar: grants all, token: 7 }
+- { program: locks, call: a, lock: "." }
+- { seen: held, call: a }
+- { program: returns, call: a }
+- { seen: [release, returned], call: a, lock: "." }
+- { program: locks, call: b, lock: ".." }
+- { seen: held, call: b }
+- { program: returns, call: b }
+- { seen: [release, returned], call: b, lock: ".." }
+- { program: locks, call: c, lock: "/a//b/../leader" }
+- { seen: held, call: c }
+- { program: returns, call: c }
+- { seen: [release, returned], call: c, lock: "/a//b/../leader" }
+- { program: locks, call: d, lock: "100% a+b %2F?x=1&y#z" }
+- { seen: held, call: d }
+- { program: returns, call: d }
+- { seen: [release, returned], call: d, lock: "100% a+b %2F?x=1&y#z" }
+- { program: locks, call: e, lock: "\"it's\" \\ {,}" }
+- { seen: held, call: e }
+- { program: returns, call: e }
+- { seen: [release, returned], call: e, lock: "\"it's\" \\ {,}" }
+- { program: locks, call: f, lock: "été 🔒" }
+- { seen: held, call: f }
+- { program: returns, call: f }
+- { seen: [release, returned], call: f, lock: "été 🔒" }
+# The limit is 128 bytes, not 128 characters.
+- { program: locks, call: g, lock: €€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€ab }
+- { seen: held, call: g }
+- { program: locks, call: h, lock: €€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€ }
+- { seen: invalid, call: h }
+- { program: locks, call: i, lock: "" }
+- { seen: invalid, call: i }
+- { program: locks, call: j, lock: "a\tb" }
+- { seen: invalid, call: j }
+- { program: locks, call: k, lock: "a\u0085b" }
+- { seen: invalid, call: k }
+# The names of the slots would be too long.
+- { program: locks, call: l, lock: €€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€€ab, permits: 2 }
+- { seen: invalid, call: l }

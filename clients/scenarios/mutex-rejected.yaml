@@ -1,0 +1,21 @@
+# Capacity errors and permanent errors fail a call immediately. A client that retried would acquire the lock here.
+- { lock: orders/7 }
+- { sidecar: holds, token: 7 }
+- { rejects: too_many_locks, once: true }
+- { program: locks, call: a }
+- { seen: unknown, call: a }
+- { logs: too_many_locks }
+- { rejects: too_many_waiters, once: true }
+- { program: locks, call: b }
+- { seen: unknown, call: b }
+- { logs: too_many_waiters }
+- { rejects: lock_invalid, once: true }
+- { program: locks, call: c }
+- { seenOneOf: [failed, invalid, unknown], call: c }
+# A grant without any time left does not start the body until it has been renewed.
+- { sidecar: is about to expire }
+- { program: locks, call: d }
+- { seen: held, call: d, token: 7 }
+- { quiet: 200 }
+- { program: returns, call: d }
+- { seen: [release, returned], call: d, token: 7 }

@@ -1,0 +1,17 @@
+# A timeout of 0 is a try. It does not queue, and waits at most 2 s while the holder is unknown.
+- { lock: orders/7 }
+- { sidecar: holds, token: 7 }
+- { program: locks, call: a, timeoutMs: 0 }
+- { seen: held, call: a, token: 7 }
+- { program: locks, call: b, timeoutMs: 0 }
+- { seen: timed out, call: b }
+- { program: returns, call: a }
+- { seen: [release, returned], call: a, token: 7, kept: false }
+- { program: locks, call: c, timeoutMs: 0 }
+- { seen: timed out, call: c }
+- { logs: app-0 }
+- { sidecar: awaits an election }
+- { program: locks, call: d, timeoutMs: 0 }
+- { quiet: 300 }
+- { seen: timed out, call: d, within: 6000 }
+- { until: { holds: 0, waiters: 0 } }

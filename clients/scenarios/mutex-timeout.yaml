@@ -1,0 +1,14 @@
+# A timeout names the lock and its holder, and the caller leaves the queue. The timeout does not apply to the body.
+- { lock: orders/7 }
+- { sidecar: holds, lock: orders/8, token: 7 }
+- { program: locks, call: a, lock: orders/8, timeoutMs: 1500 }
+- { seen: held, call: a, token: 7 }
+- { program: locks, call: b, timeoutMs: 1500 }
+- { seen: timed out, call: b }
+- { logs: orders/7 }
+- { logs: app-0 }
+- { until: { waiters: 0 } }
+- { sidecar: holds, token: 8 }
+- { quiet: 300 }
+- { program: returns, call: a }
+- { seen: [release, returned], call: a, token: 7 }

@@ -1,0 +1,11 @@
+# Another process in the pod holds the lock. The client logs its ID once, and acquires the lock after that process.
+- { sidecar: holds for another process, token: 7 }
+- { program: runs }
+- { logs: other-17-9f86d081884c7d65, once: true }
+- { sidecar: denies }
+- { quiet: 100 }
+- { sidecar: holds for another process, token: 8 }
+- { quiet: 300 }
+- { logs: other-17-9f86d081884c7d65, once: true }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

@@ -1,0 +1,14 @@
+# An overrun handler replaces the exit. The function is not called again under the same token.
+- { sidecar: holds, token: 7 }
+- { program: runs, tellsOverrun: true }
+- { seen: held, token: 7 }
+- { sidecar: is unreachable }
+- { seen: lost, by: deadline }
+- { seen: overrun, after: deadline }
+- { quiet: 300 }
+- { program: returns }
+- { quiet: 100 }
+- { sidecar: recovers }
+- { seen: release, token: 7 }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

@@ -1,0 +1,12 @@
+# A 409 response to a release means that there was nothing to release. The client does not repeat the request.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { sidecar: drains }
+- { seen: lost }
+- { sidecar: rejects the next release }
+- { program: returns }
+- { seen: release, token: 7 }
+- { quiet: 500 }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

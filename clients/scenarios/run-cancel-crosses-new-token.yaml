@@ -1,0 +1,13 @@
+# The response in flight has a newer token than the client knows. Releasing the old token fails, so the client omits it.
+- { lock: mails, transport: polling }
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { sidecar: withholds grants }
+- { sidecar: holds, token: 9 }
+- { until: grant withheld }
+- { signal: SIGTERM }
+- { seen: lost }
+- { program: returns }
+- { seen: release, token: 9 }
+- { seen: ended }

@@ -1,0 +1,20 @@
+# `run` treats a named lock like the default lock.
+- { lock: reports/7 übrig }
+- { program: runs }
+- { quiet: 100 }
+- { sidecar: holds, token: 7 }
+- { seen: held, token: 7 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { program: ends }
+- { seen: step ended }
+- { sidecar: drains }
+- { seen: lost, by: deadline }
+- { program: returns }
+- { seen: release, token: 7, kept: false }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }
+- { program: returns }
+- { seen: release, token: 9, connections: 0, kept: false }
+- { seen: ended }
+- { seen: exit, status: 0 }

@@ -1,0 +1,11 @@
+# An error from one function stops the other functions, and `run` propagates it.
+- { share: orders }
+- { assigns: { orders/2: 7, orders/5: 8 } }
+- { program: runs }
+- { seen: [held, held] }
+- { program: fails, lock: orders/5 }
+- { seen: [release, lost] }
+- { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7, more: false }
+- { seen: failed }
+- { seen: exit, status: 0 }

@@ -1,0 +1,12 @@
+# The maximum hold time applies to each partition. The share continues afterwards.
+- { share: orders }
+- { assigns: { orders/2: 7 } }
+- { program: runs, maxHoldMs: 700 }
+- { seen: held, lock: orders/2, token: 7 }
+- { seen: lost, lock: orders/2 }
+- { until: abandoned, lock: orders/2 }
+- { quiet: 200 }
+- { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7 }
+- { assigns: { orders/2: 9 } }
+- { seen: held, lock: orders/2, token: 9 }

@@ -1,0 +1,12 @@
+# After a reconnect, a share resumes the partitions that are in use. One of them was lost in the meantime.
+- { share: orders, transport: session }
+- { assigns: { orders/2: 7, orders/5: 8 } }
+- { program: runs }
+- { seen: [held, held] }
+- { sidecar: drops connections }
+- { assigns: { orders/2: 7 } }
+- { seen: lost, lock: orders/5, by: deadline }
+- { program: returns, lock: orders/5 }
+- { quiet: 3500 }
+- { program: steps, lock: orders/2 }
+- { seen: step, lock: orders/2, token: 7 }

@@ -1,0 +1,14 @@
+# After SIGTERM, the process declines further partitions, and releases each one when its function has returned.
+- { share: orders }
+- { assigns: { orders/2: 7, orders/5: 8 } }
+- { program: runs }
+- { seen: [held, held] }
+- { signal: SIGTERM }
+- { seen: [lost, lost] }
+- { program: returns, lock: orders/5 }
+- { seen: release, lock: orders/5, token: 8, more: false }
+- { quiet: 300 }
+- { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7, more: false }
+- { seen: ended }
+- { seen: exit, status: 0 }

@@ -1,0 +1,20 @@
+# The sidecar crashes. Steps can start until the stop time before the last deadline, and not afterwards.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { sidecar: is unreachable }
+- { quiet: 200 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { program: ends }
+- { seen: step ended }
+- { seen: lost, by: deadline }
+- { program: steps }
+- { seen: no step }
+- { program: returns }
+- { quiet: 300 }
+- { sidecar: denies }
+- { sidecar: recovers }
+- { quiet: 300 }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

@@ -1,0 +1,12 @@
+# An old sidecar ignores client IDs and responds for the whole pod.
+- { sidecar: ignores client IDs }
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { program: ends }
+- { seen: step ended }
+- { program: returns }
+- { seen: release, token: 7 }
+- { seen: ended }

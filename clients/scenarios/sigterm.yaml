@@ -1,0 +1,15 @@
+# After SIGTERM, the function returns, the client releases the lock, and the process exits normally.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { program: steps }
+- { seen: step }
+- { signal: SIGTERM }
+- { seen: lost }
+- { quiet: 300 }
+- { program: ends }
+- { seen: step ended }
+- { program: returns }
+- { seen: release, token: 7, connections: 0 }
+- { seen: ended }
+- { seen: exit, status: 0 }

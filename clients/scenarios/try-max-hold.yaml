@@ -1,0 +1,11 @@
+# After the maximum hold time, the client notifies the job and stops renewing its lock.
+- { lock: nightly-report }
+- { sidecar: holds, token: 7 }
+- { program: tries, maxHoldMs: 700 }
+- { seen: held, token: 7 }
+- { seen: lost }
+- { until: abandoned }
+- { quiet: 200 }
+- { program: returns }
+- { seen: release, token: 7, kept: true }
+- { seen: ran }

@@ -1,0 +1,12 @@
+# A pause past the stop time, such as a long garbage collection, does not interrupt a job that still holds its lock.
+- { lock: nightly-report }
+- { sidecar: holds, token: 7 }
+- { program: tries }
+- { seen: held, token: 7 }
+- { signal: SIGSTOP }
+- { quiet: 3500 }
+- { signal: SIGCONT }
+- { quiet: 1300 }
+- { program: returns }
+- { seen: release, token: 7, kept: true }
+- { seen: ran }
