@@ -60,6 +60,8 @@ export default defineConfig({
           pool: "forks",
           // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
           maxWorkers: 3,
+          // The client scenarios spend nearly all of their time waiting for deadlines.
+          maxConcurrency: 12,
           testTimeout: 90_000,
           hookTimeout: 60_000,
           sequence: { groupOrder: 1 },
