@@ -14,7 +14,7 @@ import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
 import type { Application } from "../ports/application.ts";
-import type { LockNotification, LockRequest, NamedLocks } from "../ports/named-locks.ts";
+import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../ports/named-locks.ts";
 import { sendError, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
@@ -78,10 +78,10 @@ export function handleLockRequest(
 ): void {
   const source: PollSource = {
     read() {
-      const { answer, isAnswered } = locks.ask(request);
-      const { isLeader, reason, index } = answer;
+      const { response, isAnswered } = locks.ask(request);
+      const { isLeader, reason, index } = response;
       const send = (): void => {
-        sendLock(res, answer);
+        sendLock(res, response);
         // A try-lock does not stay in the queue.
         if (tryMs !== null && !isLeader) locks.leave(request);
       };
@@ -101,16 +101,16 @@ export function handleLockRequest(
 /** `PUT /shares/SET`. Throws like `Waiters.add` and `NamedLocks.share`. */
 export function handleShareRequest(
   res: ServerResponse,
-  request: LockRequest,
+  request: ShareRequest,
   poll: LongPollQuery | null,
   locks: NamedLocks,
   waiters: Waiters,
 ): void {
   const source: PollSource = {
     read() {
-      const { answer, isAnswered } = locks.share(request);
-      const send = (): void => sendShare(res, answer);
-      return { index: answer.index, isKnown: isAnswered, hasGrant: answer.locks.length > 0, isQueued: false, send };
+      const { response, isAnswered } = locks.share(request);
+      const send = (): void => sendShare(res, response);
+      return { index: response.index, isKnown: isAnswered, hasGrant: response.locks.length > 0, isQueued: false, send };
     },
     subscribe: (notify) => locks.waits(request, notify),
     onAbort: () => locks.suspend(request),
@@ -151,7 +151,7 @@ function respondWhenReady(
     if (isFinal && reading.isQueued) source.onQueueTimeout?.();
   };
   const isRelevant = (event: LockNotification): boolean =>
-    event === "turn" || event === "refusal" || (!isMuted && (event === "change" || seenIndex === null));
+    event === "grant" || event === "refusal" || (!isMuted && (event === "change" || seenIndex === null));
   const waiter = {
     changed: (): void => check(false),
     closing(): void {

@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TenureError } from "../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
-import { isLockName, isSetName, shareName } from "../lock-protocol/name.ts";
+import { isLockName, isSetName } from "../lock-protocol/name.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
 import { parseLockResignation, parseShare, readJson } from "./body.ts";
@@ -47,18 +47,15 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
     const query = queryOf(req);
     if (action === "shares") {
       const [client, poll] = [callers.nameOf(req, query), parseLongPoll(query)];
-      const { of, more } = parseShare(await readJson(req));
+      const { of: size, more } = parseShare(await readJson(req));
       // The client may have disconnected while its body was read, and the response would never emit "close" again.
       if (req.socket.destroyed) return;
-      const name = shareName(
-        parseName(encodedName, (set) => isSetName(set, of)),
-        of,
-      );
-      return handleShareRequest(res, { name, client, wants: more ? "lock" : "look" }, poll, locks, waiters);
+      const set = parseName(encodedName, (name) => isSetName(name, size));
+      return handleShareRequest(res, { wants: "share", set, size, more, client }, poll, locks, waiters);
     }
     const [name, client] = [parseName(encodedName, isLockName), callers.nameOf(req, query)];
     if (action === "leader") {
-      const wants = req.method === "PUT" ? "lock" : "look";
+      const wants = req.method === "PUT" ? "lock" : "watch";
       return handleLockRequest(res, { name, client, wants }, parseLockQuery(query), locks, waiters);
     }
     const { token, keepMs } = parseLockResignation(await readJson(req));

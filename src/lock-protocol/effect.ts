@@ -9,8 +9,8 @@ import type { Interest, ShareId, Topic } from "./interest.ts";
 import type { LockMessage } from "./message.ts";
 
 export type LockInput =
-  /** A tick: the Raft core has taken a step, or the time returned by `wakeAt` has been reached. */
-  | { readonly kind: "look" }
+  /** The Raft core has taken a step, or the time returned by `wakeAt` has been reached. */
+  | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly from: Member; readonly message: LockMessage }
   /**
    * A client requests a lock or a share, or watches a lock. A waiter keeps its place in the queue until it acquires the

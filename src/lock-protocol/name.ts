@@ -5,7 +5,6 @@
 import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 
 const CONTROL = /\p{Cc}|\p{Cs}/u;
-const SHARE = /^(?<set>.*)\/\n(?<of>\d+)$/su;
 const PARTITION_SUFFIX = /\/(?<number>0|[1-9]\d{0,8})$/u;
 
 /** The maximum UTF-8 length of one UTF-16 code unit. */
@@ -29,17 +28,6 @@ export function partitionOf(name: string): number {
 /** Whether all partitions of the set have valid lock names. `set` has no trailing `/`. */
 export function isSetName(set: string, size: number): boolean {
   return set !== "" && isLockName(`${set}/${size - 1}`);
-}
-
-/** Encodes a share as the `name` of a LockRequest (src/ports/named-locks.ts). No lock has such a name. */
-export function shareName(set: string, of: number): string {
-  return `${set}/\n${of}`;
-}
-
-/** Decodes the result of `shareName`, with `set` as `setOf` returns it. Returns null for the name of a lock. */
-export function readShareName(name: string): { readonly set: string; readonly of: number } | null {
-  const { set, of } = SHARE.exec(name)?.groups ?? {};
-  return set === undefined ? null : { set: `${set}/`, of: Number(of) };
 }
 
 function utf8Length(text: string): number {

@@ -130,7 +130,7 @@ export class LockStateMachine {
   #dispatch(input: LockInput, view: LeadershipView, now: Now, outbox: LockOutbox): void {
     const member = this.#member;
     switch (input.kind) {
-      case "look":
+      case "tick":
         if (view.leads !== null) this.#leader?.tick(view.leads, now);
         return;
       case "message":

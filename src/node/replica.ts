@@ -321,7 +321,7 @@ export class Replica {
     this.#watchHolder(now);
     this.#shutdown.wake();
     // After a handover, this sends the lock table directly behind the handover message.
-    this.namedLocks.step({ kind: "look" });
+    this.namedLocks.step({ kind: "tick" });
     after(batch, now);
     this.#statusTimer.rearm(now);
     changed(now);

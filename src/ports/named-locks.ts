@@ -33,14 +33,25 @@ export interface ShareResponse {
   readonly index: number;
 }
 
-/** A client's request for a lock or a share. */
+/** A client's request to acquire or watch a lock. */
 export interface LockRequest {
-  /** A lock name (see `isLockName`), or the result of `shareName`. */
+  /** See `isLockName`. */
   readonly name: string;
   /** The client ID. All clients without one count as a single client. */
   readonly client: string | null;
-  /** Whether the client acquires the lock or only watches it. For a share: whether it accepts more partitions. */
-  readonly wants: "lock" | "look";
+  readonly wants: "lock" | "watch";
+}
+
+/** A client's request for a share of a set. */
+export interface ShareRequest {
+  readonly wants: "share";
+  /** Without a trailing `/`; see `isSetName`. */
+  readonly set: string;
+  /** The partition count. */
+  readonly size: number;
+  /** Whether the client accepts further partitions. */
+  readonly more: boolean;
+  readonly client: string | null;
 }
 
 /** The response of `/locks`. */
@@ -70,7 +81,7 @@ export interface GroupLock {
  * The reason for notifying a waiting client: it has acquired the lock, the lock's status has changed, some request has
  * received its first response from the leader, or the leader's table is full.
  */
-export type LockNotification = "turn" | "change" | "answer" | "refusal";
+export type LockNotification = "grant" | "change" | "answer" | "refusal";
 
 export interface NamedLocks {
   /**
@@ -79,24 +90,24 @@ export interface NamedLocks {
    *
    * Throws `too_many_locks`, also when a request is repeated, and the client is then no longer in the queue.
    */
-  ask(request: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean };
+  ask(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean };
   /** The equivalent for a share. */
-  share(request: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean };
+  share(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean };
   /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
   connects(client: string): () => void;
   /**
    * Tracks a pending request, and calls `notify` whenever its response may have changed. Call the returned function
    * once, when the request ends.
    */
-  waits(request: LockRequest, notify: (notification: LockNotification) => void): () => void;
+  waits(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void;
   /**
    * The client has stopped waiting. It keeps its place in the queue but is passed over until its next request, and a
    * grant that it has not received is released. Has no effect while the client has another request pending for the
    * lock.
    */
-  suspend(request: LockRequest): void;
+  suspend(request: LockRequest | ShareRequest): void;
   /** Like `suspend`, but the client also loses its place in the queue. */
-  leave(request: LockRequest): void;
+  leave(request: LockRequest | ShareRequest): void;
   /**
    * Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. Throws `not_holder`.
    *

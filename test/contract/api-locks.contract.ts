@@ -3,7 +3,6 @@ import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import { json, wire } from "../support/http.ts";
 import { startBench } from "../support/lock-api.ts";
 
@@ -95,7 +94,7 @@ const KINDS = [
   { kind: "a lock", name: "report", request: (query: string) => put(`/locks/report/leader?${query}`) },
   {
     kind: "a share",
-    name: shareName("orders", 8),
+    name: "orders",
     request: (query: string) => ({ ...put(`/shares/orders?${query}`), headers: asJson, body: '{"of":8}' }),
   },
 ];
@@ -265,7 +264,7 @@ describe("requesting a share", () => {
     const { index } = json(await send(putJson("/shares/orders?client=a", '{"of":64}'))) as { index: number };
     const waiting = send(putJson(`/shares/orders?client=a&index=${index}&wait=1m`, '{"of":64}'));
     await expect.poll(() => locks.heard.length).toBe(2);
-    locks.giveTo(shareName("orders", 64), "app-2");
+    locks.giveTo("orders", "app-2");
     expect((await waiting).status).toBe(503);
   });
 

@@ -1,9 +1,8 @@
 /** A client that has stopped waiting is not granted a lock, and does not keep one idle. */
 import { describe, expect, it } from "vitest";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import type { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { D } from "../support/timing.ts";
-import { LockPods, requestFor } from "./support/lock-pods.ts";
+import { LockPods, requestFor, shareRequestFor } from "./support/lock-pods.ts";
 
 const NAME = "account";
 /** A few round trips: far less than the time after which an idle client leaves the queue. */
@@ -61,7 +60,7 @@ describe.each(CANCELLATIONS)("when the first waiter $how", ({ stop }) => {
     const { pods, locks, follower, nextPod, disconnect, release } = await queue();
     release();
     await pods.acquire(follower, NAME, "gone");
-    const { remainingMs } = locks.ask(GONE).answer;
+    const { remainingMs } = locks.ask(GONE).response;
     stop(locks, disconnect);
     expect(await pods.acquire(nextPod, NAME, "next")).toBeGreaterThanOrEqual(remainingMs);
   });
@@ -113,9 +112,8 @@ it("a share client that has disconnected gets no locks", async () => {
   const pods = await LockPods.start(3);
   const { world } = pods;
   const [leader = 0, follower = 0] = pods.byRole;
-  const name = shareName("orders", 4);
   const countOf = (pod: number, client: string): number =>
-    pods.locks(pod).share(requestFor(name, client)).answer.locks.length;
+    pods.locks(pod).share(shareRequestFor(4, client)).response.locks.length;
   await world.until("one client holds the set", () => countOf(leader, "stays") === 4);
   const disconnect = pods.locks(follower).connects("gone");
   countOf(follower, "gone");

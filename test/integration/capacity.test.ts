@@ -1,10 +1,9 @@
 /** The capacity limits of named locks, on the leader, on a follower and across a change of leader. */
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
-import type { LockNotification, LockRequest } from "../../src/ports/named-locks.ts";
+import type { LockNotification, LockRequest, ShareRequest } from "../../src/ports/named-locks.ts";
 import { D } from "../support/timing.ts";
-import { LockPods, requestFor } from "./support/lock-pods.ts";
+import { LockPods, requestFor, shareRequestFor } from "./support/lock-pods.ts";
 
 const MAX_LOCKS = 4;
 const NAMES = ["a", "b", "c", "d"];
@@ -13,18 +12,18 @@ const PROMPT_MS = 30;
 const REFUSED = "too_many_locks";
 
 const LOCK = requestFor("one-more", "late");
-const SHARE = requestFor(shareName("orders", 1), "late");
+const SHARE = shareRequestFor(1, "late");
 const REQUESTS = [
   { kind: "a lock", request: LOCK },
-  { kind: "the holder of a lock", request: { ...LOCK, wants: "look" as const } },
+  { kind: "the holder of a lock", request: { ...LOCK, wants: "watch" as const } },
   { kind: "a share", request: SHARE },
 ];
 
 /** Sends the request once. Returns the error code, or the reason of the response. */
-function send(pods: LockPods, pod: number, request: LockRequest): string {
+function send(pods: LockPods, pod: number, request: LockRequest | ShareRequest): string {
   const locks = pods.locks(pod);
   try {
-    return (request.name.includes("\n") ? locks.share(request) : locks.ask(request)).answer.reason;
+    return (request.wants === "share" ? locks.share(request) : locks.ask(request)).response.reason;
   } catch (error) {
     if (error instanceof TenureError) return error.code;
     throw error;
@@ -32,7 +31,13 @@ function send(pods: LockPods, pod: number, request: LockRequest): string {
 }
 
 /** Polls until the outcome is the expected one. The request is never granted before. */
-async function expectOutcome(pods: LockPods, pod: number, request: LockRequest, outcome: string, withinMs = PROMPT_MS) {
+async function expectOutcome(
+  pods: LockPods,
+  pod: number,
+  request: LockRequest | ShareRequest,
+  outcome: string,
+  withinMs = PROMPT_MS,
+) {
   const hasOutcome = (): boolean => {
     const actual = send(pods, pod, request);
     if (actual !== outcome) expect(actual).not.toBe("holder");
@@ -63,14 +68,14 @@ describe.each(REQUESTS)("in a group with a full table, a request for $kind", ({ 
     pods.locks(holder).resign("a", "holder", null, 0);
     await world.run(PROMPT_MS);
     expect(send(pods, follower, request)).not.toBe(REFUSED);
-    await expectOutcome(pods, follower, request, request.wants === "lock" ? "holder" : "free", 4 * D);
+    await expectOutcome(pods, follower, request, request.wants === "watch" ? "free" : "holder", 4 * D);
   });
 
   it.each(["stop", "kill"] as const)("is refused by the next leader after a %s, and no hold is lost", async (how) => {
     const { pods, world, leader, follower, holder } = await fullGroup();
     await world[how](leader);
     for (const pod of [follower, holder]) {
-      if (request.wants === "look") await world.until("a new leader", () => world.holders().length === 1);
+      if (request.wants === "watch") await world.until("a new leader", () => world.holders().length === 1);
       await expectOutcome(pods, pod, request, REFUSED, 4 * D);
     }
     await world.run(4 * D);
@@ -106,8 +111,8 @@ describe("in a group with a full table", () => {
     const pods = await LockPods.start(3, { limits: { maxLocks: MAX_LOCKS } });
     const { world } = pods;
     const [leader = 0, ...followers] = pods.byRole;
-    const share = requestFor(shareName("orders", MAX_LOCKS), "worker");
-    const poll = (): number[] => followers.map((pod) => pods.locks(pod).share(share).answer.locks.length);
+    const share = shareRequestFor(MAX_LOCKS, "worker");
+    const poll = (): number[] => followers.map((pod) => pods.locks(pod).share(share).response.locks.length);
     await world.until("all partitions are assigned", () => poll().join() === "2,2");
     await world.kill(leader);
     for (const end = world.clock.nowMs + 5 * D; world.clock.nowMs < end; await world.run(10)) {
@@ -124,11 +129,10 @@ it("a set keeps its place in the table while one of its locks is held", async ()
   const pods = await LockPods.start(1, { limits: { maxLocks: MAX_LOCKS } });
   const { world } = pods;
   const locks = pods.locks(0);
-  const name = shareName("orders", MAX_LOCKS);
-  const countOf = (client: string): number => locks.share(requestFor(name, client)).answer.locks.length;
+  const countOf = (client: string): number => locks.share(shareRequestFor(MAX_LOCKS, client)).response.locks.length;
   locks.connects("old");
   await world.until("the first client holds the set", () => countOf("old") === MAX_LOCKS);
-  locks.share({ name, client: "old", wants: "look" });
+  locks.share(shareRequestFor(MAX_LOCKS, "old", false));
   for (const lock of pods.held(0).slice(1)) locks.resign(lock, "old", null, 0);
   await world.run(5 * D);
   expect(send(pods, 0, LOCK)).toBe(REFUSED);

@@ -1,11 +1,10 @@
 /** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
 import { describe, expect, it } from "vitest";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
-import { LockPods } from "./support/lock-pods.ts";
+import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 
 describe("a pod that is shutting down", () => {
   it("keeps draining and exits although its application reports that it is eligible", async () => {
@@ -29,7 +28,7 @@ describe("a pod that is made ineligible", () => {
     const world = await NodeWorld.formed(1);
     const application = new NodeApplication(world.node(0));
     const locks = new NodeLocks(world.node(0), application);
-    const poll = (client: string) => locks.share({ name: shareName("orders", 2), client, wants: "lock" }).answer;
+    const poll = (client: string) => locks.share(shareRequestFor(2, client)).response;
     await world.until("the client holds both partitions", () => poll("holder").locks.length === 2);
     void application.setEligible(false);
     expect(poll("holder")).toMatchObject({ locks: [], reason: "draining" });
@@ -40,8 +39,8 @@ describe("a pod that is made ineligible", () => {
     const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
     const application = new NodeApplication(world.node(0));
     const locks = new NodeLocks(world.node(0), application);
-    const lock = () => locks.ask({ name: "report", client: "a", wants: "lock" }).answer;
-    const share = () => locks.share({ name: shareName("orders", 2), client: "b", wants: "lock" }).answer;
+    const lock = () => locks.ask({ name: "report", client: "a", wants: "lock" }).response;
+    const share = () => locks.share(shareRequestFor(2, "b")).response;
     await world.until("both clients are holders", () => [lock().isLeader, share().locks.length === 2].every(Boolean));
     const [token, partitionToken] = [lock().token ?? Infinity, share().locks[0]?.token ?? Infinity];
 

@@ -19,8 +19,8 @@ async function start(size: number, applicationTimeoutMs = 0) {
   const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const request = (at: number, client: string, name = NAME): LockResponse =>
-    pod(at).ask({ name, client, wants: "lock" }).answer;
-  const watch = (at: number, name = NAME): LockResponse => pod(at).ask({ name, client: null, wants: "look" }).answer;
+    pod(at).ask({ name, client, wants: "lock" }).response;
+  const watch = (at: number, name = NAME): LockResponse => pod(at).ask({ name, client: null, wants: "watch" }).response;
   /** Polls until the client holds the lock, and returns how long that took in ms. */
   const acquire = async (at: number, client: string, name = NAME): Promise<number> => {
     const from = world.clock.nowMs;
@@ -82,7 +82,7 @@ describe("a named lock", () => {
     await world.start(0);
     expect(index - initial, "changes outnumber milliseconds").toBeGreaterThan(world.clock.nowMs - startedAtMs);
     const restarted = new NodeLocks(world.node(0), new NodeApplication(world.node(0)));
-    expect(restarted.ask({ name: NAME, client: "a", wants: "lock" }).answer.index).toBeGreaterThan(index);
+    expect(restarted.ask({ name: NAME, client: "a", wants: "lock" }).response.index).toBeGreaterThan(index);
   });
 
   it("is held by one client of a pod at a time", async () => {
@@ -101,7 +101,7 @@ describe("a named lock", () => {
     const seen: LockResponse[] = [];
     const lockRequest = { name: NAME, client: "b", wants: "lock" } as const;
     pod(1).ask(lockRequest);
-    onTestFinished(pod(1).waits(lockRequest, () => seen.push(pod(1).ask(lockRequest).answer)));
+    onTestFinished(pod(1).waits(lockRequest, () => seen.push(pod(1).ask(lockRequest).response)));
     await work(0, "a", 4 * WAITER_TIMEOUT_MS);
     pod(0).resign(NAME, "a", null, 0);
     await world.until("the waiter holds the lock", () => seen.at(-1)?.isLeader === true, D);
@@ -262,11 +262,11 @@ describe("in a group with pods that do not support named locks", () => {
       world.node(at).peers.connected(world.self(other), program, world.clock.now().monotonicMs);
     };
     const requestOnce = (at: number) => pod(at).ask({ name: NAME, client: "a", wants: "lock" });
-    const unsupported = { isAnswered: true, answer: { isLeader: false, token: null, reason: "old-version" } };
+    const unsupported = { isAnswered: true, response: { isLeader: false, token: null, reason: "old-version" } };
     connect(a, b, false);
     expect(requestOnce(a), "a quorum supports named locks").toMatchObject({
       isAnswered: false,
-      answer: { reason: "waiting" },
+      response: { reason: "waiting" },
     });
     connect(a, b, true);
     connect(a, leader, false);

@@ -1,10 +1,9 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
 import { D } from "../support/timing.ts";
-import { LockPods, requestFor } from "./support/lock-pods.ts";
+import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 
 const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
@@ -51,8 +50,8 @@ it("the locks of an idle client are released as soon as it disconnects", async (
 it("a request does not rebalance a set that has a client on an unresponsive pod", async () => {
   const pods = await LockPods.start(3);
   const [leader = 0, follower = 0] = pods.byRole;
-  const share = requestFor(shareName("orders", 4), "worker");
-  const poll = (pod: number): number => pods.locks(pod).share(share).answer.locks.length;
+  const share = shareRequestFor(4, "worker");
+  const poll = (pod: number): number => pods.locks(pod).share(share).response.locks.length;
   pods.locks(leader).connects("worker");
   await pods.world.until("all partitions are assigned", () => poll(leader) + poll(follower) === 4);
   await pods.world.kill(follower);

@@ -2,22 +2,22 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
+import { shareRequestFor } from "./support/lock-pods.ts";
 
 const TTL = 2.5 * D;
 
-async function start(size: number) {
-  const world = await NodeWorld.formed(size, { applicationTimeoutMs: 0 });
+async function start(podCount: number) {
+  const world = await NodeWorld.formed(podCount, { applicationTimeoutMs: 0 });
   const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
-  const poll = (at: number, of = 64, client = "a", more = true): ShareResponse =>
-    pod(at).share({ name: shareName("orders", of), client, wants: more ? "lock" : "look" }).answer;
+  const poll = (at: number, size = 64, client = "a", more = true): ShareResponse =>
+    pod(at).share(shareRequestFor(size, client, more)).response;
   /** Keeps polling on the given pods until the condition holds. */
   const until = (
     what: string,
@@ -97,10 +97,10 @@ describe("a share", () => {
     const other = world.ordinals().find((at) => at !== leader) ?? 0;
     const program = { version: null, revision: MIN_REVISION_LOCKS };
     world.node(other).peers.connected(world.self(leader), program, world.clock.now().monotonicMs);
-    const request = { name: shareName("orders", 64), client: "a", wants: "lock" } as const;
+    const request = shareRequestFor(64, "a");
     expect(pod(other).share(request)).toMatchObject({
       isAnswered: true,
-      answer: { reason: "old-version", locks: [] },
+      response: { reason: "old-version", locks: [] },
     });
   });
 });

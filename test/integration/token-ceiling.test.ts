@@ -25,7 +25,7 @@ async function cycle(world: NodeWorld, durationMs: number): Promise<readonly num
   const locks = new NodeLocks(node, new NodeApplication(node));
   const tokens: number[] = [];
   for (const endMs = world.clock.nowMs + durationMs; world.clock.nowMs < endMs; await world.run(10)) {
-    const { isLeader, token } = locks.ask({ name: "report", client: "worker", wants: "lock" }).answer;
+    const { isLeader, token } = locks.ask({ name: "report", client: "worker", wants: "lock" }).response;
     if (!isLeader || token === null) continue;
     expect(token).toBeLessThanOrEqual(recordOf(world).tokenCeiling ?? 0);
     tokens.push(token);

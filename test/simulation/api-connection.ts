@@ -89,9 +89,9 @@ export class ApiConnection {
     this.#request(onResponse, (res, waiters) => handleLockRequest(res, request, query, this.sidecar.locks, waiters));
   }
 
-  /** `PUT /shares/SET`, where `name` comes from `shareName`. */
-  share(name: string, poll: LongPollQuery | null, onResponse: OnResponse<ShareResponse>): void {
-    const request = { name, client: this.#client, wants: "lock" } as const;
+  /** `PUT /shares/SET`. */
+  share(set: string, size: number, poll: LongPollQuery | null, onResponse: OnResponse<ShareResponse>): void {
+    const request = { wants: "share", set, size, more: true, client: this.#client } as const;
     this.#request(onResponse, (res, waiters) => handleShareRequest(res, request, poll, this.sidecar.locks, waiters));
   }
 

@@ -4,7 +4,6 @@
  */
 import { WAITER_TIMEOUT_MS, MAX_REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
 import { namedLockTtlMs } from "../../src/lease/timing.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import { ApiConnection } from "./api-connection.ts";
 import { describeNodes, longestLeaseMs, waitUntil } from "./liveness.ts";
 import { LIVENESS_WORK_PACES, KEEP_PACES, type LockUser } from "./lock-user.ts";
@@ -170,7 +169,7 @@ function probe(
   if (sidecar === null) return null;
   const connection = new ApiConnection(sidecar, name);
   const result: { outcome: "granted" | "refused" | null } = { outcome: null };
-  const onResponse: Parameters<ApiConnection["share"]>[2] & Parameters<ApiConnection["acquire"]>[2] = (response) => {
+  const onResponse: Parameters<ApiConnection["share"]>[3] & Parameters<ApiConnection["acquire"]>[2] = (response) => {
     if (response.kind === "refused") result.outcome = "refused";
     else if (response.kind === "ok" && response.deadline !== null) result.outcome = "granted";
     // A request without a try timeout returns after WAITER_TIMEOUT_MS, which may be less than the bound.
@@ -180,7 +179,7 @@ function probe(
   let sentAtMs = scheduler.nowMs;
   const send = (): void => {
     sentAtMs = scheduler.nowMs;
-    if (kind === "share") connection.share(shareName(name, 2), null, onResponse);
+    if (kind === "share") connection.share(name, 2, null, onResponse);
     else connection.acquire(name, { tryMs: kind === "try-lock" ? 2 * boundMs : null, poll: null }, onResponse);
   };
   scheduler.after(0, send);

@@ -5,7 +5,6 @@
  * During the fault phase it may exit, crash, or use a different partition count than the other clients.
  */
 import type { LongPollQuery } from "../../src/api/request.ts";
-import { shareName } from "../../src/lock-protocol/name.ts";
 import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
@@ -51,7 +50,7 @@ export class ShareUser extends LockProgram<Membership> {
 
   #request(membership: Membership, poll: LongPollQuery | null): void {
     this.send(membership, (connection) => {
-      connection.share(shareName("shared", membership.of), poll, (response) => this.#onResponse(membership, response));
+      connection.share("shared", membership.of, poll, (response) => this.#onResponse(membership, response));
     });
   }
 

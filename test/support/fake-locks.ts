@@ -8,6 +8,7 @@ import type {
   LockReason,
   NamedLocks,
   ShareReason,
+  ShareRequest,
 } from "../../src/ports/named-locks.ts";
 
 export interface FakeLocks extends NamedLocks {
@@ -31,6 +32,11 @@ interface Lock {
 const SELF = "app-1";
 const HELD_MS = 4_000;
 
+/** The fake treats a share as one lock with the name of its set. */
+function nameOf(request: LockRequest | ShareRequest): string {
+  return request.wants === "share" ? request.set : request.name;
+}
+
 export function createFakeLocks(): FakeLocks {
   const locks = new Map<string, Lock>();
   const calls: string[] = [];
@@ -45,7 +51,7 @@ export function createFakeLocks(): FakeLocks {
   const notify = ({ holder, listeners }: Lock): void => {
     for (const [listener, client] of listeners) {
       const isGrantee = holder?.pod === SELF && holder.client === client;
-      queueMicrotask(() => listener(isGrantee ? "turn" : "change"));
+      queueMicrotask(() => listener(isGrantee ? "grant" : "change"));
     }
   };
   const grant = (lock: Lock, pod: string | null, client: string | null = null): void => {
@@ -86,30 +92,32 @@ export function createFakeLocks(): FakeLocks {
         lock.queue.push(client);
         if (lock.holder === null && unknown === null) grant(lock, null);
       }
-      return { answer: responseFor(lock, client), isAnswered: unknown === null };
+      return { response: responseFor(lock, client), isAnswered: unknown === null };
     },
     /** The first client to request a share gets one partition, and all others get none. */
-    share({ name, client }) {
+    share({ set, size, client }) {
       check();
-      const [set = "", of = ""] = name.split("\n");
-      const lock = find(name);
-      calls.push(`${client ?? "somebody"} asks for ${set} of ${of}`);
+      const lock = find(set);
+      calls.push(`${client ?? "somebody"} asks for ${set}/ of ${size}`);
       if (lock.holder === null && unknown === null) grant(lock, SELF, client);
       const { token, remainingMs, deadlineMonotonicNs, index } = responseFor(lock, client);
       const reason: ShareReason = token === null ? "waiting" : "holder";
       const about = { self: SELF, group: "app", term: term(12), remainingMs, deadlineMonotonicNs, reason, index };
-      const has = token === null ? [] : [{ name: `${set}0`, token, wanted: false }];
-      return { answer: { locks: has, ...about }, isAnswered: unknown === null };
+      const has = token === null ? [] : [{ name: `${set}/0`, token, wanted: false }];
+      return { response: { locks: has, ...about }, isAnswered: unknown === null };
     },
     connects: () => () => undefined,
-    waits({ name, client }, changed) {
+    waits(request, changed) {
+      const [name, { client }] = [nameOf(request), request];
       find(name).listeners.set(changed, client);
       return () => void find(name).listeners.delete(changed);
     },
-    suspend({ name, client }) {
+    suspend(request) {
+      const [name, { client }] = [nameOf(request), request];
       calls.push(`${client ?? "somebody"} is suspended for ${name}`);
     },
-    leave({ name, client }) {
+    leave(request) {
+      const [name, { client }] = [nameOf(request), request];
       calls.push(`${client ?? "somebody"} leaves ${name}`);
       const { queue } = find(name);
       if (queue.includes(client)) queue.splice(queue.indexOf(client), 1);
@@ -119,7 +127,7 @@ export function createFakeLocks(): FakeLocks {
       const lock = find(name);
       const isHolder = lock.holder?.pod === SELF && lock.holder.client === client;
       if (!isHolder || (token !== null && token !== lock.holder?.token)) {
-        throw new TenureError("not_holder", `this process does not have the lock "${name}"`);
+        throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
       }
       calls.push(`${client ?? "somebody"} gives back ${name}, kept for ${keepMs} ms`);
       grant(lock, null);

@@ -45,7 +45,7 @@ export class NamedLockDriver {
     this.#timer = new DeadlineTimer(
       clock,
       (now) => this.#stateMachine.wakeAt(now),
-      () => this.step({ kind: "look" }),
+      () => this.step({ kind: "tick" }),
     );
   }
 

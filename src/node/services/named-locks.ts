@@ -6,13 +6,18 @@
  * one counter, which starts from the wall clock so that the indexes of a restarted sidecar exceed all earlier ones. It
  * starts from microseconds, because a busy pod has more than one change per millisecond.
  */
-import { assert } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Member, type MonotonicMs, type Now, term, type Term } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
 import type { LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
-import { type Interest, isAcquiring, type Topic, topicOf } from "../../lock-protocol/interest.ts";
-import { readShareName } from "../../lock-protocol/name.ts";
+import {
+  type Interest,
+  isAcquiring,
+  type LockInterest,
+  type ShareInterest,
+  type Topic,
+  topicOf,
+} from "../../lock-protocol/interest.ts";
 import type { Application, Reason } from "../../ports/application.ts";
 import type {
   LockListResponse,
@@ -22,6 +27,7 @@ import type {
   LockResponse,
   NamedLocks,
   ShareReason,
+  ShareRequest,
   ShareResponse,
 } from "../../ports/named-locks.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
@@ -72,21 +78,19 @@ export class NodeLocks implements NamedLocks {
     node.onChange((now) => this.#onGroupChange(now));
   }
 
-  ask(request: LockRequest): { readonly answer: LockResponse; readonly isAnswered: boolean } {
-    const interest = interestOf(request);
-    assert(interest.kind !== "share", "a lock request must name a lock");
+  ask(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean } {
+    const interest = lockInterestOf(request);
     // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
     this.#register(interest, now);
     const status = this.#requests.driver?.issueStatus(interest, now) ?? null;
     if (status?.reason === "too-many-locks") this.#refuse(interest);
-    const answer = this.#lockResponse(topicOf(interest), status, now);
-    return { answer, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(answer.reason) };
+    const response = this.#lockResponse(topicOf(interest), status, now);
+    return { response, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(response.reason) };
   }
 
-  share(request: LockRequest): { readonly answer: ShareResponse; readonly isAnswered: boolean } {
-    const interest = interestOf(request);
-    assert(interest.kind === "share", "a share request must name a share");
+  share(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean } {
+    const interest = shareInterestOf(request);
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
     this.#register(interest, now);
@@ -96,15 +100,15 @@ export class NodeLocks implements NamedLocks {
     const reason = this.#shareReasonOf(status, now);
     const time = { remainingMs, deadlineMonotonicNs: this.#toNs(deadline) };
     const index = this.#indexOf(topicOf(interest));
-    const answer = { locks, self, group, term: this.#termAt(now), ...time, reason, index };
-    return { answer, isAnswered: isAnswered || LASTING_REASONS.has(reason) };
+    const response = { locks, self, group, term: this.#termAt(now), ...time, reason, index };
+    return { response, isAnswered: isAnswered || LASTING_REASONS.has(reason) };
   }
 
   connects(client: string): () => void {
     return this.#requests.trackConnection(client);
   }
 
-  waits(request: LockRequest, notify: Listener): () => void {
+  waits(request: LockRequest | ShareRequest, notify: Listener): () => void {
     const interest = interestOf(request);
     const topic = topicOf(interest);
     const endPoll = this.#requests.trackPoll(interest);
@@ -121,11 +125,11 @@ export class NodeLocks implements NamedLocks {
     };
   }
 
-  suspend(request: LockRequest): void {
+  suspend(request: LockRequest | ShareRequest): void {
     this.#requests.suspend(interestOf(request));
   }
 
-  leave(request: LockRequest): void {
+  leave(request: LockRequest | ShareRequest): void {
     const interest = interestOf(request);
     if (this.#requests.hasOpenPoll(interest)) return;
     this.#requests.suspend(interest);
@@ -304,17 +308,21 @@ export class NodeLocks implements NamedLocks {
     const holder = lock === null ? undefined : driver?.holdOf(lock)?.client;
     const forOthers = lock !== null && driver?.isRefused(lock) === true ? "refusal" : event;
     for (const [listener, { kind, client }] of listeners) {
-      listener(kind === "lock" && client === holder ? "turn" : forOthers);
+      listener(kind === "lock" && client === holder ? "grant" : forOthers);
     }
   }
 }
 
-function interestOf(request: LockRequest): Interest {
-  const { name, wants } = request;
-  const client = request.client ?? "";
-  const share = readShareName(name);
-  if (share !== null) return { kind: "share", set: share.set, size: share.of, client, more: wants === "lock" };
-  return { kind: wants === "lock" ? "lock" : "watch", name, client };
+function interestOf(request: LockRequest | ShareRequest): Interest {
+  return request.wants === "share" ? shareInterestOf(request) : lockInterestOf(request);
+}
+
+function lockInterestOf({ wants, name, client }: LockRequest): LockInterest {
+  return { kind: wants, name, client: client ?? "" };
+}
+
+function shareInterestOf({ set, size, more, client }: ShareRequest): ShareInterest {
+  return { kind: "share", set: `${set}/`, size, more, client: client ?? "" };
 }
 
 /** The lock protocol uses "" for clients without an ID, and the API uses null. */

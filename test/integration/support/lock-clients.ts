@@ -1,9 +1,9 @@
 /** Applications that poll a simulated pod for a named lock or a share. */
-import { shareName } from "../../../src/lock-protocol/name.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../../src/ports/named-locks.ts";
 import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
+import { shareRequestFor } from "./lock-pods.ts";
 
 export function withLease(leaseDurationMs: number): PodOptions {
   return { timing: { leaseDurationMs, clockDrift: 0.1, heartbeatIntervalMs: leaseDurationMs / 5 } };
@@ -19,12 +19,11 @@ function locksOf(world: NodeWorld, pod: number): NodeLocks {
 /** Returns a function that polls for one named lock. */
 export function lockClient(world: NodeWorld, pod: number, name = "report"): () => LockResponse {
   const locks = locksOf(world, pod);
-  return () => locks.ask({ name, client: "worker", wants: "lock" }).answer;
+  return () => locks.ask({ name, client: "worker", wants: "lock" }).response;
 }
 
 /** Returns a function that polls for a share of `size` partitions, and lists the names of those that it holds. */
 export function shareClient(world: NodeWorld, pod: number, size: number): () => readonly string[] {
   const locks = locksOf(world, pod);
-  const name = shareName("orders", size);
-  return () => locks.share({ name, client: "worker", wants: "lock" }).answer.locks.map((lock) => lock.name);
+  return () => locks.share(shareRequestFor(size, "worker")).response.locks.map((lock) => lock.name);
 }

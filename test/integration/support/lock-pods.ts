@@ -3,13 +3,18 @@ import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeOptions } from "../../../src/node/options.ts";
-import type { LockResponse, LockRequest } from "../../../src/ports/named-locks.ts";
+import type { LockRequest, LockResponse, ShareRequest } from "../../../src/ports/named-locks.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
 type Options = Partial<Pick<NodeOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;
 
 export const requestFor = (name: string, client: string | null): LockRequest => ({ name, client, wants: "lock" });
+
+/** A request for a share of the set "orders". */
+export function shareRequestFor(size: number, client: string, more = true): ShareRequest {
+  return { wants: "share", set: "orders", size, more, client };
+}
 
 export class LockPods {
   readonly world: NodeWorld;
@@ -42,7 +47,7 @@ export class LockPods {
   }
 
   request(pod: number, name: string, client: string | null): LockResponse {
-    return this.locks(pod).ask(requestFor(name, client)).answer;
+    return this.locks(pod).ask(requestFor(name, client)).response;
   }
 
   /** Polls until the client holds the lock, and returns how long that took in ms. */

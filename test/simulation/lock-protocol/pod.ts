@@ -118,7 +118,7 @@ export class LockPod {
     for (const { to, message } of effects.send) this.world.send(this.self, to, message);
     const last = effects.persist?.entries.at(-1);
     if (last !== undefined) return this.step({ kind: "persisted", index: last.index, term: last.term });
-    this.stepLocks({ kind: "look" });
+    this.stepLocks({ kind: "tick" });
   }
 
   /** Steps the named-lock state machine and carries out its effects. */

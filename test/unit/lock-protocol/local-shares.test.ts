@@ -113,9 +113,9 @@ describe("a share", () => {
     pod.status(20);
     // After a suspend, the holder clock is ahead, but the deadline has not passed on CLOCK_MONOTONIC.
     const asleep = { monotonicMs: monotonicMs(100), holderMs: holderMs(USABLE_TTL + 100) };
-    expect(shareRowsOf(pod.fixture.locks.step({ kind: "look" }, asleep).send)).toMatchObject([{ waitedMs: null }]);
+    expect(shareRowsOf(pod.fixture.locks.step({ kind: "tick" }, asleep).send)).toMatchObject([{ waitedMs: null }]);
     const awake = { monotonicMs: monotonicMs(USABLE_TTL + 20), holderMs: holderMs(2 * USABLE_TTL + 20) };
-    expect(shareRowsOf(pod.fixture.locks.step({ kind: "look" }, awake).send)).toMatchObject([
+    expect(shareRowsOf(pod.fixture.locks.step({ kind: "tick" }, awake).send)).toMatchObject([
       { waitedMs: USABLE_TTL + 20 },
     ]);
   });

@@ -82,7 +82,7 @@ export class LockFixture {
     return nowOf(atMs);
   }
 
-  step(atMs: number, input: LockInput = { kind: "look" }): LockEffects {
+  step(atMs: number, input: LockInput = { kind: "tick" }): LockEffects {
     return this.locks.step(input, this.now(atMs));
   }
 
