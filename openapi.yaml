@@ -307,7 +307,7 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Error" }
-              example: { error: { code: not_holder, message: 'this process does not have the lock "report"' } }
+              example: { error: { code: not_holder, message: 'this client does not hold the lock "report"' } }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }

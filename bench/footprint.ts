@@ -79,7 +79,7 @@ export async function measureFootprint(
   durationMs: number,
   others: readonly number[],
 ): Promise<Footprint> {
-  const holder = await group.whole();
+  const holder = await group.untilFormed();
   const { child } = await startBare();
   try {
     await delay(SETTLE_MS);

@@ -67,10 +67,10 @@ function othersOf(group: LocalGroup, holder: Sidecar): readonly Sidecar[] {
 async function waitUntilStable(group: LocalGroup): Promise<Sidecar> {
   const holder = await group.holder();
   await group.until("a stable group", async () => {
-    const statuses = await group.answers();
+    const statuses = await group.leaderResponses();
     const agreed =
       statuses.length === group.members.length && statuses.every((response) => response.name === holder.name);
-    const { trouble, members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as ClusterResponse;
+    const { trouble, members } = JSON.parse((await holder.request("GET", "/cluster")).text) as ClusterResponse;
     return agreed && trouble === null && members.filter(({ voter }) => voter).length === group.members.length
       ? true
       : null;

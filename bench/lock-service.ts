@@ -51,7 +51,7 @@ export function locksOfGroup(group: LocalGroup): LockService {
     },
     async waiting(lock) {
       const countWaiters = async (member: Sidecar): Promise<number> => {
-        const { waiting } = JSON.parse((await member.ask("GET", "/locks")).text) as LockListResponse;
+        const { waiting } = JSON.parse((await member.request("GET", "/locks")).text) as LockListResponse;
         return waiting.filter(({ name }) => name === lock).length;
       };
       const counts = await Promise.all(group.members.map(countWaiters));

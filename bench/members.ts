@@ -60,7 +60,7 @@ class GapMonitor {
 
   async #isLeader(member: Sidecar): Promise<boolean> {
     try {
-      const { text } = await member.ask("GET", "/leader");
+      const { text } = await member.request("GET", "/leader");
       return (JSON.parse(text) as Leader).isLeader;
     } catch {
       return false;
@@ -79,20 +79,20 @@ export async function measureRollingRestart(rounds: number): Promise<readonly Po
   const results: PodReplacement[] = [];
   let confirms = false;
   try {
-    await group.agreed();
+    await group.untilAgreed();
     for (let run = 0; run < rounds * 3; run += 1) {
       const name = group.names[2 - (run % 3)] ?? "";
       const old = group.member(name);
-      const held = (await group.agreed()) === old;
+      const held = (await group.untilAgreed()) === old;
       monitor.take();
       if (held) confirms = !confirms;
       const confirmed = held && confirms;
-      if (confirmed) await old.ask("POST", "/resign", { body: { token: (await old.leader()).token } });
+      if (confirmed) await old.request("POST", "/resign", { body: { token: (await old.leader()).token } });
       old.kill("SIGTERM");
       if (held && !confirmed) {
         // The application confirms the drain.
         await old.logged(({ event }) => event === "draining");
-        await old.ask("POST", "/resign");
+        await old.request("POST", "/resign");
       }
       await old.exited;
       await group.emptyDirectory(name);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { usableLeaseMs } from "../src/lease/timing.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
-import { Links } from "./cut.ts";
+import { ProxyNetwork } from "./network.ts";
 import { type Entry, TenureHistory } from "./history.ts";
 import type { Journal } from "./journal.ts";
 import { Ledger } from "./ledger.ts";
@@ -59,13 +59,13 @@ export class DemoCluster {
   readonly endReasons = new Map<number, string>();
   /** The most recent accepted write. */
   lastWrite: Entry | null = null;
-  readonly #links: Links;
+  readonly #links: ProxyNetwork;
   readonly #writeCounts = new Map<string, WriteCounts>();
   #ledger: Ledger | null = null;
   #failure: Error | null = null;
   #closing = false;
 
-  private constructor(options: DemoClusterOptions, group: LocalGroup, links: Links) {
+  private constructor(options: DemoClusterOptions, group: LocalGroup, links: ProxyNetwork) {
     this.options = options;
     this.group = group;
     this.#links = links;
@@ -77,7 +77,7 @@ export class DemoCluster {
           ledgerUrl: () => this.ledger.url,
           startSidecar: async () => {
             const sidecar = await group.startMember(name);
-            links.listens(name, sidecar.ports.peers);
+            links.setPeerPort(name, sidecar.ports.peers);
             return sidecar;
           },
           onUnexpectedExit: (cause, isFailure) => this.#onUnexpectedExit(name, cause, isFailure),
@@ -93,7 +93,7 @@ export class DemoCluster {
       heartbeatInterval: `${options.heartbeatIntervalMs}ms`,
       env: (name) => ({ TENURE_GROUP_LEASE_DURATION: `${GROUP_LEASE_MS}ms`, ...links.environment(name) }),
     });
-    const links = await Links.create(MEMBERS, group.directory);
+    const links = await ProxyNetwork.create(MEMBERS, group.directory);
     const cluster = new DemoCluster(options, group, links);
     try {
       cluster.#ledger = await Ledger.open(join(group.directory, "ledger.jsonl"), {
@@ -127,7 +127,7 @@ export class DemoCluster {
   }
 
   isIsolated(name: string): boolean {
-    return this.#links.isCutOff(name);
+    return this.#links.isIsolated(name);
   }
 
   async start(): Promise<void> {
@@ -197,7 +197,7 @@ export class DemoCluster {
 
   isolate(name: string): void {
     this.#logAction(name, `partitioning ${name} from its peers in both directions`, "partitioned");
-    this.#links.cutOff(name);
+    this.#links.isolate(name);
   }
 
   heal(name: string): void {

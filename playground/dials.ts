@@ -1,5 +1,5 @@
 /** Computes the dials that show a pod and the group lease at one instant. */
-import { type Dial, ROLES } from "../src/page/ring.ts";
+import { type Dial, ROLE_LABELS } from "../src/page/ring.ts";
 import type { GroupLeaseState, PodState } from "./recorded.ts";
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
@@ -23,7 +23,7 @@ function noteOf({ phase, role, term }: PodState): string {
   if (phase === "dead") return "sidecar down";
   if (phase === "paused") return "frozen";
   if (role === null) return "finding a group";
-  return `${ROLES[role]}, term ${term}`;
+  return `${ROLE_LABELS[role]}, term ${term}`;
 }
 
 function faultOf({ isIsolated, rate, phase }: PodState): string {

@@ -53,8 +53,8 @@ export class FaultControls {
     this.#buttons = CONTROLS.map(({ kind, key }) => createButton("", key, () => this.#perform(kind)));
     byId("controls").append(this.#title, ...this.#buttons);
     for (const [position, pod] of ring.pods.entries()) pod.addEventListener("click", () => this.select(position));
-    ring.middle.title = "Stop or restore the API server (a)";
-    ring.middle.addEventListener("click", () => this.#perform("api"));
+    ring.center.title = "Stop or restore the API server (a)";
+    ring.center.addEventListener("click", () => this.#perform("api"));
   }
 
   /** Handles a key press, and returns whether the key belongs to a control. */

@@ -7,7 +7,7 @@ import { faultless } from "../test/simulation/faultless.ts";
 import type { Machine } from "../test/simulation/machine.ts";
 import { LinkFaults } from "../test/simulation/link-faults.ts";
 import type { Swarm } from "../test/simulation/swarm.ts";
-import { lookOnlyFor, Violation } from "../test/simulation/violation.ts";
+import { checkOnly, Violation } from "../test/simulation/violation.ts";
 import { World } from "../test/simulation/world.ts";
 import { emptyRecording } from "./recorded.ts";
 import { Recording } from "./recording.ts";
@@ -30,7 +30,7 @@ function swarmOf(drawn: Swarm, pods: number): Swarm {
   const nodes = Array.from({ length: pods }, () => ({ timing: TIMING, priority: 0 }));
   const base = faultless(drawn, nodes, LATENCY_MS);
   const link = { ...base.link, jitterMs: JITTER_MS };
-  return { ...base, link, calmLink: link, groupLeaseMs: GROUP_LEASE_MS, diskMs: 2, readEveryMs: 100 };
+  return { ...base, link, healthyLink: link, groupLeaseMs: GROUP_LEASE_MS, diskMs: 2, readEveryMs: 100 };
 }
 
 /** A live or finished simulation that the player can display. */
@@ -65,7 +65,7 @@ export class LiveSimulation implements PlaybackSource {
   }
 
   get nowMs(): number {
-    return this.#world.agenda.nowMs;
+    return this.#world.scheduler.nowMs;
   }
 
   get violation(): string | null {
@@ -85,7 +85,7 @@ export class LiveSimulation implements PlaybackSource {
   runToNextChange(): void {
     const { length } = this.#recording.moments;
     while (this.#violation === null && this.#recording.moments.length === length)
-      this.runUntil(this.#world.agenda.nextMs);
+      this.runUntil(this.#world.scheduler.nextMs);
   }
 
   /** Rewinds to `atMs` and discards all later actions. */
@@ -107,7 +107,7 @@ export class LiveSimulation implements PlaybackSource {
     if (machine === undefined || this.#violation !== null) return;
     this.#actions.push({ atMs: this.nowMs, kind, pod });
     this.#apply(kind, machine);
-    this.#recording.happened();
+    this.#recording.afterEvent();
   }
 
   /** Runs a scenario. Each action selects its pod at the time when it is performed. */
@@ -129,7 +129,7 @@ export class LiveSimulation implements PlaybackSource {
   }
 
   #build(): [World, Recording] {
-    lookOnlyFor(null);
+    checkOnly(null);
     const recording = new Recording(emptyRecording(this.pods));
     const world = new World(this.#seed, (drawn) => swarmOf(drawn, this.pods), recording);
     recording.watch(world);
@@ -138,7 +138,7 @@ export class LiveSimulation implements PlaybackSource {
   }
 
   #apply(kind: Action["kind"], machine: Machine): void {
-    const { around, agenda } = this.#world;
+    const { env: around, scheduler: agenda } = this.#world;
     switch (kind) {
       case "kill":
         if (!machine.running) return machine.start();
@@ -152,7 +152,7 @@ export class LiveSimulation implements PlaybackSource {
       case "clock":
         return this.#changeClock(machine);
       case "lose":
-        machine.die();
+        machine.deletePod();
         if (machine.paused) machine.resume();
         return agenda.after(REPLACEMENT_DELAY_MS, () => machine.start());
       case "handover":
@@ -175,7 +175,7 @@ export class LiveSimulation implements PlaybackSource {
       this.#healers.set(machine.position, undo);
       return true;
     };
-    const links = new LinkFaults({ ...this.#world.around, undoLater });
+    const links = new LinkFaults({ ...this.#world.env, undoLater });
     links.cut(links.isolation(machine), 0);
   }
 
@@ -183,7 +183,7 @@ export class LiveSimulation implements PlaybackSource {
   #changeClock(machine: Machine): void {
     const { rate } = machine.clock;
     const next = rate === 1 ? SLOW_RATE : rate === SLOW_RATE ? BROKEN_RATE : 1;
-    if (next === BROKEN_RATE) lookOnlyFor("quiet");
+    if (next === BROKEN_RATE) checkOnly("quiet");
     machine.clock.setRate(next, this.nowMs);
     machine.clockChanged();
     this.#recording.addCaption(captionOfClock(machine.name, next));
@@ -191,7 +191,7 @@ export class LiveSimulation implements PlaybackSource {
 
   /** The application stops working and then resigns. */
   #handOver(machine: Machine): void {
-    const { application, life } = machine;
+    const { application, sidecar: life } = machine;
     if (life === null || !machine.holds) return;
     const { token } = application;
     application.stop();

@@ -1,6 +1,6 @@
 /** Draws the messages in flight between pods, and the state of each link. */
-import { setAttributes, shape } from "../src/page/dom.ts";
-import { placeOf, type Ring, widthOf } from "../src/page/ring.ts";
+import { setAttributes, svgElement } from "../src/page/dom.ts";
+import { positionOf, type Ring, dialDiameter } from "../src/page/ring.ts";
 import type { Recording } from "./recording.ts";
 
 /** The radius of the group-lease dial in the center of the ring. */
@@ -17,7 +17,7 @@ export class MessageLayer {
   /** @param reduceMotion Highlights a message's link instead of animating the message. */
   draw(recording: Recording, nowMs: number, reduceMotion: boolean): void {
     const pods = recording.pods.length;
-    const edge = widthOf(pods) / 2;
+    const edge = dialDiameter(pods) / 2;
     const isolated = recording.pods.map((track) => track.at(nowMs)?.isIsolated === true);
     const isAway = recording.groupLease.at(nowMs)?.isAway === true;
     const busy = new Set<string>();
@@ -27,7 +27,7 @@ export class MessageLayer {
       busy.add(`${from} ${to}`);
       if (reduceMotion) continue;
       const progress = (nowMs - atMs) / (arrivalMs - atMs);
-      const [a, b] = [placeOf(from, pods), placeOf(to, pods)];
+      const [a, b] = [positionOf(from, pods), positionOf(to, pods)];
       const length = Math.hypot(b.x - a.x, b.y - a.y);
       const [start, end] = [(from < 0 ? CENTER_RADIUS : edge) / length, 1 - (to < 0 ? CENTER_RADIUS : edge) / length];
       const along = start + (end - start) * progress * (isLost ? 0.45 : 1);
@@ -49,7 +49,7 @@ export class MessageLayer {
   #dot(position: number): SVGCircleElement {
     const known = this.#dots[position];
     if (known !== undefined) return known;
-    const dot = shape("circle", { r: 0.9 });
+    const dot = svgElement("circle", { r: 0.9 });
     this.#dots.push(dot);
     this.#ring.layer.append(dot);
     return dot;

@@ -7,7 +7,7 @@ import type { PeerMessage } from "../src/ports/transport.ts";
 import type { Machine } from "../test/simulation/machine.ts";
 import type { Spectator } from "../test/simulation/spectator.ts";
 import type { World } from "../test/simulation/world.ts";
-import type { Journey } from "../test/simulation/ports/memory-group-lease.ts";
+import type { RequestTiming } from "../test/simulation/ports/memory-group-lease.ts";
 import type {
   SentMessage,
   GroupLeaseState,
@@ -63,13 +63,13 @@ export class Recording implements Spectator {
     this.#world = world;
   }
 
-  happened(): void {
+  afterEvent(): void {
     const world = this.#world;
     if (world === null) return;
-    const { nowMs } = world.agenda;
+    const { nowMs } = world.scheduler;
     const wasDown = this.groupLease.entries.at(-1)?.value.isAway === true;
     let hasChanged = this.groupLease.put(nowMs, this.#groupLeaseState(world));
-    if (world.around.api.isAway !== wasDown) this.addCaption(wasDown ? API_RESTORED : API_DOWN);
+    if (world.env.api.isAway !== wasDown) this.addCaption(wasDown ? API_RESTORED : API_DOWN);
     for (const machine of world.machines) {
       const track = this.pods[machine.position];
       const before = track?.entries.at(-1)?.value ?? null;
@@ -84,33 +84,33 @@ export class Recording implements Spectator {
     if (acting.length > 1) this.addCaption(TWO_HOLDERS);
   }
 
-  sent(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void {
+  onSend(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void {
     const category = categoryOf(message);
     if (category !== null) this.#addMessage(from, to, category, arrivalMs);
   }
 
-  asked(from: number, _request: "read" | "write", { thereMs, backMs }: Journey): void {
-    const nowMs = this.#world?.agenda.nowMs ?? 0;
-    const isDelivered = thereMs < Infinity;
-    this.#addMessage(from, API_SERVER, "api", isDelivered ? nowMs + thereMs : null);
-    if (isDelivered && backMs < Infinity)
-      this.#addMessage(API_SERVER, from, "api", nowMs + thereMs + backMs, nowMs + thereMs);
+  onApiRequest(from: number, _request: "read" | "write", { requestMs, responseMs }: RequestTiming): void {
+    const nowMs = this.#world?.scheduler.nowMs ?? 0;
+    const isDelivered = requestMs < Infinity;
+    this.#addMessage(from, API_SERVER, "api", isDelivered ? nowMs + requestMs : null);
+    if (isDelivered && responseMs < Infinity)
+      this.#addMessage(API_SERVER, from, "api", nowMs + requestMs + responseMs, nowMs + requestMs);
   }
 
-  told(machine: Machine, event: NodeEvent): void {
+  onNodeEvent(machine: Machine, event: NodeEvent): void {
     const wasHandover = this.#lastEvent === "transferStarted";
     this.#lastEvent = event.kind;
     // A leader steps down as part of a handover, which already has its own caption.
     if (event.kind === "roleChanged" && wasHandover) return;
     const before = this.pods[machine.position]?.entries.at(-1)?.value ?? null;
-    const groupLeaseEnd = machine.life?.seen?.groupLeaseEnd ?? null;
+    const groupLeaseEnd = machine.sidecar?.lastView?.groupLeaseEnd ?? null;
     const isGroupLeaseExpired = groupLeaseEnd !== null && groupLeaseEnd <= machine.holderNow();
     const caption = captionOfEvent(machine.name, event, before, isGroupLeaseExpired);
     if (caption !== null) this.addCaption(caption);
   }
 
   addCaption(caption: Caption): void {
-    const atMs = this.#world?.agenda.nowMs ?? 0;
+    const atMs = this.#world?.scheduler.nowMs ?? 0;
     const last = this.timeline.at(-1);
     if (last?.text !== caption.text) this.timeline.push({ ...caption, atMs });
   }
@@ -148,7 +148,7 @@ export class Recording implements Spectator {
     this.addCaption({ text, rule: "fence" });
   }
 
-  #groupLeaseState({ agenda, around }: World): GroupLeaseState {
+  #groupLeaseState({ scheduler: agenda, env: around }: World): GroupLeaseState {
     const { object } = around.groupLease;
     if (object !== null && object.version !== this.#version) {
       this.#version = object.version;
@@ -163,7 +163,7 @@ export class Recording implements Spectator {
   }
 
   #addMessage(from: number, to: number, category: MessageCategory, arrivalMs: number | null, atMs?: number): void {
-    const sentMs = atMs ?? this.#world?.agenda.nowMs ?? 0;
+    const sentMs = atMs ?? this.#world?.scheduler.nowMs ?? 0;
     const isLost = arrivalMs === null;
     this.messages.push({ from, to, category, atMs: sentMs, arrivalMs: arrivalMs ?? sentMs + LOST_DISPLAY_MS, isLost });
     if (atMs === undefined) this.#mark(sentMs);
@@ -174,8 +174,8 @@ export class Recording implements Spectator {
   }
 }
 
-function podStateOf(machine: Machine, { agenda, checks, network, machines }: World): PodState {
-  const { life, clock, position } = machine;
+function podStateOf(machine: Machine, { scheduler: agenda, checks, network, machines }: World): PodState {
+  const { sidecar: life, clock, position } = machine;
   const { nowMs } = agenda;
   const acting = machine.applications.reduce((a, b) => ((a.actsUntil ?? 0) >= (b.actsUntil ?? 0) ? a : b));
   const deadline = life === null ? null : checks.promises.deadlineOf(life);
@@ -184,8 +184,8 @@ function podStateOf(machine: Machine, { agenda, checks, network, machines }: Wor
   const ifFuture = (ms: number): number => (ms > nowMs ? Math.round(ms * 10) / 10 : 0);
   return {
     phase: phaseOf(machine),
-    role: life?.seen?.role ?? null,
-    term: life?.seen?.term ?? 0,
+    role: life?.lastView?.role ?? null,
+    term: life?.lastView?.term ?? 0,
     token: acting.token,
     actsUntilMs: acting.actsUntil === null ? 0 : ifFuture(clock.whenHolder(acting.actsUntil, nowMs)),
     promiseUntilMs: deadline === null ? 0 : ifFuture(clock.whenMonotonic(deadline, nowMs)),
@@ -194,7 +194,7 @@ function podStateOf(machine: Machine, { agenda, checks, network, machines }: Wor
   };
 }
 
-function phaseOf({ life, paused }: Machine): PodState["phase"] {
+function phaseOf({ sidecar: life, paused }: Machine): PodState["phase"] {
   if (life === null) return "dead";
   if (paused) return "paused";
   return life.leaving ? "stopping" : "running";

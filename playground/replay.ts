@@ -26,7 +26,7 @@ export function replay(seed: number, swarm: Swarm): Promise<FinishedRun> {
       if (!(error instanceof Violation)) throw error;
       violation = error.message;
     }
-    const { nowMs } = world.agenda;
+    const { nowMs } = world.scheduler;
     return { seed, violation, nowMs, leaseMs: swarm.unitMs, recorded: recording.recorded };
   });
 }

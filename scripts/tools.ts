@@ -67,7 +67,7 @@ const TABLE = {
 } as const satisfies Readonly<Record<string, Tool>>;
 
 export type ToolName = keyof typeof TABLE;
-export type Needed = ToolName | "schemas";
+export type Requirement = ToolName | "schemas";
 
 const NAMES = Object.keys(TABLE).filter((name): name is ToolName => name in TABLE);
 const INSTALL_TIMEOUT_MS = 1_800_000;
@@ -79,7 +79,7 @@ export function pathOf(name: ToolName): string {
 }
 
 /** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
-export function missing(...names: readonly Needed[]): string | null {
+export function toolSkipReason(...names: readonly Requirement[]): string | null {
   const absent = names.filter((name) => !existsSync(name === "schemas" ? SCHEMAS : pathOf(name)));
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
   const isSlow = absent.some((name) => name !== "schemas" && tools[name].slow === true);

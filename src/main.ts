@@ -50,7 +50,7 @@ async function main(): Promise<void> {
   const invocation = parseInvocation(argv, process.env, hostname());
   if (invocation.kind === "sidecar") return run(invocation.settings, invocation.legacy);
   if (invocation.kind === "command") return runCli(argv);
-  const { renderFaults } = await import("./cli/faults.ts");
+  const { renderConfigErrors: renderFaults } = await import("./cli/config-errors.ts");
   process.stderr.write(`${renderFaults(invocation.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
 }
@@ -105,14 +105,14 @@ async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Prom
     version: VERSION,
     sample: () => overview.sample(),
     ready: () => application.ready(),
-    watch: {
+    alerting: {
       ...settings,
       now: () => clock.now(),
-      lateMs: (quantile) => clock.lateMs(quantile),
+      timerLagMs: (quantile) => clock.timerLagMs(quantile),
       members: () => overview.cluster().members,
       certificateNotAfterMs: () => transport.certificateNotAfterMs(),
     },
-    more: legacyMetrics(legacy?.replicas ?? null),
+    extra: legacyMetrics(legacy?.replicas ?? null),
   });
   const peerFaults = createPeerFaults(() => clock.monotonic());
   const observer = combineObservers([log, metrics, peerFaults]);
@@ -144,7 +144,7 @@ async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Prom
   });
   let announcer: Announcer | null = null;
   const application = new NodeApplication(node);
-  const overview = new NodeOverview(node, application, () => announcer?.trouble() ?? null, peerFaults.recent);
+  const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
   const services = { application, overview, locks: new NodeLocks(node, application) };
   announcer = await announceHolder(settings, application, observer);
   const { api, ops } = await startServers(settings, services, metrics, observer);
@@ -189,11 +189,11 @@ async function announceHolder(
     service: leaderService,
     lease,
     pod: name,
-    token: () => application.standing().token,
-    isVacant: () => application.standing().name === null,
-    failed: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),
+    token: () => application.status().token,
+    isVacant: () => application.status().name === null,
+    onError: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),
   });
-  application.onChange(() => announcer.changed());
+  application.onChange(() => announcer.notifyChanged());
   return announcer;
 }
 
@@ -202,7 +202,7 @@ function openStorage(directory: string, observer: Observer): Promise<Storage> {
     directory,
     observer: {
       synced: (durationMs) => observer.observe({ kind: "storageSynced", durationMs }),
-      tailCut: (bytes) => observer.observe({ kind: "storageTailCut", bytes }),
+      tornWriteTruncated: (bytes) => observer.observe({ kind: "storageTailCut", bytes }),
     },
   });
 }

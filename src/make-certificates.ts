@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { messageOf } from "./base/errors.ts";
-import { SECRET_SPREAD_MS } from "./base/limits.ts";
+import { SECRET_PROPAGATION_MS } from "./base/limits.ts";
 import { connectToKubernetes } from "./kubernetes/api.ts";
 import { ensurePeerSecret, rotatePeerSecret } from "./kubernetes/peer-secret.ts";
 
@@ -18,8 +18,8 @@ async function main(): Promise<void> {
   const { secret, service, rotate } = values;
   if (secret === undefined || service === undefined) throw new Error(USAGE);
   const api = await connectToKubernetes();
-  const options = { api, name: secret, service, say: (text: string) => void process.stdout.write(`${text}\n`) };
-  await (rotate ? rotatePeerSecret : ensurePeerSecret)(options, () => sleep(SECRET_SPREAD_MS));
+  const options = { api, name: secret, service, log: (text: string) => void process.stdout.write(`${text}\n`) };
+  await (rotate ? rotatePeerSecret : ensurePeerSecret)(options, () => sleep(SECRET_PROPAGATION_MS));
 }
 
 // Kubernetes retries the Job after a non-zero exit code.

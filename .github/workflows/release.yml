@@ -74,8 +74,8 @@ jobs:
       - name: Build the client packages and tag the Go modules
         run: |
           npm ci
-          node scripts/packages.ts "https://github.com/$GITHUB_REPOSITORY"
-          node scripts/go-tags.ts "github.com/$GITHUB_REPOSITORY" | xargs git push origin
+          node scripts/release/packages.ts "https://github.com/$GITHUB_REPOSITORY"
+          node scripts/release/go-tags.ts "github.com/$GITHUB_REPOSITORY" | xargs git push origin
       - uses: actions/attest-build-provenance@v3
         with: { subject-path: dist/packages/* }
       # Each registry needs an account. The packages are attached to the GitHub release in any case.

@@ -39,8 +39,8 @@ export function renderConfiguration(): string {
 }
 
 function row(key: Key): string {
-  const { name, kind, description, default: fallback } = VARIABLES[key];
-  const defaultCell = fallback.text === undefined ? escaped(fallback.says) : `\`${fallback.text}\``;
+  const { name, type: kind, description, default: fallback } = VARIABLES[key];
+  const defaultCell = fallback.text === undefined ? escaped(fallback.display) : `\`${fallback.text}\``;
   return `| ${[`\`${name}\``, defaultCell, escaped(kind.allowed), escaped(description)].join(" | ")} |`;
 }
 

@@ -1,6 +1,6 @@
 /** Generates docs/reference/metrics.md from the metrics registry in src/ops. */
 import { fileURLToPath } from "node:url";
-import { LATENESS_WINDOW_MS, MAX_SLEEP_MS } from "../../src/base/limits.ts";
+import { TIMER_LAG_WINDOW_MS, MAX_SLEEP_MS } from "../../src/base/limits.ts";
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
 import { createMetrics, type MetricRow } from "../../src/ops/metrics.ts";
 
@@ -13,11 +13,11 @@ export function renderMetrics(): string {
     },
     ready: () => false,
     version: "",
-    watch: {
+    alerting: {
       leaseDurationMs: 0,
       clockDrift: 0,
       now: () => ({ monotonicMs: monotonicMs(0), holderMs: holderMs(0) }),
-      lateMs: () => 0,
+      timerLagMs: () => 0,
       members: () => [],
       certificateNotAfterMs: () => null,
     },
@@ -51,7 +51,7 @@ export function renderMetrics(): string {
     "",
     "The event loop delay measures how late the sidecar's own timers fire.",
     `A timer fires at least every ${MAX_SLEEP_MS} ms, so a shorter stall may be underreported or missed.`,
-    `A delay stays visible to all scrapers for ${LATENESS_WINDOW_MS / 1_000} s.`,
+    `A delay stays visible to all scrapers for ${TIMER_LAG_WINDOW_MS / 1_000} s.`,
   ].join("\n")}\n`;
 }
 

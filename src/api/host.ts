@@ -38,7 +38,7 @@ export function isSameOrigin(origin: string, host: string | undefined): boolean 
 }
 
 /** Throws `host_forbidden`. */
-export function refuseOtherOrigins({ headers: { origin, host } }: IncomingMessage): void {
+export function rejectCrossOrigin({ headers: { origin, host } }: IncomingMessage): void {
   if (origin === undefined || isSameOrigin(origin, host)) return;
   throw new TenureError("host_forbidden", "cross-origin requests are not allowed");
 }

@@ -43,11 +43,11 @@ interface PollSource {
 }
 
 /** `GET /leader` with an index. Throws like `Waiters.add`. */
-export function longPoll(
+export function handleLeaderPoll(
   res: ServerResponse,
   query: LongPollQuery,
   client: string | null,
-  application: Pick<Application, "leader" | "waits" | "onChange">,
+  application: Pick<Application, "leader" | "trackWait" | "onChange">,
   waiters: Waiters,
 ): void {
   const source: PollSource = {
@@ -58,7 +58,7 @@ export function longPoll(
     },
     subscribe(notify) {
       const unsubscribe = application.onChange(() => notify("change"));
-      const endWait = application.waits(client);
+      const endWait = application.trackWait(client);
       return () => {
         unsubscribe();
         endWait();
@@ -68,7 +68,7 @@ export function longPoll(
   respondWhenReady(res, source, query.index, query.waitMs, waiters);
 }
 
-/** `GET` or `PUT /locks/NAME/leader`. Throws like `Waiters.add` and `NamedLocks.ask`. */
+/** `GET` or `PUT /locks/NAME/leader`. Throws like `Waiters.add` and `NamedLocks.requestLock`. */
 export function handleLockRequest(
   res: ServerResponse,
   request: LockRequest,
@@ -78,18 +78,18 @@ export function handleLockRequest(
 ): void {
   const source: PollSource = {
     read() {
-      const { response, isAnswered } = locks.ask(request);
+      const { response, isAnswered } = locks.requestLock(request);
       const { isLeader, reason, index } = response;
       const send = (): void => {
         sendLock(res, response);
         // A try-lock does not stay in the queue.
-        if (tryMs !== null && !isLeader) locks.leave(request);
+        if (tryMs !== null && !isLeader) locks.cancel(request);
       };
       const isQueued = request.wants === "lock" && !isLeader && reason !== "draining";
       return { index, isKnown: isAnswered || isLeader, hasGrant: isLeader, isQueued, send };
     },
-    subscribe: (notify) => locks.waits(request, notify),
-    onAbort: () => (tryMs === null ? locks.suspend(request) : locks.leave(request)),
+    subscribe: (notify) => locks.trackWait(request, notify),
+    onAbort: () => (tryMs === null ? locks.suspend(request) : locks.cancel(request)),
     onQueueTimeout() {
       // After a long poll has timed out, only another request shows that the client still wants the lock.
       if (poll !== null) locks.suspend(request);
@@ -98,7 +98,7 @@ export function handleLockRequest(
   respondWhenReady(res, source, poll?.index ?? null, tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
 }
 
-/** `PUT /shares/SET`. Throws like `Waiters.add` and `NamedLocks.share`. */
+/** `PUT /shares/SET`. Throws like `Waiters.add` and `NamedLocks.requestShare`. */
 export function handleShareRequest(
   res: ServerResponse,
   request: ShareRequest,
@@ -108,11 +108,11 @@ export function handleShareRequest(
 ): void {
   const source: PollSource = {
     read() {
-      const { response, isAnswered } = locks.share(request);
+      const { response, isAnswered } = locks.requestShare(request);
       const send = (): void => sendShare(res, response);
       return { index: response.index, isKnown: isAnswered, hasGrant: response.locks.length > 0, isQueued: false, send };
     },
-    subscribe: (notify) => locks.waits(request, notify),
+    subscribe: (notify) => locks.trackWait(request, notify),
     onAbort: () => locks.suspend(request),
   };
   respondWhenReady(res, source, poll?.index ?? null, poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);

@@ -9,9 +9,9 @@ import { isLockName, isSetName } from "../lock-protocol/name.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
 import { parseLockResignation, parseShare, readJson } from "./body.ts";
-import { createCallers, hasDisconnected, parseLockQuery, parseLongPoll, pathOf, queryOf } from "./request.ts";
-import { fail, sendError, sendJson } from "./reply.ts";
-import { refuseOtherOrigins } from "./host.ts";
+import { createClientTracker, hasDisconnected, parseLockQuery, parseLongPoll, pathOf, queryOf } from "./request.ts";
+import { sendFailure, sendError, sendJson } from "./reply.ts";
+import { rejectCrossOrigin } from "./host.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -30,14 +30,14 @@ const ALLOWED_METHODS: Readonly<Record<string, readonly string[]>> = {
 export type LockRoutes = (req: IncomingMessage, res: ServerResponse) => boolean;
 
 export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: OnFault): LockRoutes {
-  const callers = createCallers(locks);
+  const callers = createClientTracker(locks);
   const handle = async (
     req: IncomingMessage,
     res: ServerResponse,
     encodedName: string,
     action: string,
   ): Promise<void> => {
-    refuseOtherOrigins(req);
+    rejectCrossOrigin(req);
     const methods = ALLOWED_METHODS[action] ?? [];
     if (!methods.includes(req.method ?? "")) {
       const allowed = methods.join(", ");
@@ -46,14 +46,14 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
     if (action === "") return sendJson(res, 200, locks.list());
     const query = queryOf(req);
     if (action === "shares") {
-      const [client, poll] = [callers.nameOf(req, query), parseLongPoll(query)];
+      const [client, poll] = [callers.clientIdOf(req, query), parseLongPoll(query)];
       const { of: size, more } = parseShare(await readJson(req));
       // The client may have disconnected while its body was read, and the response would never emit "close" again.
       if (req.socket.destroyed) return;
       const set = parseName(encodedName, (name) => isSetName(name, size));
       return handleShareRequest(res, { wants: "share", set, size, more, client }, poll, locks, waiters);
     }
-    const [name, client] = [parseName(encodedName, isLockName), callers.nameOf(req, query)];
+    const [name, client] = [parseName(encodedName, isLockName), callers.clientIdOf(req, query)];
     if (action === "leader") {
       const wants = req.method === "PUT" ? "lock" : "watch";
       return handleLockRequest(res, { name, client, wants }, parseLockQuery(query), locks, waiters);
@@ -67,7 +67,7 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
     const path = pathOf(req);
     const { name = "", action = "" } = (LOCK_PATH.exec(path) ?? SHARE_PATH.exec(path))?.groups ?? {};
     if (action === "" && path !== "/locks") return false;
-    handle(req, res, name, action).catch((error: unknown) => fail(error, "/locks", res, onFault));
+    handle(req, res, name, action).catch((error: unknown) => sendFailure(error, "/locks", res, onFault));
     return true;
   };
 }

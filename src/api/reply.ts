@@ -16,7 +16,7 @@ import type { LockResponse, ShareResponse } from "../ports/named-locks.ts";
  * An error that makes the whole process untrustworthy is also rethrown as an uncaught exception, so that the process
  * exits and its lease expires.
  */
-export function fail(error: unknown, path: string, res: ServerResponse, onFault: OnFault): void {
+export function sendFailure(error: unknown, path: string, res: ServerResponse, onFault: OnFault): void {
   const httpError = error instanceof TenureError && ERRORS[error.code].status !== 0 ? error : null;
   if (httpError === null) {
     onFault(error instanceof TenureError ? error.code : "internal", path, messageOf(error));

@@ -13,12 +13,12 @@ import { TenureError } from "../base/errors.ts";
 import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_CLIENTS_PER_CONNECTION, MAX_WAIT_MS } from "../base/limits.ts";
 import type { Application } from "../ports/application.ts";
 
-export interface Callers {
+export interface ClientTracker {
   /** Returns the request's client ID or null, and ties the connection to that client. Throws `query_invalid`. */
-  nameOf(req: IncomingMessage, query: URLSearchParams): string | null;
+  clientIdOf(req: IncomingMessage, query: URLSearchParams): string | null;
 }
 
-export function createCallers(sessions: Pick<Application, "connects">): Callers {
+export function createClientTracker(sessions: Pick<Application, "trackConnection">): ClientTracker {
   /** A proxy may put several clients on one connection. Maps each name to its disconnect, least recently used first. */
   const clientsBySocket = new WeakMap<Socket, Map<string, () => void>>();
   const track = (socket: Socket): Map<string, () => void> => {
@@ -30,11 +30,11 @@ export function createCallers(sessions: Pick<Application, "connects">): Callers 
     return clients;
   };
   return {
-    nameOf({ socket }, query) {
+    clientIdOf({ socket }, query) {
       const name = parseClient(query);
       if (name === null || socket.destroyed) return name;
       const clients = clientsBySocket.get(socket) ?? track(socket);
-      const disconnect = clients.get(name) ?? sessions.connects(name);
+      const disconnect = clients.get(name) ?? sessions.trackConnection(name);
       clients.delete(name);
       clients.set(name, disconnect);
       for (const [oldest, disconnectOldest] of clients) {

@@ -7,10 +7,10 @@ import { TenureError } from "../base/errors.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import { parseEligibility, parseResignation, parseTarget, readJson } from "./body.ts";
-import { createCallers, hasDisconnected, parseLongPoll, queryOf } from "./request.ts";
-import { fail, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
-import { refuseOtherOrigins } from "./host.ts";
-import { longPoll } from "./long-poll.ts";
+import { createClientTracker, hasDisconnected, parseLongPoll, queryOf } from "./request.ts";
+import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
+import { rejectCrossOrigin } from "./host.ts";
+import { handleLeaderPoll } from "./long-poll.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 
@@ -24,13 +24,13 @@ export interface RouteContext {
 
 export function createRoutes({ application, overview, waiters, limits, onFault }: RouteContext): Express {
   const app = express();
-  const callers = createCallers(application);
+  const callers = createClientTracker(application);
   // If the error handler below fails, express's default handler responds. In production mode it hides the stack.
   app.set("env", "production");
   for (const setting of ["x-powered-by", "etag", "query parser"]) app.disable(setting);
   for (const setting of ["case sensitive routing", "strict routing"]) app.enable(setting);
   app.use((req, _res, next) => {
-    refuseOtherOrigins(req);
+    rejectCrossOrigin(req);
     next();
   });
 
@@ -49,12 +49,12 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
   );
   route(app, "/leader", "GET, HEAD").get((req, res) => {
     const query = queryOf(req);
-    const [poll, client] = [parseLongPoll(query), callers.nameOf(req, query)];
+    const [poll, client] = [parseLongPoll(query), callers.clientIdOf(req, query)];
     if (poll === null) sendLeader(res, application.leader(client));
-    else longPoll(res, poll, client, application, waiters);
+    else handleLeaderPoll(res, poll, client, application, waiters);
   });
   route(app, "/watch", "GET").get((req, res) =>
-    watch(res, callers.nameOf(req, queryOf(req)), application, waiters, limits),
+    watch(res, callers.clientIdOf(req, queryOf(req)), application, waiters, limits),
   );
   route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
@@ -83,7 +83,7 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
 
   app.use((req, _res, next) => next(new TenureError("not_found", `no such path: ${req.path.slice(0, 128)}`)));
   app.use((error: unknown, req: express.Request, res: express.Response, _next: express.NextFunction) => {
-    fail(error, req.path, res, onFault);
+    sendFailure(error, req.path, res, onFault);
   });
   return app;
 }

@@ -23,7 +23,7 @@ import type { Application, Overview } from "../ports/application.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLockRoutes } from "./named-lock-routes.ts";
-import { fail, sendError, sendLeader } from "./reply.ts";
+import { sendFailure, sendError, sendLeader } from "./reply.ts";
 import { createRoutes } from "./routes.ts";
 import { createWaiters } from "./waiters.ts";
 
@@ -87,10 +87,10 @@ export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
     try {
       sendLeader(res, application.leader());
     } catch (error) {
-      fail(error, "/leader", res, onFault);
+      sendFailure(error, "/leader", res, onFault);
     }
   };
-  const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, hasOneAnswer: false, lifetimeMs: null };
+  const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, isSingleRequest: false, lifetimeMs: null };
   const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };
   const tcp = createHttpPort(portOptions, (req, res) => {
     if (isLoopbackRequest(req)) handle(req, res);

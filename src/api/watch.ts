@@ -59,7 +59,7 @@ export function watch(
       res.end();
     },
   });
-  const endWait = client === null ? application.waits(null) : null;
+  const endWait = client === null ? application.trackWait(null) : null;
   const keepAliveTimer = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
   res.once("close", finish);
   writeState();

@@ -11,7 +11,7 @@ export const MAX_FRAME_BYTES = 1_048_576;
  * Frames processed from one chunk before yielding to other connections. A member sends only a few per round, so more
  * than this indicates a flood.
  */
-export const MAX_FRAMES_AT_ONCE = 256;
+export const MAX_FRAMES_PER_TURN = 256;
 /** Maximum entries per append. A lagging follower catches up in batches, which keeps frames well below their limit. */
 export const MAX_APPEND_ENTRIES = 128;
 /**
@@ -54,7 +54,7 @@ export const PEER_HANDSHAKE_BURST_MS = 100;
 /** Maximum time charged for one handshake step, so that a process pause does not throttle peers long afterwards. */
 export const PEER_HANDSHAKE_STEP_MS = 250;
 /** Maximum addresses whose failed handshakes the rate limiter tracks; far more pods than an attacker would run. */
-export const MAX_RATIONED_ADDRESSES = 1_024;
+export const MAX_RATE_LIMITED_ADDRESSES = 1_024;
 /** Timeout for completing both the TLS and the protocol handshake, on either side of a connection. */
 export const PEER_HANDSHAKE_TIMEOUT_MS = 2_000;
 /** TCP connect timeout. Added to the maximum backoff it stays below 2 s, so a dead address is abandoned quickly. */
@@ -76,7 +76,7 @@ export const PEER_BACKOFF_MIN_MS = 20;
 export const PEER_BACKOFF_MAX_MS = 1_000;
 /** Ping interval, and the time without a response after which a connection is closed. A dead host sends no FIN. */
 export const PEER_PING_INTERVAL_MS = 1_500;
-export const PEER_SILENCE_MS = 2_500;
+export const PEER_PING_TIMEOUT_MS = 2_500;
 /**
  * How often the certificate files are checked for changes. The kubelet updates a mounted Secret about once a minute.
  */
@@ -84,7 +84,7 @@ export const TLS_RELOAD_INTERVAL_MS = 5_000;
 
 /** Timeout and number of attempts for a DNS query. Both attempts fit within the 2 s target for rediscovering a peer. */
 export const DNS_TIMEOUT_MS = 700;
-export const DNS_TRIES = 2;
+export const DNS_ATTEMPTS = 2;
 /** Maximum addresses accepted from DNS; more than any real group has. The rest of a poisoned response is dropped. */
 export const MAX_DNS_RECORDS = 256;
 /** Maximum concurrent DNS queries. Processing a response of 4,000 addresses blocks the event loop for several ms. */
@@ -118,7 +118,7 @@ export const MAX_HTTP_CONNECTIONS = 4_096;
 /** Maximum connections to the operations port, which is reachable cluster-wide. Ample for scrapers and probes. */
 export const MAX_OPS_CONNECTIONS = 512;
 /** Bytes parsed at a time on the operations port: at most a dozen minimal requests, or about 0.5 ms of work. */
-export const HTTP_PIECE_BYTES = 256;
+export const HTTP_PARSE_CHUNK_BYTES = 256;
 /** Time allowed for a client of the operations port to send its request and read the response. */
 export const OPS_EXCHANGE_TIMEOUT_MS = 10_000;
 /** How long `/readyz?wait` waits for startup to finish. Each failed probe creates a warning Event on the pod. */
@@ -139,7 +139,7 @@ export const HTTP_CLOSE_GRACE_MS = 1_000;
 /** Timeout of a non-blocking CLI request; far longer than any pause of a healthy sidecar. */
 export const COMMAND_TIMEOUT_MS = 5_000;
 /** Maximum response size that the CLI reads. `/cluster` with MAX_MEMBERS long names is a tenth of this. */
-export const MAX_COMMAND_ANSWER_BYTES = 1_048_576;
+export const MAX_COMMAND_RESPONSE_BYTES = 1_048_576;
 /** How long the CLI waits for the next holder after a release, in addition to three lease durations. */
 export const SUCCESSOR_WATCH_MS = 5_000;
 
@@ -175,17 +175,17 @@ export const MAX_MEMBERS = 128;
 export const MAX_REMOVED = 256;
 /** Maximum lengths of a peer's version string and of its reason for rejecting a handshake. Both are logged. */
 export const MAX_VERSION_LENGTH = 64;
-export const MAX_REFUSAL_LENGTH = 512;
+export const MAX_REJECTION_REASON_LENGTH = 512;
 /** Maximum inputs queued for the Raft core. Beyond it, messages from peers (the only unbounded source) are dropped. */
 export const MAX_INPUT_QUEUE = 4_096;
 /** Maximum heartbeat rounds for which acknowledgements are accepted. Older rounds can no longer extend a lease. */
 export const MAX_OPEN_ROUNDS = 1_024;
 /** A repeated error is logged once at `warn`, and then at `debug` until this much time has passed. */
-export const REPEATED_FAULT_QUIET_MS = 60_000;
+export const ERROR_SUPPRESSION_MS = 60_000;
 /**
  * Maximum (code, location) pairs tracked for that suppression. The oldest is evicted, and is logged at `warn` again.
  */
-export const MAX_REPEATED_FAULTS = 256;
+export const MAX_SUPPRESSED_ERRORS = 256;
 /** Maximum log output buffered for a slow stdout reader. Further lines are dropped, because observers never block. */
 export const MAX_LOG_BUFFER_BYTES = 1_048_576;
 /** External text in a log line, such as a message or an address, is truncated to this length. */
@@ -201,7 +201,7 @@ export const MAX_SLEEP_MS = 500;
  * How long an event loop delay remains visible in the metrics. It must not be lost to a scrape that timed out because
  * of that same delay, or be consumed by a different scraper.
  */
-export const LATENESS_WINDOW_MS = 120_000;
+export const TIMER_LAG_WINDOW_MS = 120_000;
 
 /** Minimum lease duration. Below it, timer and disk latency on a busy machine make the lease unsustainable. */
 export const MIN_LEASE_DURATION_MS = 300;
@@ -228,11 +228,11 @@ export const MAX_LOCKS = 4_096;
  * Named-lock messages to a peer are dropped while its send queue exceeds this, because a full queue would drop
  * heartbeats. The lock protocol retransmits them.
  */
-export const MAX_QUEUE_BEFORE_LOCKS_BYTES = 262_144;
+export const LOCK_BACKPRESSURE_BYTES = 262_144;
 /** Maximum rows per named-lock message: an eighth of a frame with the longest names, so heartbeats are not delayed. */
 export const MAX_LOCK_ROWS = 256;
 /** Maximum member sessions on a leader: one per member, and as many again for recent restarts and departures. */
-export const MAX_LOCK_PEERS = 2 * MAX_MEMBERS;
+export const MAX_MEMBER_SESSIONS = 2 * MAX_MEMBERS;
 /**
  * Maximum waiters per lock that a leader transfers to its successor. The others resend their requests before their turn
  * could come.
@@ -266,7 +266,7 @@ export const MAX_SOCKET_PATH_BYTES = 107;
 /** Maximum length of a directory path: Linux's PATH_MAX minus the terminating NUL. */
 export const MAX_PATH_BYTES = 4_095;
 /** Maximum length of an invalid setting value quoted in an error message; enough to identify it. */
-export const MAX_GIVEN_LENGTH = 120;
+export const MAX_QUOTED_VALUE_LENGTH = 120;
 
 /**
  * An append rewrites the WAL if the file would exceed both WAL_REWRITE_BYTES and WAL_REWRITE_FACTOR times its size
@@ -282,7 +282,7 @@ export const WAL_REWRITE_FACTOR = 4;
 export const MAX_WAL_RECORD_BYTES = 8 * MAX_FRAME_BYTES;
 
 /** Maximum response size from the Kubernetes API server. Only single objects of a few KiB are requested. */
-export const MAX_KUBERNETES_ANSWER_BYTES = 1_048_576;
+export const MAX_KUBERNETES_RESPONSE_BYTES = 1_048_576;
 /** Idle timeout of a connection to the API server; shorter than that of load balancers along the path. */
 export const KUBERNETES_IDLE_MS = 30_000;
 /** Minimum interval between a group's Kubernetes Events. The API server retains each one for an hour. */
@@ -294,19 +294,19 @@ export const MAX_GROUP_FILE_BYTES = 4_096;
 /** Timeout of a request to the API server. A busy server can queue a request for 15 s. */
 export const KUBERNETES_TIMEOUT_MS = 20_000;
 /** Delay before a hedged copy of a request is sent, in case the first was lost. A healthy server responds within ms. */
-export const KUBERNETES_REPEAT_MS = 3_000;
+export const KUBERNETES_HEDGE_DELAY_MS = 3_000;
 
 /**
  * Validity of the certificates that the chart's Job issues: two years. The Job renews them twice a year, which leaves
  * time to notice a failed renewal.
  */
-export const CERTIFICATE_LIFE_MS = 730 * 86_400_000;
+export const CERTIFICATE_VALIDITY_MS = 730 * 86_400_000;
 /**
  * A certificate with less validity left, such as one issued by an older version, is rotated immediately. It could
  * expire before the next scheduled renewal, which is up to 184 days away.
  */
-export const CERTIFICATE_REST_MS = 200 * 86_400_000;
+export const CERTIFICATE_MIN_REMAINING_MS = 200 * 86_400_000;
 /** New certificates are backdated by this much, because the clocks of other nodes may be behind. */
 export const CLOCK_SKEW_MS = 3_600_000;
 /** Time for a changed Secret to reach every pod. A kubelet needs up to two minutes. */
-export const SECRET_SPREAD_MS = 180_000;
+export const SECRET_PROPAGATION_MS = 180_000;

@@ -5,7 +5,7 @@
 import { request } from "node:http";
 import * as v from "valibot";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
-import { COMMAND_TIMEOUT_MS, MAX_COMMAND_ANSWER_BYTES } from "../base/limits.ts";
+import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
 import { type Environment, readEnvironment } from "../config/environment.ts";
 import { VARIABLES } from "../config/variables.ts";
 import { exchange } from "../net/exchange.ts";
@@ -55,8 +55,8 @@ export async function callSidecar<Path extends keyof Responses>(
   // Read only the address settings, so that commands work even if other settings are invalid.
   const { given } = readEnvironment(env);
   const { httpHost, httpPort } = VARIABLES;
-  const host = given.get("httpHost") ?? httpHost.default.says;
-  const port = given.get("httpPort") ?? httpPort.default.says;
+  const host = given.get("httpHost") ?? httpHost.default.display;
+  const port = given.get("httpPort") ?? httpPort.default.display;
   // With port 0 the sidecar chose a free port, which the CLI cannot discover.
   const socketPath = port === "0" ? given.get("httpSocket") : undefined;
   const location = socketPath === undefined ? `${host}, port ${port}` : `the socket ${socketPath}`;
@@ -67,7 +67,7 @@ export async function callSidecar<Path extends keyof Responses>(
     const address = socketPath === undefined ? { host, port } : { socketPath };
     const method = body === undefined ? "GET" : "POST";
     const options = { ...address, path, method, headers, agent: false, ...signal };
-    value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_ANSWER_BYTES)).text);
+    value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_RESPONSE_BYTES)).text);
   } catch (error) {
     const reason = error instanceof Error && error.name === "AbortError" ? "the request timed out" : messageOf(error);
     const hint = `check that it is running and that ${httpPort.name} is correct`;

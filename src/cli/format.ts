@@ -33,7 +33,7 @@ export function renderTable(rows: readonly (readonly string[])[]): readonly stri
 export const TERMINAL_WIDTH = 80;
 
 /** Wraps `text` at `width` columns and indents each line. Words are never split, so they can be copied. */
-export function wrapped(text: string, indent: string, width: number): readonly string[] {
+export function wrapText(text: string, indent: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = indent;
   for (const word of text.split(" ")) {

@@ -1,7 +1,7 @@
 /** The help text: the commands, followed by every setting. */
 import { KEYS, VARIABLES } from "../config/variables.ts";
 import { PROGRAM } from "./diagnose.ts";
-import { wrapped } from "./format.ts";
+import { wrapText } from "./format.ts";
 
 const WIDTH = 100;
 
@@ -27,9 +27,9 @@ The sidecar is configured with environment variables. An empty variable is treat
 /** The result has no trailing newline. */
 export function renderHelp(): string {
   const settings = KEYS.flatMap((key) => {
-    const { name, kind, description, default: fallback } = VARIABLES[key];
-    const paragraphs = [description, `allowed: ${kind.allowed}`, `default: ${fallback.says}`];
-    return [`  ${name}`, ...paragraphs.flatMap((text) => wrapped(text, "      ", WIDTH))];
+    const { name, type: kind, description, default: fallback } = VARIABLES[key];
+    const paragraphs = [description, `allowed: ${kind.allowed}`, `default: ${fallback.display}`];
+    return [`  ${name}`, ...paragraphs.flatMap((text) => wrapText(text, "      ", WIDTH))];
   });
   return [USAGE, ...settings].join("\n");
 }

@@ -9,7 +9,7 @@ import type { ClusterMember, ClusterResponse, HistoryResponse, PastTenure, Reaso
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
-import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapped } from "./format.ts";
+import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
 import { diagnose } from "./diagnose.ts";
 
 const LABEL_WIDTH = 10;
@@ -40,7 +40,7 @@ export function renderStatus(
     ),
   ].map(printable);
   for (const { kind, text, hints } of diagnose(cluster)) {
-    const body = wrapped(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
+    const body = wrapText(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
     lines.push("", styleText(kind === "trouble" ? "red" : "yellow", kind.padEnd(LABEL_WIDTH) + body));
     lines.push(...hints.map((hint, index) => `${index === 0 ? "try       " : INDENT}${printable(hint)}`));
   }

@@ -9,7 +9,7 @@
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import { TenureError } from "../base/errors.ts";
-import { LATENESS_WINDOW_MS } from "../base/limits.ts";
+import { TIMER_LAG_WINDOW_MS } from "../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HolderClock } from "./holder-clock.ts";
@@ -35,7 +35,7 @@ export class TimerLag {
 }
 
 function isOutsideWindow(at: MonotonicMs, now: MonotonicMs): boolean {
-  return now - at > LATENESS_WINDOW_MS;
+  return now - at > TIMER_LAG_WINDOW_MS;
 }
 
 const NS_PER_MS = 1_000_000;
@@ -111,7 +111,7 @@ export class SystemClock implements Clock {
   }
 
   /** Returns the timer lag at a quantile of the last two minutes. See `TimerLag.percentile`. */
-  lateMs(fraction: number): number {
+  timerLagMs(fraction: number): number {
     return this.#lag.percentile(fraction, this.monotonic());
   }
 

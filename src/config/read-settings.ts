@@ -49,7 +49,7 @@ function configError(name: string, given: string | undefined, problem: string, a
 /** Stores the value of one setting in the draft, or returns its error. */
 function readSetting<K extends Key>(
   key: K,
-  { name, kind, default: fallback }: Variable<Settings[K]>,
+  { name, type: kind, default: fallback }: Variable<Settings[K]>,
   given: string | undefined,
   draft: Draft,
 ): readonly ConfigError[] {

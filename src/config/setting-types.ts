@@ -7,7 +7,7 @@
 import { Resolver } from "node:dns";
 import { BlockList, isIP, isIPv6 } from "node:net";
 import { MAX_NAME_LENGTH, MAX_PATH_BYTES } from "../base/limits.ts";
-import type { GroupLeasePlace } from "../group-lease-store/open.ts";
+import type { GroupLeaseLocation } from "../group-lease-store/open.ts";
 
 const LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 const MAX_LABEL_LENGTH = 63;
@@ -115,7 +115,7 @@ export const uid: SettingType<string> = {
   },
 };
 
-export const groupLeasePlace: SettingType<GroupLeasePlace> = {
+export const groupLeasePlace: SettingType<GroupLeaseLocation> = {
   allowed: "the name of a Lease, or file:PATH, such as file:/run/tenure/group",
   parse(text) {
     if (!text.startsWith(FILE_PREFIX)) return { kind: "object", name: dnsName.parse(text) };

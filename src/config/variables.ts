@@ -3,7 +3,7 @@
  * docs/reference/configuration.md are all derived from it.
  */
 import * as limits from "../base/limits.ts";
-import type { GroupLeasePlace } from "../group-lease-store/open.ts";
+import type { GroupLeaseLocation } from "../group-lease-store/open.ts";
 import { duration } from "./duration.ts";
 import {
   booleanType,
@@ -31,7 +31,7 @@ interface Sources {
 
 export interface Default<T> {
   /** Describes the default in the help and the reference. */
-  readonly says: string;
+  readonly display: string;
   /** A literal default, parsed as if the user had set it. */
   readonly text?: string;
   /** A computed default. Returns undefined if a setting that it depends on is invalid. */
@@ -40,7 +40,7 @@ export interface Default<T> {
 
 export interface Variable<T> {
   readonly name: `TENURE_${string}`;
-  readonly kind: SettingType<T>;
+  readonly type: SettingType<T>;
   readonly default: Default<T>;
   /** Complete sentences that do not repeat the default or the allowed values. */
   readonly description: string;
@@ -50,14 +50,14 @@ function setting<T>(row: Variable<T>): Variable<T> {
   return row;
 }
 
-const required = { says: "required" };
+const required = { display: "required" };
 
 function text(value: string): Default<never> {
-  return { says: value, text: value };
+  return { display: value, text: value };
 }
 
-function derived<T>(says: string, derive: (draft: Sources) => T | undefined): Default<T> {
-  return { says, derive };
+function derived<T>(display: string, derive: (draft: Sources) => T | undefined): Default<T> {
+  return { display, derive };
 }
 
 const none = derived("none", () => null);
@@ -68,8 +68,8 @@ const HIGH_CLOCK_DRIFT = 0.4;
 export const VARIABLES = {
   service: setting({
     name: "TENURE_SERVICE",
-    kind: serviceName,
-    default: { says: "required; localhost for a group in a directory" },
+    type: serviceName,
+    default: { display: "required; localhost for a group in a directory" },
     description:
       "The fully qualified name of the group's headless Service; DNS search domains are not applied. A pod that has " +
       "no contact with a Raft leader probes the addresses that this name resolves to. With localhost, DNS is not " +
@@ -77,19 +77,19 @@ export const VARIABLES = {
   }),
   name: setting({
     name: "TENURE_NAME",
-    kind: dnsName,
-    default: { says: "the hostname up to its first dot" },
+    type: dnsName,
+    default: { display: "the hostname up to its first dot" },
     description: "The name of this pod.",
   }),
   group: setting({
     name: "TENURE_GROUP",
-    kind: dnsName,
+    type: dnsName,
     default: derived("the service's name up to its first dot", ({ service }) => service && firstLabel(service)),
     description: "The name of the group. Peers with a different group name are rejected during the handshake.",
   }),
-  groupLease: setting<GroupLeasePlace>({
+  groupLease: setting<GroupLeaseLocation>({
     name: "TENURE_GROUP_LEASE",
-    kind: groupLeasePlace,
+    type: groupLeasePlace,
     default: derived("the service's name up to its first dot; required outside of a pod", ({ service }) =>
       service === undefined ? undefined : { kind: "object", name: firstLabel(service) },
     ),
@@ -99,7 +99,7 @@ export const VARIABLES = {
   }),
   groupLeaseDurationMs: setting<number | null>({
     name: "TENURE_GROUP_LEASE_DURATION",
-    kind: duration(limits.MIN_GROUP_LEASE_DURATION_MS, limits.MAX_GROUP_LEASE_DURATION_MS, 1_000),
+    type: duration(limits.MIN_GROUP_LEASE_DURATION_MS, limits.MAX_GROUP_LEASE_DURATION_MS, 1_000),
     default: derived("follows the number of voters: 110s for one or two, 5m for three or more", () => null),
     description:
       "How long the remaining pods wait after a loss of quorum before they bootstrap a new group. A longer duration " +
@@ -108,7 +108,7 @@ export const VARIABLES = {
   }),
   podUid: setting<string | null>({
     name: "TENURE_POD_UID",
-    kind: uid,
+    type: uid,
     default: none,
     description:
       "The pod's UID, from the downward API (metadata.uid). A pod with a different UID becomes a new member, " +
@@ -116,7 +116,7 @@ export const VARIABLES = {
   }),
   leaderService: setting<string | null>({
     name: "TENURE_LEADER_SERVICE",
-    kind: dnsName,
+    type: dnsName,
     default: none,
     description:
       "The name of a Service in the pod's namespace, created without a selector. The leader sets the selector so " +
@@ -124,7 +124,7 @@ export const VARIABLES = {
   }),
   dataDir: setting({
     name: "TENURE_DATA_DIR",
-    kind: path("a directory, absolute or from the working directory"),
+    type: path("a directory, absolute or from the working directory"),
     default: required,
     description:
       "The directory for the sidecar's state. It must survive container restarts but not outlive the pod, so use an " +
@@ -132,7 +132,7 @@ export const VARIABLES = {
   }),
   leaseDurationMs: setting({
     name: "TENURE_LEASE_DURATION",
-    kind: duration(limits.MIN_LEASE_DURATION_MS, limits.MAX_LEASE_DURATION_MS),
+    type: duration(limits.MIN_LEASE_DURATION_MS, limits.MAX_LEASE_DURATION_MS),
     default: text("2s"),
     description:
       "The duration of the leader lease, which determines the failover time after the leader crashes. With the " +
@@ -141,7 +141,7 @@ export const VARIABLES = {
   }),
   clockDrift: setting({
     name: "TENURE_CLOCK_DRIFT",
-    kind: fractionBetween(0, 0.5),
+    type: fractionBetween(0, 0.5),
     default: text("0.10"),
     description:
       "The maximum error in the rate of any clock. The leader uses only (1 - drift) / (1 + drift) of the lease " +
@@ -149,7 +149,7 @@ export const VARIABLES = {
   }),
   heartbeatIntervalMs: setting({
     name: "TENURE_HEARTBEAT_INTERVAL",
-    kind: duration(limits.MIN_HEARTBEAT_INTERVAL_MS, limits.MAX_LEASE_DURATION_MS),
+    type: duration(limits.MIN_HEARTBEAT_INTERVAL_MS, limits.MAX_LEASE_DURATION_MS),
     default: derived(
       "a fifth of the lease duration; an eighth from a clock drift of 0.4 on",
       ({ leaseDurationMs, clockDrift }) =>
@@ -161,7 +161,7 @@ export const VARIABLES = {
   }),
   priority: setting({
     name: "TENURE_PRIORITY",
-    kind: integer(0, limits.MAX_PRIORITY),
+    type: integer(0, limits.MAX_PRIORITY),
     default: text("0"),
     description:
       "Pods with a higher priority are preferred as voters and as the next leader. This is a preference, not a " +
@@ -169,7 +169,7 @@ export const VARIABLES = {
   }),
   applicationTimeoutMs: setting({
     name: "TENURE_APPLICATION_TIMEOUT",
-    kind: duration(0, limits.MAX_APPLICATION_TIMEOUT_MS),
+    type: duration(0, limits.MAX_APPLICATION_TIMEOUT_MS),
     default: derived("ten lease durations", (draft) => draft.leaseDurationMs && 10 * draft.leaseDurationMs),
     description:
       "If the leader's application stops polling for this long, the sidecar hands over to a pod whose application is " +
@@ -178,7 +178,7 @@ export const VARIABLES = {
   }),
   sigterm: setting({
     name: "TENURE_SIGTERM",
-    kind: choice(["drain", "handover"]),
+    type: choice(["drain", "handover"]),
     default: text("drain"),
     description:
       "How the sidecar handles SIGTERM. In both modes, it hands over as soon as the application confirms that it has " +
@@ -187,7 +187,7 @@ export const VARIABLES = {
   }),
   drainTimeoutMs: setting({
     name: "TENURE_DRAIN_TIMEOUT",
-    kind: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
+    type: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
     default: text("10s"),
     description:
       "How long the application has to finish its work and confirm, before the lock moves without confirmation. Even " +
@@ -195,25 +195,25 @@ export const VARIABLES = {
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",
-    kind: loopbackHost,
+    type: loopbackHost,
     default: text("127.0.0.1"),
     description: "The address on which the lock API listens.",
   }),
   httpPort: setting({
     name: "TENURE_HTTP_PORT",
-    kind: port,
+    type: port,
     default: text("4040"),
     description: "The port of the lock API. The API, peer and operations ports must all differ.",
   }),
   httpSocket: setting<string | null>({
     name: "TENURE_HTTP_SOCKET",
-    kind: path("the path of a Unix socket", limits.MAX_SOCKET_PATH_BYTES),
+    type: path("the path of a Unix socket", limits.MAX_SOCKET_PATH_BYTES),
     default: none,
     description: "A Unix socket on which the lock API listens in addition to its port.",
   }),
   peerHost: setting({
     name: "TENURE_PEER_HOST",
-    kind: host,
+    type: host,
     default: text("::"),
     description:
       "The address on which the sidecar listens for peers. A specific address, such as the pod IP, is also " +
@@ -221,32 +221,32 @@ export const VARIABLES = {
   }),
   peerPort: setting({
     name: "TENURE_PEER_PORT",
-    kind: port,
+    type: port,
     default: text("7400"),
     description: "The port for peer connections. It must be the same in all pods of the Service.",
   }),
   opsHost: setting({
     name: "TENURE_OPS_HOST",
-    kind: host,
+    type: host,
     default: text("::"),
     description: "The address on which /metrics, /healthz and /readyz are served.",
   }),
   opsPort: setting({
     name: "TENURE_OPS_PORT",
-    kind: port,
+    type: port,
     default: text("9464"),
     description: "The operations port, which serves /metrics, /healthz and /readyz.",
   }),
   tlsDir: setting<string | null>({
     name: "TENURE_TLS_DIR",
-    kind: path("a directory that holds tls.crt, tls.key and ca.crt"),
+    type: path("a directory that holds tls.crt, tls.key and ca.crt"),
     default: derived("none; then TENURE_INSECURE_PEERS must be true", () => null),
     description:
       "The directory with the certificates for mutual TLS between peers. The files are reloaded when they change.",
   }),
   insecurePeers: setting({
     name: "TENURE_INSECURE_PEERS",
-    kind: booleanType,
+    type: booleanType,
     default: text("false"),
     description:
       "Disables TLS between peers, so anyone who can reach the peer port can join the group. Use it only for testing " +
@@ -254,13 +254,13 @@ export const VARIABLES = {
   }),
   dnsServer: setting<string | null>({
     name: "TENURE_DNS_SERVER",
-    kind: dnsServer,
+    type: dnsServer,
     default: derived("the system's", () => null),
     description: "The DNS server to use for peer discovery. Intended for tests.",
   }),
   logLevel: setting({
     name: "TENURE_LOG_LEVEL",
-    kind: choice(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
+    type: choice(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
     default: text("info"),
     description: "The minimum severity to log. Logs are written to standard output as JSON lines.",
   }),

@@ -5,7 +5,7 @@
  */
 import { promises as dns, type SrvRecord } from "node:dns";
 import { TenureError, messageOf, systemCodeOf } from "../base/errors.ts";
-import { DNS_TIMEOUT_MS, DNS_TRIES } from "../base/limits.ts";
+import { DNS_TIMEOUT_MS, DNS_ATTEMPTS } from "../base/limits.ts";
 
 export interface DnsClient {
   /** Returns all SRV records of `name`. */
@@ -20,7 +20,7 @@ export interface DnsClient {
 export function createDnsClient(server: string | null): DnsClient {
   // c-ares checks its timers once per timeout, so an attempt can last up to twice the configured value.
   const attemptTimeoutMs = DNS_TIMEOUT_MS / 2;
-  const resolver = new dns.Resolver({ timeout: attemptTimeoutMs, maxTimeout: attemptTimeoutMs, tries: DNS_TRIES });
+  const resolver = new dns.Resolver({ timeout: attemptTimeoutMs, maxTimeout: attemptTimeoutMs, tries: DNS_ATTEMPTS });
   if (server !== null) resolver.setServers([server]);
   let isClosed = false;
 

@@ -29,7 +29,7 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_GROUP_FILE_BYTES, MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
-import type { GroupLeaseStore, GroupObject, GroupRecord } from "../ports/group-lease.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../ports/group-lease.ts";
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const FileSchema = v.object({
@@ -56,7 +56,7 @@ export class FileGroupLease implements GroupLeaseStore {
     this.#path = path;
   }
 
-  read(): Promise<GroupObject | null> {
+  read(): Promise<VersionedGroupRecord | null> {
     return this.#wrapErrors("read", () => this.#read());
   }
 
@@ -68,7 +68,7 @@ export class FileGroupLease implements GroupLeaseStore {
     this.#isClosed = true;
   }
 
-  #read(): GroupObject | null {
+  #read(): VersionedGroupRecord | null {
     for (;;) {
       const number = this.#latestNumber();
       const object = number === 0 ? null : this.#readVersion(number);
@@ -78,7 +78,7 @@ export class FileGroupLease implements GroupLeaseStore {
     }
   }
 
-  #readVersion(number: number): GroupObject | null {
+  #readVersion(number: number): VersionedGroupRecord | null {
     const path = join(this.#path, `${number}.json`);
     let file: number;
     try {

@@ -7,7 +7,7 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { connectToKubernetes, type KubernetesApi } from "../kubernetes/api.ts";
 import { ceilingOf } from "../lease/token.ts";
-import type { GroupLeaseStore, GroupObject, GroupRecord, Pair } from "../ports/group-lease.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord, Pair } from "../ports/group-lease.ts";
 
 export interface KubernetesGroupLeaseOptions {
   /** The name of the Lease, in this pod's namespace. */
@@ -77,7 +77,7 @@ class KubernetesGroupLease implements GroupLeaseStore {
     this.#group = group.slice(0, 63).replace(/[^a-z0-9]+$/, "");
   }
 
-  async read(): Promise<GroupObject | null> {
+  async read(): Promise<VersionedGroupRecord | null> {
     const lease = await this.#request(
       () => this.#api.get(`${this.#collectionPath}/${this.#name}`),
       ["kubernetes_not_found"],

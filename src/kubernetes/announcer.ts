@@ -18,16 +18,16 @@ export interface AnnouncerOptions {
   readonly token: () => number | null;
   /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
-  readonly failed: (error: TenureError, where: string) => void;
+  readonly onError: (error: TenureError, where: string) => void;
   /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
 }
 
 export interface Announcer {
   /** Call this whenever this pod may have acquired or lost the lock. */
-  readonly changed: () => void;
+  readonly notifyChanged: () => void;
   /** Returns the reason why this pod's last update of the Service failed, or null. */
-  readonly trouble: () => string | null;
+  readonly serviceError: () => string | null;
   /**
    * Resolves when the Service no longer routes clients to this pod. Keep the process running until then: clients get an
    * immediate connection refusal while the pod has a network, but hang once it is gone.
@@ -41,7 +41,7 @@ const VACANCY_DELAY_MS = 5_000;
 const SERVICE_PROPAGATION_MS = 2_000;
 
 export function startAnnouncer(options: AnnouncerOptions): Announcer {
-  const { service, lease, token, failed } = options;
+  const { service, lease, token, onError: failed } = options;
   let trouble: string | null = null;
   let connection: Promise<KubernetesApi> | null = null;
   const api = (): Promise<KubernetesApi> => {
@@ -80,7 +80,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
   };
   reconcile();
   return {
-    changed: () => {
+    notifyChanged: () => {
       const currentToken = token();
       if (currentToken === lastToken) return;
       lastToken = currentToken;
@@ -88,7 +88,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
         propagated = new Promise((resolve) => setTimeout(resolve, SERVICE_PROPAGATION_MS));
       reconcile();
     },
-    trouble: () => trouble,
+    serviceError: () => trouble,
     stop: () => {
       for (const loop of loops) loop.stop();
       return propagated;

@@ -10,7 +10,7 @@ import { messageOf, TenureError, type ErrorCode } from "../base/errors.ts";
 import {
   KUBERNETES_IDLE_MS,
   KUBERNETES_TIMEOUT_MS,
-  MAX_KUBERNETES_ANSWER_BYTES,
+  MAX_KUBERNETES_RESPONSE_BYTES,
   MAX_LOG_TEXT_LENGTH,
 } from "../base/limits.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
@@ -71,7 +71,7 @@ export async function connectToKubernetes({
       const url = new URL(path, config.getCurrentCluster()?.server);
       const send: Send = (signal, isHedge) => {
         const outgoing = request(url, { ...options, method, agent: isHedge ? false : agent, signal });
-        return exchange(outgoing, body, MAX_KUBERNETES_ANSWER_BYTES);
+        return exchange(outgoing, body, MAX_KUBERNETES_RESPONSE_BYTES);
       };
       response = await sendHedged(send, timeoutMs);
     } catch (error) {

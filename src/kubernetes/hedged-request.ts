@@ -5,7 +5,7 @@
  * idempotent.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { KUBERNETES_REPEAT_MS } from "../base/limits.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../base/limits.ts";
 import type { HttpResponse } from "../net/exchange.ts";
 
 const TOO_MANY_REQUESTS = 429;
@@ -40,7 +40,7 @@ async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResp
     });
   };
   attempt(false);
-  const hedgeTimer = setInterval(() => attempt(true), KUBERNETES_REPEAT_MS);
+  const hedgeTimer = setInterval(() => attempt(true), KUBERNETES_HEDGE_DELAY_MS);
   try {
     return await promise;
   } finally {

@@ -7,7 +7,7 @@
 import { X509Certificate } from "node:crypto";
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
-import { CERTIFICATE_REST_MS } from "../base/limits.ts";
+import { CERTIFICATE_MIN_REMAINING_MS } from "../base/limits.ts";
 import type { KubernetesApi } from "./api.ts";
 import { makePeerCertificate } from "./x509.ts";
 
@@ -27,7 +27,7 @@ export interface PeerSecretOptions {
   readonly name: string;
   /** The fully qualified name of the headless service, as in TENURE_SERVICE. */
   readonly service: string;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 /**
@@ -45,13 +45,13 @@ export async function ensurePeerSecret(
     // Pods with different service names cannot connect to each other anyway, so a phased rotation would not help.
     const { ca, certificate, key } = await makePeerCertificate(options.service);
     await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"], "tls.crt": certificate, "tls.key": key });
-    return options.say(`Secret ${options.name} now has a certificate for ${options.service}`);
+    return options.log(`Secret ${options.name} now has a certificate for ${options.service}`);
   }
-  if (current.validToDate.getTime() - Date.now() < CERTIFICATE_REST_MS) {
-    options.say(`Secret ${options.name} exists, but its certificate expires on ${current.validTo}`);
+  if (current.validToDate.getTime() - Date.now() < CERTIFICATE_MIN_REMAINING_MS) {
+    options.log(`Secret ${options.name} exists, but its certificate expires on ${current.validTo}`);
     return rotatePeerSecret(options, waitForPropagation);
   }
-  options.say(`Secret ${options.name} is up to date`);
+  options.log(`Secret ${options.name} is up to date`);
 }
 
 /**
@@ -65,16 +65,16 @@ export async function rotatePeerSecret(
   const existing = await read(options);
   if (existing === null) return create(options);
   const { ca, certificate, key } = await makePeerCertificate(options.service);
-  options.say("1 of 3: adding the new CA to the trust bundle");
+  options.log("1 of 3: adding the new CA to the trust bundle");
   let secret = await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"] });
   await waitForPropagation();
-  options.say("2 of 3: switching to the new certificate");
+  options.log("2 of 3: switching to the new certificate");
   secret = await write(options, secret, { "tls.crt": certificate, "tls.key": key });
   await waitForPropagation();
-  options.say("3 of 3: removing the old CA from the trust bundle");
+  options.log("3 of 3: removing the old CA from the trust bundle");
   await write(options, secret, { "ca.crt": ca });
   await waitForPropagation();
-  options.say("done: old certificates are no longer accepted");
+  options.log("done: old certificates are no longer accepted");
 }
 
 const pathOf = ({ api }: PeerSecretOptions): string => `/api/v1/namespaces/${api.namespace}/secrets`;
@@ -97,7 +97,7 @@ async function create(options: PeerSecretOptions): Promise<void> {
     type: "kubernetes.io/tls",
     data: encode({ "ca.crt": ca, "tls.crt": certificate, "tls.key": key }),
   });
-  options.say(`Secret ${options.name} created`);
+  options.log(`Secret ${options.name} created`);
 }
 
 /** Fails with `kubernetes_conflict` if the Secret has changed since `existing` was read. */

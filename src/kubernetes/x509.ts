@@ -5,7 +5,7 @@
 import type { webcrypto } from "node:crypto";
 import "reflect-metadata"; // @peculiar/x509 requires the application to load this polyfill first
 import * as x509 from "@peculiar/x509";
-import { CERTIFICATE_LIFE_MS, CLOCK_SKEW_MS } from "../base/limits.ts";
+import { CERTIFICATE_VALIDITY_MS, CLOCK_SKEW_MS } from "../base/limits.ts";
 
 /** All fields are PEM-encoded. */
 export interface PeerCertificate {
@@ -23,7 +23,7 @@ export async function makePeerCertificate(service: string): Promise<PeerCertific
   const common = {
     // Backdated, because the clocks of other nodes may be behind.
     notBefore: new Date(now - CLOCK_SKEW_MS),
-    notAfter: new Date(now + CERTIFICATE_LIFE_MS),
+    notAfter: new Date(now + CERTIFICATE_VALIDITY_MS),
     signingAlgorithm: ALGORITHM,
   };
   const ca = await x509.X509CertificateGenerator.createSelfSigned({

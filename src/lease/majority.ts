@@ -15,7 +15,7 @@ export function largestOfMajority<T extends number>(values: readonly (T | null)[
 }
 
 /** Returns the smallest value that a majority does not exceed, or null. `values` has one item per voter, as above. */
-export function soonestOfMajority<T extends number>(values: readonly (T | null)[]): T | null {
+export function smallestOfMajority<T extends number>(values: readonly (T | null)[]): T | null {
   const known = values.filter((value) => value !== null).toSorted((a, b) => a - b);
   return known[majoritySize(values.length) - 1] ?? null;
 }

@@ -19,13 +19,13 @@ export interface Tenure {
 }
 
 /** The tenures, newest first, as stored in a snapshot. */
-export type LockState = readonly Tenure[];
+export type TenureHistory = readonly Tenure[];
 
 export class LockRegister {
   readonly #tokenBase: number;
   #tenures: readonly Tenure[];
 
-  constructor(tokenBase: number, state: LockState) {
+  constructor(tokenBase: number, state: TenureHistory) {
     this.#tokenBase = tokenBase;
     this.#tenures = state;
   }
@@ -35,7 +35,7 @@ export class LockRegister {
     return this.#tenures[0] ?? null;
   }
 
-  get state(): LockState {
+  get state(): TenureHistory {
     return this.#tenures;
   }
 
@@ -52,7 +52,7 @@ export class LockRegister {
   }
 
   /** Replaces the state with that of a snapshot. */
-  install(state: LockState): void {
+  install(state: TenureHistory): void {
     const [newest] = state;
     assert(
       this.latest === null || (newest?.token ?? 0) >= this.latest.token,

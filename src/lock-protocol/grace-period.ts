@@ -10,7 +10,7 @@
  * leader waits until the bounds of a quorum have passed (GracePeriod).
  */
 import { type MemberId, type MonotonicMs, monotonicMs, type Now, type Term } from "../base/types.ts";
-import { soonestOfMajority } from "../lease/majority.ts";
+import { smallestOfMajority } from "../lease/majority.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../raft/leadership-view.ts";
 
@@ -109,6 +109,6 @@ export class GracePeriod {
   }
 
   #reportedByMajorityOf(voters: readonly MemberId[]): MonotonicMs | null {
-    return soonestOfMajority(voters.map((id) => this.#reports.get(id) ?? null));
+    return smallestOfMajority(voters.map((id) => this.#reports.get(id) ?? null));
   }
 }

@@ -59,7 +59,7 @@ export class LockStateMachine {
     this.#syncLeadership(view, now, outbox);
     this.#dispatch(input, view, now, outbox);
     this.#flush(view, now, outbox);
-    return outbox.finish(view.leads === null ? 0 : (this.#leader?.missingTokens(view.leads, now) ?? 0));
+    return outbox.finish(view.leading === null ? 0 : (this.#leader?.missingTokens(view.leading, now) ?? 0));
   }
 
   /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
@@ -110,7 +110,7 @@ export class LockStateMachine {
 
   /** Creates and discards the leader's side as the core gains and loses leadership, and transfers the table. */
   #syncLeadership(view: LeadershipView, now: Now, outbox: LockOutbox): void {
-    const { term, leads: leading, handedOverTo, round } = view;
+    const { term, leading, handedOverTo, round } = view;
     const previous = this.#leader;
     const isSameLeadership = leading !== null && previous?.term === term && previous.firstRound === leading.firstRound;
     if (previous !== null && !isSameLeadership) {
@@ -131,7 +131,7 @@ export class LockStateMachine {
     const member = this.#member;
     switch (input.kind) {
       case "tick":
-        if (view.leads !== null) this.#leader?.tick(view.leads, now);
+        if (view.leading !== null) this.#leader?.tick(view.leading, now);
         return;
       case "message":
         assert(input.from.id !== this.#options.self.id, "a node sends nothing to itself");
@@ -173,7 +173,7 @@ export class LockStateMachine {
         this.#receive(this.#options.self, message, view, now, outbox);
       }
       this.#member.sendReport(view, now, outbox);
-      if (view.leads !== null) this.#leader?.grantAndRenew(view.leads, now, outbox);
+      if (view.leading !== null) this.#leader?.grantAndRenew(view.leading, now, outbox);
     } while (outbox.hasLoopback);
   }
 }

@@ -28,8 +28,8 @@ export function lockTimingOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs 
  * its wait for earlier leases (L5) is over, and an entry of its own leadership is committed (N2).
  */
 export function mayGrant(leading: LeadingView, now: Now): boolean {
-  const { waitUntil, leaseEnd, groupLeaseEnd, commitIndex, firstIndex, acceptedAt } = leading;
-  if (now.monotonicMs < waitUntil || commitIndex < firstIndex || acceptedAt === null) return false;
+  const { waitUntil, leaseEnd, groupLeaseEnd, commitIndex, firstIndex, leaseStart } = leading;
+  if (now.monotonicMs < waitUntil || commitIndex < firstIndex || leaseStart === null) return false;
   return leaseEnd !== null && now.holderMs < leaseEnd && groupLeaseEnd !== null && now.holderMs < groupLeaseEnd;
 }
 
@@ -43,10 +43,10 @@ export function mayGrant(leading: LeadingView, now: Now): boolean {
  * @param receivedAt when the leader received the origin timestamp.
  */
 export function grantTtlMs(
-  { acceptedAt, groupLeaseEnd }: LeadingView,
+  { leaseStart, groupLeaseEnd }: LeadingView,
   receivedAt: HolderMs,
   usableTtlMs: number,
 ): number {
-  if (acceptedAt === null || groupLeaseEnd === null) return 0;
-  return Math.min(receivedAt + usableTtlMs, acceptedAt + usableTtlMs, groupLeaseEnd) - receivedAt;
+  if (leaseStart === null || groupLeaseEnd === null) return 0;
+  return Math.min(receivedAt + usableTtlMs, leaseStart + usableTtlMs, groupLeaseEnd) - receivedAt;
 }

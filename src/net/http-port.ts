@@ -11,7 +11,7 @@ import type { ErrorCode } from "../base/errors.ts";
 import {
   HTTP_CLOSE_GRACE_MS,
   HTTP_KEEP_ALIVE_TIMEOUT_MS,
-  HTTP_PIECE_BYTES,
+  HTTP_PARSE_CHUNK_BYTES,
   HTTP_REQUEST_TIMEOUT_MS,
   HTTP_TIMEOUT_CHECK_MS,
   MAX_HTTP_HEADER_BYTES,
@@ -29,7 +29,7 @@ export interface HttpPortOptions {
   /** The maximum number of unanswered requests per connection. A connection that exceeds it is closed. */
   readonly maxRequests: number;
   /** If true, only the headers of each connection's first request are read. */
-  readonly hasOneAnswer: boolean;
+  readonly isSingleRequest: boolean;
   /** Each connection is reset after this time, even if it is active. Null means no limit. */
   readonly lifetimeMs: number | null;
   /** Overrides the server's default options, for tests. */
@@ -51,7 +51,7 @@ interface Client extends Evictable {
 }
 
 export function createHttpPort(options: HttpPortOptions, handler: RequestListener): HttpPort {
-  const { name, onFault, maxConnections, maxRequests, hasOneAnswer, lifetimeMs } = options;
+  const { name, onFault, maxConnections, maxRequests, isSingleRequest, lifetimeMs } = options;
   const server = createServer({
     requestTimeout: HTTP_REQUEST_TIMEOUT_MS,
     keepAliveTimeout: HTTP_KEEP_ALIVE_TIMEOUT_MS,
@@ -69,7 +69,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     const client: Client = { socket, address: addressOf(socket), requests: 0, hasRequest: false };
     clients.set(socket, client);
     socket.once("close", () => clients.delete(socket));
-    if (hasOneAnswer) parseInSlices(socket, () => client.hasRequest);
+    if (isSingleRequest) parseInSlices(socket, () => client.hasRequest);
     if (lifetimeMs !== null) limitLifetime(socket, lifetimeMs);
     if (clients.size <= maxConnections) return;
     const victim = pickEvictionVictim(clients.values())?.socket ?? socket;
@@ -118,8 +118,12 @@ function parseInSlices(socket: Socket, hasRequest: () => boolean): void {
   const parsers = socket.listeners("data");
   socket.removeAllListeners("data");
   socket.on("data", (packet: Buffer) => {
-    for (let offset = 0; offset < packet.length && !hasRequest() && !socket.destroyed; offset += HTTP_PIECE_BYTES) {
-      const slice = packet.subarray(offset, offset + HTTP_PIECE_BYTES);
+    for (
+      let offset = 0;
+      offset < packet.length && !hasRequest() && !socket.destroyed;
+      offset += HTTP_PARSE_CHUNK_BYTES
+    ) {
+      const slice = packet.subarray(offset, offset + HTTP_PARSE_CHUNK_BYTES);
       for (const parse of parsers) Reflect.apply(parse, socket, [slice]);
     }
   });

@@ -143,7 +143,7 @@ export class ClientSessions {
 
 /** The demand for the default lock in this pod, from requests with and without a client ID. */
 export class ApplicationActivity {
-  readonly processes: ClientSessions;
+  readonly sessions: ClientSessions;
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #timeoutMs: number;
   /** The timeout first runs from the start of the sidecar, because the application starts later. */
@@ -153,48 +153,48 @@ export class ApplicationActivity {
 
   /** @param timeoutMs The application times out after this long without a request. 0 disables the timeout. */
   constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
-    this.processes = new ClientSessions(clock, timeoutMs, leaseDurationMs);
+    this.sessions = new ClientSessions(clock, timeoutMs, leaseDurationMs);
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#requests = new RequestTracker(clock, clock.monotonic());
   }
 
   /** Records a request. */
-  asked(): void {
+  touch(): void {
     const now = this.#clock.monotonic();
-    if (this.#activeSince === null || this.isSilent(now)) this.#activeSince = now;
+    if (this.#activeSince === null || this.hasTimedOut(now)) this.#activeSince = now;
     this.#requests.touch(now);
   }
 
   /** Counts a request as pending until the returned function is called, which must happen exactly once. */
-  waits(): () => void {
-    this.asked();
+  trackWait(): () => void {
+    this.touch();
     return this.#requests.trackWait();
   }
 
   /** The time since the last request, or 0 while a request is pending. */
-  silentMs(now: MonotonicMs): number {
+  idleMs(now: MonotonicMs): number {
     return this.#requests.idleMs(now);
   }
 
   /** Whether no request of any kind has arrived within the timeout. */
-  isSilent(now: MonotonicMs): boolean {
-    return this.silentMs(now) >= this.#timeoutMs;
+  hasTimedOut(now: MonotonicMs): boolean {
+    return this.idleMs(now) >= this.#timeoutMs;
   }
 
   /** Whether no process in this pod needs the lock. */
   isIdle(now: MonotonicMs): boolean {
-    return this.processes.hasSeenClient ? !this.processes.hasActiveClient(now) : this.isSilent(now);
+    return this.sessions.hasSeenClient ? !this.sessions.hasActiveClient(now) : this.hasTimedOut(now);
   }
 
   /** Whether requests arrive, but none has ever had a client ID. They may all come from a health check. */
-  isUncertain(now: MonotonicMs): boolean {
-    return !this.processes.hasSeenClient && !this.isSilent(now);
+  hasOnlyAnonymousRequests(now: MonotonicMs): boolean {
+    return !this.sessions.hasSeenClient && !this.hasTimedOut(now);
   }
 
   /** Whether a process in this pod wants the lock and can be expected to use it. */
-  wants(now: MonotonicMs): boolean {
-    return this.processes.hasSeenClient ? this.processes.hasActiveClient(now) : this.isActive(now);
+  wantsLock(now: MonotonicMs): boolean {
+    return this.sessions.hasSeenClient ? this.sessions.hasActiveClient(now) : this.isActive(now);
   }
 
   /**
@@ -202,6 +202,6 @@ export class ApplicationActivity {
    * from moving to a pod that polls only occasionally. If all pods did, each would always find the lock elsewhere.
    */
   isActive(now: MonotonicMs): boolean {
-    return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.isSilent(now);
+    return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.hasTimedOut(now);
   }
 }

@@ -149,7 +149,7 @@ export class TenureNode {
     this.#search.stop();
     // Complete a bootstrap or join that is in progress, and then leave that group.
     if (this.replicas.current === null) await this.#leaseManager.stop();
-    if (this.replicas.isChanging) await this.replicas.settled();
+    if (this.replicas.isInTransition) await this.replicas.settled();
     const replica = this.replicas.current;
     if (replica === null) return;
     const isLast = await replica.leave(drainTimeoutMs);
@@ -162,7 +162,7 @@ export class TenureNode {
   async close(): Promise<void> {
     this.#search.stop();
     await this.#leaseManager.close();
-    if (this.replicas.isChanging) await this.replicas.settled();
+    if (this.replicas.isInTransition) await this.replicas.settled();
     await this.replicas.current?.stop();
     await this.options.transport.close();
     this.options.groupLease.close();
@@ -189,11 +189,11 @@ export class TenureNode {
 
   /** Whether this pod is running without a group and is not about to enter one. */
   get #needsGroup(): boolean {
-    return this.replicas.current === null && !this.replicas.isChanging && !this.#leaving && !this.#failed;
+    return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
   }
 
   #hasNoLeader(now?: Now): boolean {
-    if (this.replicas.isChanging || this.#leaving || this.#failed) return false;
+    if (this.replicas.isInTransition || this.#leaving || this.#failed) return false;
     if (this.replicas.current === null) return true;
     const { core, lock } = this.replicas.current;
     const at = now ?? this.options.clock.now();
@@ -214,7 +214,7 @@ export class TenureNode {
     return {
       message: (...args) => this.#onMessage(...args),
       connected: (peer, _groupId, version, revision) => {
-        this.peers.connected(peer, { version, revision }, this.options.clock.monotonic());
+        this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
         if (this.#needsGroup) transport.sendTo(peer.name, { kind: "joinRequest" });
         // The peer's first message arrived before there was a connection to reply on, and the next may take a long
@@ -223,7 +223,7 @@ export class TenureNode {
           this.replicas.current.joinRequests.rejectRemoved(peer);
       },
       disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
-      fault: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
+      error: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
       roundTrip: (peer, durationMs) => {
         this.peers.recordPong(peer, this.options.clock.monotonic());
         this.observe({ kind: "peerRoundTrip", peer, durationMs });
@@ -258,7 +258,7 @@ export class TenureNode {
         this.peers.addTransient(from, clock.monotonic());
         if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
         if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
-        if (replica.offer({ kind: "message", from, message, isEarlier: revision < MIN_REVISION_TWO_VOTERS })) return;
+        if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
         this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
     }
   }
@@ -276,7 +276,7 @@ export class TenureNode {
   }
 
   #onRemoved(): void {
-    if (this.replicas.isChanging || this.#leaving) return;
+    if (this.replicas.isInTransition || this.#leaving) return;
     this.observe({ kind: "removed" });
     void this.replicas.reset();
   }
@@ -289,9 +289,9 @@ export class TenureNode {
         this.observe({ kind: "groupOver", groupId: outcome.groupId });
         return this.replicas.reset();
       case "tiebreakerChanged":
-        return this.replicas.current?.perform({ kind: "namedAlone", leadership: outcome.leadership });
+        return this.replicas.current?.perform({ kind: "tiebreaker", leadership: outcome.leadership });
       case "extended": {
-        if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isChanging) return;
+        if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isInTransition) return;
         this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
         const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
         return this.observe({ kind: "groupLeaseRenewed", leftMs });
@@ -303,7 +303,10 @@ export class TenureNode {
 
   #localState(now: Now): LocalState {
     const group = this.replicas.current?.localGroup(now) ?? null;
-    const [durationMs, isBusy] = [this.replicas.groupLeaseDurationMs(now), this.replicas.isChanging || this.#failed];
+    const [durationMs, isBusy] = [
+      this.replicas.groupLeaseDurationMs(now),
+      this.replicas.isInTransition || this.#failed,
+    ];
     return { group, durationMs, isLeaving: this.#leaving, isBusy, ...this.#search.findings(now) };
   }
 

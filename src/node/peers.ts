@@ -79,7 +79,7 @@ export class Peers {
     this.#contacts.set(name, { ...known, lastContactAt: at });
   }
 
-  connected({ name, id }: Member, build: Pick<Contact, "version" | "revision">, at: MonotonicMs): void {
+  recordHandshake({ name, id }: Member, build: Pick<Contact, "version" | "revision">, at: MonotonicMs): void {
     this.#contacts.set(name, { id, lastContactAt: at, ...build });
   }
 
@@ -98,7 +98,7 @@ export class Peers {
   }
 
   /** Whether the member implements the protocol revision. A member whose revision is unknown is assumed to. */
-  knows(revision: number, member: Member): boolean {
+  supportsRevision(revision: number, member: Member): boolean {
     return (this.#contact(member)?.revision ?? revision) >= revision;
   }
 

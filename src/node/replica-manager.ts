@@ -64,7 +64,7 @@ export class ReplicaManager {
   }
 
   /** Whether a join, bootstrap or reset is in progress. */
-  get isChanging(): boolean {
+  get isInTransition(): boolean {
     return this.#isInTransition;
   }
 
@@ -98,7 +98,7 @@ export class ReplicaManager {
   async resume(): Promise<void> {
     const { storage, podUid } = this.#options.node;
     let stored: StoredState = await storage.load();
-    this.#legacyGroup = stored.earlier ?? null;
+    this.#legacyGroup = stored.legacyGroup ?? null;
     const isInterrupted = stored.snapshot === null && stored.hardState.largestPromiseMs > 0;
     if (stored.identity !== null && (stored.identity.podUid !== podUid || isInterrupted)) {
       // The directory belongs to another pod or holds an interrupted bootstrap. That incarnation must never act again.
@@ -255,7 +255,7 @@ export class ReplicaManager {
       groupLeaseEnd: validity?.end ?? null,
       tokenCeiling: validity?.tokenCeiling,
       promisedUntil,
-      after: (batch, now) => afterBatch(replica, batch, now),
+      afterBatch: (batch, now) => afterBatch(replica, batch, now),
     });
     this.#replica = replica;
     // Eligibility outlives group membership.

@@ -71,7 +71,7 @@ export interface ReplicaOptions {
   readonly promisedUntil: MonotonicMs | null;
   readonly observe: (event: NodeEvent) => void;
   /** Called after each batch, once its writes are durable, its messages sent and its events observed. */
-  readonly after: (batch: readonly Effects[], now: Now) => void;
+  readonly afterBatch: (batch: readonly Effects[], now: Now) => void;
   /** Called when the lock status may have changed, with the current time if the caller has already read the clocks. */
   readonly changed: (now?: Now) => void;
   readonly fail: (error: unknown) => void;
@@ -242,8 +242,8 @@ export class Replica {
   localGroup(now: Now): LocalGroup {
     const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, joinRequests } = this;
     const { self, node } = this.#options;
-    const { role, leader, leaseRuns, groupLeaseEnd, current } = core.lockView(now);
-    const isLeader = role === "leader" && leaseRuns;
+    const { role, leader, isLeaseValid, groupLeaseEnd, current } = core.lockView(now);
+    const isLeader = role === "leader" && isLeaseValid;
     const isFollower = role !== "leader" && leader !== null && !lock.isLeaderless(now);
     const leaderMember = core.members.find(({ id }) => id === leader);
     return {
@@ -310,7 +310,7 @@ export class Replica {
   }
 
   #afterBatch(batch: readonly Effects[], now: Now): void {
-    const { observe, changed, after } = this.#options;
+    const { observe, changed, afterBatch: after } = this.#options;
     for (const { events } of batch) {
       for (const event of events) {
         if (event.kind === "removed") this.#shutdown.onRemoved();

@@ -98,7 +98,7 @@ export class GracefulShutdown {
   #hasSuccessor(now: Now): boolean {
     const { core } = this.#options;
     const { peers } = core.view(now);
-    const isAnyStaying = peers.some(({ leaving, heardAt }) => !leaving && heardAt !== null);
+    const isAnyStaying = peers.some(({ leaving, lastContactAt }) => !leaving && lastContactAt !== null);
     return isAnyStaying && core.transferTarget(null, now) !== null;
   }
 }

@@ -6,7 +6,7 @@ import { ERRORS } from "../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../base/limits.ts";
 import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
 import type { Counter, Histogram } from "prom-client";
-import type { MetricMaker } from "./metric-maker.ts";
+import type { MetricFactory } from "./metric-factory.ts";
 
 /** Failover takes about one lease duration, 2 s by default. Only tests with tiny leases fall below 10 ms. */
 const FAILOVER_BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60];
@@ -26,7 +26,7 @@ export interface EventMetrics extends Observer {
   keepPeers(names: readonly string[]): void;
 }
 
-export function createEventMetrics(factory: MetricMaker): EventMetrics {
+export function createEventMetrics(factory: MetricFactory): EventMetrics {
   const { countersByEvent, lockLapses, outcomes, faults } = createCounters(factory);
   const { failover, handover, lockWait, roundTrip, sync } = createHistograms(factory);
   const peers = new Set<string>();
@@ -66,7 +66,7 @@ interface Counters {
   readonly faults: Counter<"code">;
 }
 
-function createCounters(factory: MetricMaker): Counters {
+function createCounters(factory: MetricFactory): Counters {
   const counter = (name: string, help: string): Counter => factory.counter(`tenure_${name}`, help);
   const countersByEvent = {
     holding: counter("tenures_total", "Number of times this pod acquired leadership."),
@@ -102,7 +102,7 @@ interface Histograms {
   readonly sync: Histogram;
 }
 
-function createHistograms(factory: MetricMaker): Histograms {
+function createHistograms(factory: MetricFactory): Histograms {
   return {
     failover: factory.histogram(
       "tenure_failover_duration_seconds",

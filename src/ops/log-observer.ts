@@ -13,8 +13,8 @@ import pino from "pino";
 import {
   MAX_LOG_BUFFER_BYTES,
   MAX_LOG_TEXT_LENGTH,
-  MAX_REPEATED_FAULTS,
-  REPEATED_FAULT_QUIET_MS,
+  MAX_SUPPRESSED_ERRORS,
+  ERROR_SUPPRESSION_MS,
 } from "../base/limits.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
 import { type Level, logLineFor } from "./log-lines.ts";
@@ -31,14 +31,14 @@ function createErrorRateLimiter(): ErrorRateLimiter {
     admit(code, where, nowMs) {
       const key = `${code} ${where}`;
       const last = logged.get(key);
-      if (last !== undefined && nowMs - last.sinceMs < REPEATED_FAULT_QUIET_MS) {
+      if (last !== undefined && nowMs - last.sinceMs < ERROR_SUPPRESSION_MS) {
         last.suppressed += 1;
         return null;
       }
       logged.delete(key);
       logged.set(key, { sinceMs: nowMs, suppressed: 0 });
       const [oldest = key] = logged.keys();
-      if (logged.size > MAX_REPEATED_FAULTS) logged.delete(oldest);
+      if (logged.size > MAX_SUPPRESSED_ERRORS) logged.delete(oldest);
       return last?.suppressed ?? 0;
     },
   };

@@ -6,22 +6,22 @@
  */
 import type { NodeSample, Observer } from "../ports/observer.ts";
 import { createEventMetrics } from "./event-metrics.ts";
-import { MetricMaker } from "./metric-maker.ts";
+import { MetricFactory } from "./metric-factory.ts";
 import { createNodeMetrics } from "./node-metrics.ts";
 import { createProcessMetrics } from "./process-metrics.ts";
 import { Registry } from "prom-client";
-import { createWatchMetrics, type WatchOptions } from "./watch-metrics.ts";
+import { createAlertMetrics, type AlertMetricsOptions } from "./alert-metrics.ts";
 
 /** Registers the metrics of another module, and returns a function that updates them from a sample. */
-export type MoreMetrics = (factory: MetricMaker) => (sample: NodeSample) => void;
+export type ExtraMetrics = (factory: MetricFactory) => (sample: NodeSample) => void;
 
 export interface MetricsOptions {
   /** Called once per scrape. */
   readonly sample: () => NodeSample;
   readonly ready: () => boolean;
   readonly version: string;
-  readonly watch: WatchOptions;
-  readonly more?: MoreMetrics;
+  readonly alerting: AlertMetricsOptions;
+  readonly extra?: ExtraMetrics;
 }
 
 /** A row of docs/reference/metrics.md. */
@@ -38,12 +38,12 @@ export interface Metrics extends Observer {
   describe(): readonly MetricRow[];
 }
 
-export function createMetrics({ sample, ready, version, watch, more }: MetricsOptions): Metrics {
+export function createMetrics({ sample, ready, version, alerting: watch, extra: more }: MetricsOptions): Metrics {
   const registry = new Registry();
-  const factory = new MetricMaker(registry);
+  const factory = new MetricFactory(registry);
   const updateNode = createNodeMetrics(factory);
   const events = createEventMetrics(factory);
-  const alerting = createWatchMetrics(factory, watch);
+  const alerting = createAlertMetrics(factory, watch);
   const updateProcess = createProcessMetrics(factory, version);
   const updateExtra = more?.(factory);
   return {

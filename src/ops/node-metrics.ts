@@ -4,12 +4,12 @@
  */
 import { LOCK_STATES, type NodeSample, ROLES } from "../ports/observer.ts";
 import type { Gauge } from "prom-client";
-import type { MetricMaker } from "./metric-maker.ts";
+import type { MetricFactory } from "./metric-factory.ts";
 
 const SAMPLE_ROLES: readonly NodeSample["role"][] = [...ROLES, "learner", "none"];
 
 /** Registers the metrics, and returns a function that updates them from a sample. */
-export function createNodeMetrics(factory: MetricMaker): (sample: NodeSample, ready: boolean) => void {
+export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, ready: boolean) => void {
   const gauge = (name: string, help: string): Gauge => factory.gauge(`tenure_${name}`, help);
   const isLeader = gauge("is_leader", "1 if this pod is the leader, 0 otherwise.");
   const token = gauge("fencing_token", "Fencing token of the default lock if this pod is the leader, 0 otherwise.");
@@ -64,7 +64,7 @@ export function createNodeMetrics(factory: MetricMaker): (sample: NodeSample, re
     for (const peer of sample.peers) connected.set({ peer: peer.name }, Number(peer.connected));
     eligible.set(Number(sample.eligible));
     draining.set(Number(sample.draining));
-    applicationIdle.set(sample.applicationSilentMs / 1_000);
+    applicationIdle.set(sample.applicationIdleMs / 1_000);
     locksHeld.set(sample.locksHeld);
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);

@@ -1,6 +1,6 @@
 /** Records recent persistent peer errors, such as a rejected certificate, so that `status` can show the cause. */
 import type { ErrorCode } from "../base/errors.ts";
-import type { PeerFault } from "../ports/application.ts";
+import type { PeerError } from "../ports/application.ts";
 import type { Observer } from "../ports/observer.ts";
 
 /** Errors that persist until an operator fixes them, unlike transient network errors. */
@@ -17,11 +17,11 @@ const MAX_PEERS = 16;
 
 export interface PeerFaults extends Observer {
   /** Newest first. */
-  recent(): readonly PeerFault[];
+  recent(): readonly PeerError[];
 }
 
 export function createPeerFaults(monotonicMs: () => number): PeerFaults {
-  const faults = new Map<string, Omit<PeerFault, "agoMs"> & { readonly atMs: number }>();
+  const faults = new Map<string, Omit<PeerError, "agoMs"> & { readonly atMs: number }>();
   return {
     observe(event) {
       if (event.kind === "peerConnected") faults.delete(event.peer);

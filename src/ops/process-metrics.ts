@@ -3,10 +3,10 @@
  * observing the garbage collector alone would cost more CPU than an idle sidecar uses.
  */
 import { readdirSync } from "node:fs";
-import type { MetricMaker } from "./metric-maker.ts";
+import type { MetricFactory } from "./metric-factory.ts";
 
 /** Registers the metrics, and returns a function that updates them. */
-export function createProcessMetrics(factory: MetricMaker, version: string): () => void {
+export function createProcessMetrics(factory: MetricFactory, version: string): () => void {
   const resident = factory.gauge("process_resident_memory_bytes", "Resident memory of the process, in bytes.");
   const cpu = factory.counter("process_cpu_seconds_total", "Total user and system CPU time, in seconds.");
   const openFds = factory.gauge("process_open_fds", "Number of open file descriptors.");

@@ -41,7 +41,7 @@ export async function startOpsServer(options: OpsServerOptions): Promise<OpsServ
   const { host, port, onFault } = options;
   const renderMetrics = coalesceScrapes(options.metrics);
   const limits = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
-  const http = createHttpPort({ name: "operations port", onFault, hasOneAnswer: true, ...limits }, (req, res) => {
+  const http = createHttpPort({ name: "operations port", onFault, isSingleRequest: true, ...limits }, (req, res) => {
     void handle(req, options, renderMetrics).then(({ status, headers, body }) => {
       const commonHeaders = {
         "Content-Length": Buffer.byteLength(body),

@@ -13,7 +13,10 @@ export function element<K extends keyof HTMLElementTagNameMap>(
   return created;
 }
 
-export function shape<K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attributes): SVGElementTagNameMap[K] {
+export function svgElement<K extends keyof SVGElementTagNameMap>(
+  tag: K,
+  attributes: Attributes,
+): SVGElementTagNameMap[K] {
   const created = document.createElementNS("http://www.w3.org/2000/svg", tag);
   setAttributes(created, attributes);
   return created;

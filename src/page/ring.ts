@@ -1,5 +1,5 @@
 /** Draws the pods in a circle, each with its remaining lease and promise, and the group lease in the center. */
-import { element, setAttributes, setText, shape } from "./dom.ts";
+import { element, setAttributes, setText, svgElement } from "./dom.ts";
 
 export interface Dial {
   readonly name: string;
@@ -18,7 +18,7 @@ export interface Point {
   readonly y: number;
 }
 
-export const ROLES: Readonly<Record<string, string>> = {
+export const ROLE_LABELS: Readonly<Record<string, string>> = {
   leader: "leader",
   follower: "follower",
   preCandidate: "candidate",
@@ -30,12 +30,12 @@ export const ROLES: Readonly<Record<string, string>> = {
 const RADIUS = 36;
 
 /** The diameter of each dial, chosen so that neighbors do not overlap. */
-export function widthOf(count: number): number {
+export function dialDiameter(count: number): number {
   return Math.min(29, 1.7 * RADIUS * Math.sin(Math.PI / Math.max(3, count)));
 }
 
 /** The first pod is at the top and the others follow clockwise. Position -1 is the center. */
-export function placeOf(position: number, count: number): Point {
+export function positionOf(position: number, count: number): Point {
   if (position < 0) return { x: 50, y: 50 };
   const angle = (position / count) * 2 * Math.PI - Math.PI / 2;
   return { x: 50 + RADIUS * Math.cos(angle), y: 50 + RADIUS * Math.sin(angle) };
@@ -57,31 +57,31 @@ function drawDial(button: HTMLElement, { name, note, detail, tone, lease, promis
 
 export class Ring {
   /** The SVG layer behind the dials, 100 units wide and high. */
-  readonly layer = shape("svg", { class: "layer", viewBox: "0 0 100 100", "aria-hidden": "true" });
-  readonly middle: HTMLButtonElement;
+  readonly layer = svgElement("svg", { class: "layer", viewBox: "0 0 100 100", "aria-hidden": "true" });
+  readonly center: HTMLButtonElement;
   readonly pods: readonly HTMLButtonElement[];
   readonly #links: { readonly from: number; readonly to: number; readonly line: SVGLineElement }[] = [];
 
   constructor(host: HTMLElement, count: number) {
-    this.middle = createDial(placeOf(-1, count));
-    this.middle.classList.add("middle");
-    this.pods = Array.from({ length: count }, (_, position) => createDial(placeOf(position, count)));
+    this.center = createDial(positionOf(-1, count));
+    this.center.classList.add("middle");
+    this.pods = Array.from({ length: count }, (_, position) => createDial(positionOf(position, count)));
     for (let from = 0; from < count; from += 1) {
       for (let to = -1; to < from; to += 1) {
-        const [a, b] = [placeOf(from, count), placeOf(to, count)];
-        this.#links.push({ from, to, line: shape("line", { x1: a.x, y1: a.y, x2: b.x, y2: b.y }) });
+        const [a, b] = [positionOf(from, count), positionOf(to, count)];
+        this.#links.push({ from, to, line: svgElement("line", { x1: a.x, y1: a.y, x2: b.x, y2: b.y }) });
       }
     }
     this.layer.append(...this.#links.map(({ line }) => line));
     host.classList.add("ring");
-    host.style.setProperty("--dial", String(widthOf(count)));
+    host.style.setProperty("--dial", String(dialDiameter(count)));
     // With three pods, the bottom of the circle is empty.
     host.style.marginBottom = count === 3 ? "-10%" : "0";
-    host.replaceChildren(this.layer, ...this.pods, this.middle);
+    host.replaceChildren(this.layer, ...this.pods, this.center);
   }
 
   draw(pods: readonly Dial[], middle: Dial): void {
-    for (const [position, dial] of [...pods, middle].entries()) drawDial(this.pods[position] ?? this.middle, dial);
+    for (const [position, dial] of [...pods, middle].entries()) drawDial(this.pods[position] ?? this.center, dial);
   }
 
   /** @param stateOf `cut`: the link is down. `busy`: a message is in flight. A `to` of -1 is the group lease. */

@@ -9,7 +9,7 @@ import { diagnose } from "../cli/diagnose.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
-import { type Dial, Ring, ROLES } from "./ring.ts";
+import { type Dial, Ring, ROLE_LABELS } from "./ring.ts";
 import { tenureRows } from "./tenures.ts";
 
 const POLL_INTERVAL_MS = 250;
@@ -82,7 +82,7 @@ function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
 function memberRow(member: ClusterMember, isHolder: boolean): HTMLElement {
   const { self, connected, lastContactMs, voter, version, eligible } = member;
   const lost = lastContactMs === null ? "never connected" : `disconnected for ${formatElapsed(lastContactMs)}`;
-  const role = ROLES[member.role] ?? "unknown";
+  const role = ROLE_LABELS[member.role] ?? "unknown";
   const cells = [
     member.name,
     isHolder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
@@ -122,7 +122,7 @@ function drawLeases({ cluster, atMs }: Snapshot): void {
     return {
       // Generated pod names differ only in their suffix.
       name: name.length > 14 ? `…${name.slice(name.lastIndexOf("-"))}` : name,
-      note: connected ? (ROLES[role] ?? "unknown") : "not connected",
+      note: connected ? (ROLE_LABELS[role] ?? "unknown") : "not connected",
       detail: isHolder ? "holder" : self ? "this pod" : "",
       tone: isHolder ? "acts" : connected ? "calm" : "off",
       lease: isHolder ? lockFraction : 0,

@@ -67,7 +67,7 @@ export interface GroupLeaseState {
 }
 
 /** A persistent error that prevents this pod from connecting to a peer, and that an operator has to fix. */
-export interface PeerFault {
+export interface PeerError {
   /** The peer's pod name or address. For an error in this pod's own certificates, their directory. */
   readonly peer: string;
   readonly code: ErrorCode;
@@ -95,7 +95,7 @@ export interface ClusterResponse {
   readonly standing: LeaderResponse;
   readonly members: readonly ClusterMember[];
   /** Newest first. */
-  readonly faults?: readonly PeerFault[];
+  readonly faults?: readonly PeerError[];
 }
 
 export interface PastTenure {
@@ -126,9 +126,9 @@ export interface Application {
    */
   leader(client?: string | null): LeaderResponse;
   /** Registers an open connection of the client. Call the returned function exactly once, when it closes. */
-  connects(client: string): () => void;
+  trackConnection(client: string): () => void;
   /** Registers a pending long poll. Call the returned function exactly once, when it completes. */
-  waits(client: string | null): () => void;
+  trackWait(client: string | null): () => void;
   /** Becomes true once this node has joined a group and has had a group lease, and stays true. */
   ready(): boolean;
   /** Calls the listener after each change of `leader().index`. Returns a function that unsubscribes. */
@@ -148,7 +148,7 @@ export interface Application {
   setEligible(eligible: boolean): Promise<void>;
   eligible(): boolean;
   /** Returns the status without recording application activity, for display and monitoring. */
-  standing(now?: Now): LeaderResponse;
+  status(now?: Now): LeaderResponse;
 }
 
 /** Read-only views of the group for operators. */

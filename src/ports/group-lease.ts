@@ -42,7 +42,7 @@ export interface GroupRecord {
   readonly pair?: Pair | null;
 }
 
-export interface GroupObject {
+export interface VersionedGroupRecord {
   /** Changes with every write, and never repeats, even after the object has been deleted. */
   readonly version: string;
   /** Null if the object was created manually or has been cleared. */
@@ -55,7 +55,7 @@ export interface GroupLeaseStore {
    * Rejects with `group_lease_unavailable`, or with `group_lease_foreign` if another program's election owns the
    * object.
    */
-  read(): Promise<GroupObject | null>;
+  read(): Promise<VersionedGroupRecord | null>;
   /**
    * Writes the record if the object is still at `version`, or still does not exist if `version` is null. Resolves to
    * the new version, or to null on a conflict. After a rejection the outcome is unknown: the write may have been

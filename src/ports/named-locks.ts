@@ -90,16 +90,16 @@ export interface NamedLocks {
    *
    * Throws `too_many_locks`, also when a request is repeated, and the client is then no longer in the queue.
    */
-  ask(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean };
+  requestLock(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean };
   /** The equivalent for a share. */
-  share(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean };
+  requestShare(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean };
   /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
-  connects(client: string): () => void;
+  trackConnection(client: string): () => void;
   /**
    * Tracks a pending request, and calls `notify` whenever its response may have changed. Call the returned function
    * once, when the request ends.
    */
-  waits(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void;
+  trackWait(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void;
   /**
    * The client has stopped waiting. It keeps its place in the queue but is passed over until its next request, and a
    * grant that it has not received is released. Has no effect while the client has another request pending for the
@@ -107,7 +107,7 @@ export interface NamedLocks {
    */
   suspend(request: LockRequest | ShareRequest): void;
   /** Like `suspend`, but the client also loses its place in the queue. */
-  leave(request: LockRequest | ShareRequest): void;
+  cancel(request: LockRequest | ShareRequest): void;
   /**
    * Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. Throws `not_holder`.
    *

@@ -106,7 +106,7 @@ export interface NodeSample {
   readonly eligible: boolean;
   readonly draining: boolean;
   /** Time since the application's last request, or 0 while it has a long poll pending. */
-  readonly applicationSilentMs: number;
+  readonly applicationIdleMs: number;
   /** The number of named locks that clients in this pod hold. */
   readonly locksHeld: number;
   /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */

@@ -34,7 +34,7 @@ export interface LegacyGroup {
 }
 
 export interface StoredState {
-  readonly earlier?: LegacyGroup;
+  readonly legacyGroup?: LegacyGroup;
   readonly identity: Identity | null;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
@@ -63,5 +63,5 @@ export interface Storage {
 /** Receives the duration of each sync, and the size of a torn write that was truncated. */
 export interface StorageObserver {
   synced(durationMs: number): void;
-  tailCut(bytes: number): void;
+  tornWriteTruncated(bytes: number): void;
 }

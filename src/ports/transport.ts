@@ -55,12 +55,12 @@ export interface TransportHandlers {
   connected(peer: Member, groupId: string | null, version: string, revision: number): void;
   disconnected(name: string): void;
   /** An error that should be logged and counted. `peer` is a name or an address. */
-  fault(code: ErrorCode, peer: string, message: string): void;
+  error(code: ErrorCode, peer: string, message: string): void;
   roundTrip(name: string, durationMs: number): void;
   /** This peer has probed this node, or has responded to a probe. */
-  met?(peer: Member): void;
+  discovered?(peer: Member): void;
   /** The named pod uses an incompatible protocol version, and reports that it is not in a group. */
-  outsider?(name: string): void;
+  incompatiblePeer?(name: string): void;
   /**
    * Returns how long this node must still delay bootstrapping, because a pod with an incompatible protocol may hold the
    * lock. Probe responses carry the value, since the prober may have started too late to encounter that pod.
@@ -98,7 +98,7 @@ export interface Transport {
    * Probes an address and records the location of the peer found there. Resolves to null if nothing is listening, or if
    * the listener belongs to another Service or could not be in this node's group. Never rejects.
    */
-  ask(address: PeerAddress): Promise<ProbeResult | null>;
+  probe(address: PeerAddress): Promise<ProbeResult | null>;
   /** Sends to whichever incarnation is connected under that name. Returns false if the message was dropped. */
   sendTo(name: string, message: MembershipMessage): boolean;
   /**

@@ -9,7 +9,7 @@
  */
 import { assert, present } from "../base/assert.ts";
 import { type Member, type MemberId, type MonotonicMs, monotonicMs, type Now, term } from "../base/types.ts";
-import { majoritySize, soonestOfMajority } from "../lease/majority.ts";
+import { majoritySize, smallestOfMajority } from "../lease/majority.ts";
 import { becomeLeader } from "./leader.ts";
 import type { PreVoteReply, VoteReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
@@ -145,7 +145,7 @@ function win(state: CoreState, campaign: Campaign, now: Now, out: Outbox): void 
  * quorum, which intersects that one (L5).
  */
 function quorumPromiseExpiry(state: CoreState, { granted }: Campaign): MonotonicMs {
-  const until = soonestOfMajority(state.voterIds.map((id) => granted.get(id) ?? null));
+  const until = smallestOfMajority(state.voterIds.map((id) => granted.get(id) ?? null));
   return present(until, "an elected leader has votes from a quorum");
 }
 

@@ -161,7 +161,7 @@ export class Core {
   }
 
   /** Whether this node leads a group with no learners and no leaving members, so only a join could require a change. */
-  get isSettled(): boolean {
+  get isMembershipStable(): boolean {
     const { log, leadership } = this.#state;
     if (log.configuration.learners.length > 0 || leadership === null) return false;
     for (const { leaving } of leadership.progress.values()) if (leaving) return false;
@@ -195,7 +195,7 @@ export class Core {
   }
 
   /** Whether this leader must acquire the tiebreaker before it can make the change (see two-voters.ts). */
-  needsToBeAlone(change: MemberChange): boolean {
+  needsTiebreaker(change: MemberChange): boolean {
     return needsTiebreaker(this.#state, change);
   }
 
@@ -222,8 +222,8 @@ export class Core {
         return;
       case "message":
         assert(input.from.id !== state.self.id, "a node never receives a message from itself");
-        this.#receive(input.from, input.message, input.isEarlier === true, now, out);
-        return learnPartner(state, input.from, input.message, input.isEarlier === true, now);
+        this.#receive(input.from, input.message, input.isLegacy === true, now, out);
+        return learnPartner(state, input.from, input.message, input.isLegacy === true, now);
       case "persisted":
         return onPersisted(state, input.index, input.term, now, out);
       case "resign":
@@ -234,7 +234,7 @@ export class Core {
         return reserveTokens(state, input.entries, now, out);
       case "groupLease":
         return state.extendGroupLease(input.end, ceilingOf({ ...input, tokenBase: state.tokenBase }));
-      case "namedAlone":
+      case "tiebreaker":
         return setTiebreaker(state.leadership, input.leadership);
       case "setEligible":
         state.eligible = input.eligible;

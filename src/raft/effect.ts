@@ -15,7 +15,7 @@ export type Input =
   /** The time returned by `wakeAt` has been reached. */
   | { readonly kind: "tick" }
   /** A message from a peer. The flag marks a sender whose version predates the rules in two-voters.ts. */
-  | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isEarlier?: boolean }
+  | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isLegacy?: boolean }
   /** The log is durable up to this entry. Only then does the leader count itself toward committing it. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
   /**
@@ -37,7 +37,7 @@ export type Input =
    * A write to the Lease during the given leadership has given this node the tiebreaker. Null means that a write that
    * gives up the tiebreaker is about to be sent. See two-voters.ts.
    */
-  | { readonly kind: "namedAlone"; readonly leadership: number | null }
+  | { readonly kind: "tiebreaker"; readonly leadership: number | null }
   /** An ineligible node does not campaign or claim the lock, but keeps a lock that it holds until it resigns. */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
   /**

@@ -5,7 +5,7 @@
  * short strings. Their field names are part of the disk format and the peer protocol.
  */
 import type { LogIndex, Member, MemberId, Term } from "../base/types.ts";
-import type { LockState } from "../lease/register.ts";
+import type { TenureHistory } from "../lease/register.ts";
 
 export type { Member } from "../base/types.ts";
 
@@ -60,7 +60,7 @@ export interface CoreSnapshot {
   /** The removed incarnations, most recent first, at most MAX_REMOVED. */
   readonly removed: readonly MemberId[];
   /** The tenures up to `index`, newest first. */
-  readonly lock: LockState;
+  readonly lock: TenureHistory;
 }
 
 export type Entry = NoopEntry | ClaimEntry | ReleaseEntry | ConfigEntry;

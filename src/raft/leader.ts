@@ -90,7 +90,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (leadership === null || reply.term < state.term) return;
   const progress = leadership.progress.get(from.id);
   if (progress === undefined) return;
-  progress.heardAt = now.monotonicMs;
+  progress.lastContactAt = now.monotonicMs;
   progress.eligible = reply.eligible;
   progress.asking = reply.asking;
   progress.named = reply.named ?? false;

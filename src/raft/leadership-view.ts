@@ -24,7 +24,7 @@ export interface LeadershipView {
   /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   readonly handedOverTo: Member | null;
   /** Null unless this node is the leader. */
-  readonly leads: LeadingView | null;
+  readonly leading: LeadingView | null;
 }
 
 export interface LeadingView {
@@ -41,7 +41,7 @@ export interface LeadingView {
   /** When the promises to previous leaders expire (L5). */
   readonly waitUntil: MonotonicMs;
   /** The send time of the newest round of this leadership that a quorum acknowledged, or null if none (L1). */
-  readonly acceptedAt: HolderMs | null;
+  readonly leaseStart: HolderMs | null;
   /** The expiry of the leader lease. */
   readonly leaseEnd: HolderMs | null;
   readonly groupLeaseEnd: HolderMs | null;
@@ -59,7 +59,17 @@ export function leadershipViewOf(state: CoreState): LeadershipView {
   const leader = log.members.find(({ id }) => id === state.leader) ?? null;
   const leads = leadership === null ? null : leadingViewOf(state, leadership);
   const { longGrantsEnd } = state.promise;
-  return { term, round, leader, bootId, earlierPromiseEnd, largestPromiseMs, longGrantsEnd, handedOverTo, leads };
+  return {
+    term,
+    round,
+    leader,
+    bootId,
+    earlierPromiseEnd,
+    largestPromiseMs,
+    longGrantsEnd,
+    handedOverTo,
+    leading: leads,
+  };
 }
 
 function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
@@ -72,7 +82,7 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     lastTokenIndex: state.lastTokenIndex,
     tookOver,
     waitUntil,
-    acceptedAt: lease.start(state.voterIds),
+    leaseStart: lease.start(state.voterIds),
     leaseEnd: leaseEnd(state),
     groupLeaseEnd: state.groupLeaseEnd,
     voters: state.voterIds,

@@ -17,7 +17,7 @@ import {
 } from "../base/types.ts";
 import type { HolderLease } from "../lease/holder-lease.ts";
 import { VoterPromise } from "../lease/promise.ts";
-import { LockRegister, type LockState } from "../lease/register.ts";
+import { LockRegister, type TenureHistory } from "../lease/register.ts";
 import type { ClaimState } from "../lease/claim-state.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
@@ -37,7 +37,7 @@ export interface CoreOptions {
   readonly seed: number;
   readonly base: LogBase;
   readonly tokenBase: number;
-  readonly lock: LockState;
+  readonly lock: TenureHistory;
   /** The removed incarnations recorded in the snapshot. */
   readonly removed: readonly MemberId[];
   readonly hardState: HardState;
@@ -59,14 +59,14 @@ export interface Progress {
   next: LogIndex;
   /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
   sent: LogIndex;
-  heardAt: MonotonicMs | null;
+  lastContactAt: MonotonicMs | null;
   eligible: boolean;
   asking: boolean;
   named: boolean;
   priority: number;
   leaving: boolean;
   /** The member runs a version that predates the rules in two-voters.ts. */
-  isEarlier: boolean;
+  isLegacy: boolean;
   origin: OriginTimestamp | null;
   /** When `origin` was received. */
   originReceivedAt: HolderMs;

@@ -78,7 +78,7 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
   if (leadership === null) return [];
   const candidates = trackedMembers(state, leadership).filter(
     (progress) =>
-      state.isVoter(progress.member.id) && progress.heardAt !== null && canTakeOver(state, progress, to, now),
+      state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
   );
   const demandRank = ({ eligible, asking, named }: Progress): number =>
     (eligible ? 4 : 0) + (named ? 2 : 0) + (asking ? 1 : 0);
@@ -96,16 +96,16 @@ export function pendingSuccessor(state: CoreState, to: string | null, now: Now):
   const { leadership } = state;
   if (leadership === null || transferTarget(state, null, now) !== null) return null;
   const isNewLeader = now.monotonicMs < leadership.electedAt.monotonicMs + state.electionTimeoutMs;
-  const isPending = ({ member, heardAt }: Progress): boolean =>
-    state.isVoter(member.id) ? isNewLeader && heardAt === null : true;
+  const isPending = ({ member, lastContactAt }: Progress): boolean =>
+    state.isVoter(member.id) ? isNewLeader && lastContactAt === null : true;
   const others = trackedMembers(state, leadership).filter(isPending);
   return others.find((progress) => canTakeOver(state, progress, to, now))?.member ?? null;
 }
 
 /** A member that has never replied passes the recency check. Each caller handles that case itself. */
 function canTakeOver(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
-  const { member, heardAt, eligible, leaving, isEarlier: isLegacy } = progress;
-  const isRecent = heardAt === null || heardAt >= now.monotonicMs - state.electionTimeoutMs;
+  const { member, lastContactAt, eligible, leaving, isLegacy } = progress;
+  const isRecent = lastContactAt === null || lastContactAt >= now.monotonicMs - state.electionTimeoutMs;
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
   const isAcceptable = eligible || (state.leaving && to === null && !leaving);
   return mayLead(state, member, isLegacy) && isAcceptable && isRecent && (to === null || member.name === to);

@@ -25,9 +25,9 @@ export interface PairView {
   readonly isMutual: boolean;
   /** The number of this node's leadership, or null if it is not the leader. */
   readonly leadership: number | null;
-  readonly isNamedAlone: boolean;
+  readonly holdsTiebreaker: boolean;
   /** When the last message from the other voter was received, or null if none has been in a two-voter configuration. */
-  readonly heardAt: MonotonicMs | null;
+  readonly lastContactAt: MonotonicMs | null;
 }
 
 /** Returns null unless this node is one of exactly two voters. */
@@ -44,8 +44,8 @@ export function pairOf(state: CoreState): PairView | null {
     isCommitted,
     isMutual,
     leadership: number,
-    isNamedAlone: holdsTiebreaker,
-    heardAt: state.otherVoterContactAt,
+    holdsTiebreaker,
+    lastContactAt: state.otherVoterContactAt,
   };
 }
 
@@ -62,7 +62,7 @@ export function setTiebreaker(leadership: Leadership | null, number: number | nu
 /** Whether this leader must acquire the tiebreaker before it can make the change. */
 export function needsTiebreaker(state: CoreState, change: MemberChange): boolean {
   const changesVoters = change.kind === "promote" || (change.kind !== "addLearner" && state.isVoter(change.id));
-  return changesVoters && pairOf(state)?.isNamedAlone === false;
+  return changesVoters && pairOf(state)?.holdsTiebreaker === false;
 }
 
 /**
@@ -92,7 +92,7 @@ export function learnPartner(state: CoreState, { id }: Member, message: Message,
     case "appendReply": {
       const progress = leadership?.progress.get(id);
       if (progress === undefined || message.term !== term) return;
-      progress.isEarlier = isLegacy;
+      progress.isLegacy = isLegacy;
       if (isOther && !isLegacy && progress.match >= log.votersIndex) state.partner = id;
       return;
     }

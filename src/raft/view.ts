@@ -22,21 +22,21 @@ import type { CoreState } from "./state.ts";
 export interface PeerView {
   readonly member: Member;
   readonly matchIndex: LogIndex;
-  readonly heardAt: MonotonicMs | null;
+  readonly lastContactAt: MonotonicMs | null;
   /**
    * The send time of the newest round that the member acknowledged. Unlike the time of receipt, this is not advanced by
    * a delayed reply.
    */
-  readonly answeredAt: HolderMs | null;
+  readonly ackedRoundSentAt: HolderMs | null;
   /** Whether the member has acknowledged the latest round. */
-  readonly isUpToNow: boolean;
+  readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
   readonly asking: boolean;
   readonly named: boolean;
   readonly priority: number;
   readonly leaving: boolean;
   /** The member runs a version that predates the rules in two-voters.ts. */
-  readonly isEarlier: boolean;
+  readonly isLegacy: boolean;
 }
 
 /** The state of the default lock as seen by this node. Cheap enough to compute for every poll. */
@@ -53,7 +53,7 @@ export interface LockView {
   /** The expiry of the group lease on this node, or null if it has none. */
   readonly groupLeaseEnd: HolderMs | null;
   /** Whether this node is the leader and its leader lease is valid. */
-  readonly leaseRuns: boolean;
+  readonly isLeaseValid: boolean;
   /** Whether this leader has given up the lock for the rest of its leadership. */
   readonly revoked: boolean;
   /** When this node was elected, last received an append, or last led with a quorum. Null if none since startup. */
@@ -88,7 +88,7 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
     current: held?.tenure ?? reported,
     currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
-    leaseRuns: isLeaseValid(state, now),
+    isLeaseValid: isLeaseValid(state, now),
     revoked: state.leadership?.claimState.revoked ?? false,
     leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
     leaderLeaseMs: state.leaderLeaseMs,
@@ -107,11 +107,11 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     lastIndex: state.log.lastIndex,
     configuration: state.log.configuration,
     peers: progress.map(
-      ({ member, match: matchIndex, heardAt, eligible, asking, named, priority, leaving, isEarlier }) => {
-        const answeredAt = leadership?.lease.ackedAt(member.id) ?? null;
-        const isUpToNow = answeredAt !== null && answeredAt === latestRoundAt;
-        const status = { eligible, asking, named, priority, leaving, isEarlier };
-        return { member, matchIndex, heardAt, answeredAt, isUpToNow, ...status };
+      ({ member, match: matchIndex, lastContactAt, eligible, asking, named, priority, leaving, isLegacy }) => {
+        const ackedRoundSentAt = leadership?.lease.ackedAt(member.id) ?? null;
+        const hasAckedLatestRound = ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt;
+        const status = { eligible, asking, named, priority, leaving, isLegacy };
+        return { member, matchIndex, lastContactAt, ackedRoundSentAt, hasAckedLatestRound, ...status };
       },
     ),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,

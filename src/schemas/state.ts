@@ -10,7 +10,7 @@ import { parseHostPort } from "../base/host-port.ts";
 import { MAX_HISTORY, MAX_MEMBERS, MAX_NAME_LENGTH, MAX_REMOVED, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { isMemberId } from "../base/types.ts";
 import type { FencingToken, LogIndex, MemberId, Term } from "../base/types.ts";
-import type { LockState } from "../lease/register.ts";
+import type { TenureHistory } from "../lease/register.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.ts";
 
@@ -103,7 +103,7 @@ export const entry: Schema<Entry> = v.variant(
   "must be an entry of a kind that this version of tenure knows",
 );
 
-const lock: Schema<LockState> = v.pipe(
+const lock: Schema<TenureHistory> = v.pipe(
   list(v.object({ claim: entryIndex, term: liveTerm, holder: memberSchema, token, released: flag }), 0, MAX_HISTORY),
   v.check(isNewestFirst, "must list tenures in decreasing order of claim and token"),
 );
@@ -123,7 +123,7 @@ export const snapshot: Schema<Snapshot> = v.pipe(
 );
 
 /** The invariant of src/lease/register.ts: tokens strictly decrease from the newest tenure to the oldest. */
-function isNewestFirst(tenures: LockState): boolean {
+function isNewestFirst(tenures: TenureHistory): boolean {
   return tenures.every((tenure, at) => {
     const older = tenures[at + 1];
     return (

@@ -88,7 +88,7 @@ export class DiskStorage implements Storage {
       }
       const { log, tornBytes } = scanWal(bytes, this.#files.pathOf(WAL_FILE));
       await this.#rewrite(log);
-      if (tornBytes > 0) this.#observer.tailCut(tornBytes);
+      if (tornBytes > 0) this.#observer.tornWriteTruncated(tornBytes);
       return { ...log.state, ...legacy };
     });
   }

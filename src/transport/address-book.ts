@@ -12,7 +12,7 @@ export class AddressBook {
   readonly #addresses = new Map<string, readonly string[]>();
 
   /** Records the address at which a peer was observed. The address that the peer advertises is kept as a fallback. */
-  found(peer: Member, address: PeerAddress): void {
+  record(peer: Member, address: PeerAddress): void {
     this.#addresses.delete(peer.name);
     this.#addresses.set(peer.name, [hostPort(address), peer.address ?? ""]);
     const [oldest] = this.#addresses.keys();

@@ -15,7 +15,7 @@ import {
   type Hello,
   helloSchema,
   MAGIC,
-  outsiderSchema,
+  ungroupedLegacyHelloSchema,
   pingSchema,
   pongSchema,
   PROTOCOL,
@@ -48,8 +48,8 @@ export function decodeHello(body: Buffer): Hello {
  * Inspects an error thrown by `decodeHello`. If the cause was a protocol 2 hello from a pod that belongs to no group,
  * returns the name of that pod. Otherwise returns null.
  */
-export function outsiderOf({ code, cause }: TenureError): string | null {
-  const { success, output } = v.safeParse(outsiderSchema, cause);
+export function ungroupedLegacyPeerOf({ code, cause }: TenureError): string | null {
+  const { success, output } = v.safeParse(ungroupedLegacyHelloSchema, cause);
   return code === "peer_protocol" && success ? output.from.name : null;
 }
 
@@ -64,7 +64,7 @@ export function decodeDiallerFrame(body: Buffer): DiallerFrame {
 /**
  * Decodes the acceptor's response to a hello. Throws `peer_protocol` for a different protocol, or `frame_malformed`.
  */
-export function decodeAnswer(body: Buffer): Welcome | Refusal {
+export function decodeHandshakeResponse(body: Buffer): Welcome | Refusal {
   const value = parse(body);
   if (kindOf(value) === "refusal") return validate(refusalSchema, "refusal", value);
   checkProtocol(value, "acceptor");

@@ -6,7 +6,7 @@
  */
 import type { Socket } from "node:net";
 import { TenureError } from "../base/errors.ts";
-import { MAX_FRAMES_AT_ONCE, PEER_CLOSE_TIMEOUT_MS } from "../base/limits.ts";
+import { MAX_FRAMES_PER_TURN, PEER_CLOSE_TIMEOUT_MS } from "../base/limits.ts";
 import { FrameReader } from "./frame.ts";
 
 export interface ConnectionOwner<Frame> {
@@ -37,7 +37,7 @@ export class Connection<Frame extends object> {
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     socket.on("end", () => {
-      if (this.#reader.isInside)
+      if (this.#reader.hasPartialFrame)
         this.#error ??= new TenureError("peer_unreachable", "the stream ended in the middle of a frame");
     });
     socket.on("error", (error) => {
@@ -105,7 +105,7 @@ export class Connection<Frame extends object> {
       const frame = this.#nextFrame();
       if (frame === null) return;
       this.#owner.frame(frame);
-      if (frames === MAX_FRAMES_AT_ONCE) this.#yieldToEventLoop();
+      if (frames === MAX_FRAMES_PER_TURN) this.#yieldToEventLoop();
     }
   }
 

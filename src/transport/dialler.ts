@@ -11,9 +11,9 @@ import { hostPort } from "../base/host-port.ts";
 import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import { explain } from "./explain.ts";
-import type { PeerIdentity, Introduced } from "./handshake.ts";
-import { OutboundConnection } from "./outgoing.ts";
-import type { OutboundPeer, PeerTls } from "./outgoing.ts";
+import type { PeerIdentity, LocalIdentity } from "./handshake.ts";
+import { OutboundConnection } from "./outbound-connection.ts";
+import type { OutboundPeer, PeerTls } from "./outbound-connection.ts";
 
 export interface DiallerEvents {
   connected(peer: OutboundPeer, address: PeerAddress): void;
@@ -27,7 +27,7 @@ export interface DiallerEvents {
 
 export interface DiallerOptions {
   readonly name: string;
-  readonly local: Introduced;
+  readonly local: LocalIdentity;
   readonly tls: PeerTls | null;
   /** Returns the peer's current candidate addresses, most likely first. */
   readonly addresses: () => readonly PeerAddress[];

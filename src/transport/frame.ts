@@ -31,7 +31,7 @@ export class FrameReader {
   }
 
   /** Whether an incomplete frame has been received. */
-  get isInside(): boolean {
+  get hasPartialFrame(): boolean {
     return this.#headerBytes > 0;
   }
 

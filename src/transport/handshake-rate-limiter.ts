@@ -7,7 +7,7 @@
  * authenticates is refunded, so unauthenticated clients cannot starve peers.
  */
 import {
-  MAX_RATIONED_ADDRESSES,
+  MAX_RATE_LIMITED_ADDRESSES,
   PEER_HANDSHAKE_BURST_MS,
   PEER_HANDSHAKE_SHARE,
   PEER_HANDSHAKE_STEP_MS,
@@ -81,7 +81,7 @@ export class HandshakeRateLimiter {
     this.#chargedMs.delete(address);
     this.#chargedMs.set(address, chargedMs);
     const [oldest] = this.#chargedMs.keys();
-    if (this.#chargedMs.size > MAX_RATIONED_ADDRESSES && oldest !== undefined) this.#chargedMs.delete(oldest);
+    if (this.#chargedMs.size > MAX_RATE_LIMITED_ADDRESSES && oldest !== undefined) this.#chargedMs.delete(oldest);
     this.#emptyAtMs = Math.max(this.#emptyAtMs, performance.now()) + elapsedMs / PEER_HANDSHAKE_SHARE;
   }
 

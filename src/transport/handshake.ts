@@ -11,7 +11,7 @@ import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
 
 /** This node's identity, including the address that it advertises to peers. */
-export interface Introduced extends LocalPeer {
+export interface LocalIdentity extends LocalPeer {
   readonly self: Required<Member>;
   /** See `TransportHandlers.waitMs`. */
   readonly waitMs?: number;
@@ -39,7 +39,7 @@ export function revisionOf(version: string): number {
 }
 
 /** Extracts the release number from the `version` of a hello or welcome, for display. */
-export function programOf(version: string): string {
+export function releaseOf(version: string): string {
   return version.replace(REVISION_SUFFIX, "");
 }
 
@@ -52,7 +52,7 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */
-export function messageFor(revision: number, message: PeerMessage): PeerMessage | null {
+export function downgradeMessage(revision: number, message: PeerMessage): PeerMessage | null {
   if (isLockMessage(message)) {
     if (revision < MIN_REVISION_LOCKS) return null;
     return revision < MIN_REVISION_SHARES ? withoutShares(message) : message;
@@ -64,16 +64,16 @@ export function messageFor(revision: number, message: PeerMessage): PeerMessage 
 }
 
 /** Builds the response to a hello. Omits `waitMs` for revision 0, which rejects unknown fields. */
-export function welcomeTo({ from, version }: Hello, local: Introduced): Welcome {
-  const welcome = introduce("welcome", local, from.name);
+export function createWelcome({ from, version }: Hello, local: LocalIdentity): Welcome {
+  const welcome = createHandshake("welcome", local, from.name);
   const { waitMs = 0 } = local;
   return revisionOf(version) < 1 || waitMs === 0 ? welcome : { ...welcome, waitMs };
 }
 
 /** Builds a hello or a welcome. */
-export function introduce<Kind extends "hello" | "welcome", To extends string | null>(
+export function createHandshake<Kind extends "hello" | "welcome", To extends string | null>(
   kind: Kind,
-  { version, group, groupId, self }: Introduced,
+  { version, group, groupId, self }: LocalIdentity,
   to: To,
 ): Omit<Hello, "kind" | "to"> & { readonly kind: Kind; readonly to: To } {
   const revision = ` r${REVISION}`;
@@ -82,7 +82,7 @@ export function introduce<Kind extends "hello" | "welcome", To extends string | 
 }
 
 /** A refusal has no sender field, because the recipient may be unauthenticated. */
-export function refusalOf({ code, message }: TenureError): Refusal {
+export function createRefusal({ code, message }: TenureError): Refusal {
   return { kind: "refusal", code: REFUSAL_CODES.find((each) => each === code) ?? "frame_malformed", message };
 }
 

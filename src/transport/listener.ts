@@ -17,10 +17,10 @@ import { chainErrorOf } from "./certificate.ts";
 import { explain } from "./explain.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
 import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import type { InboundPeer, Introduced } from "./handshake.ts";
-import { InboundConnection } from "./incoming.ts";
-import type { InboundTls } from "./incoming.ts";
-import type { PeerTls } from "./outgoing.ts";
+import type { InboundPeer, LocalIdentity } from "./handshake.ts";
+import { InboundConnection } from "./inbound-connection.ts";
+import type { InboundTls } from "./inbound-connection.ts";
+import type { PeerTls } from "./outbound-connection.ts";
 import type { TlsFiles, TlsMaterial } from "./tls-files.ts";
 
 export interface ListenerEvents {
@@ -36,7 +36,7 @@ export interface ListenerEvents {
 export interface ListenerOptions {
   /** Null for plain TCP. */
   readonly tls: PeerTls | null;
-  readonly local: () => Introduced;
+  readonly local: () => LocalIdentity;
   readonly events: ListenerEvents;
 }
 

@@ -7,7 +7,7 @@ import {
   MAX_LEASE_DURATION_MS,
   MAX_TRANSFERRED_WAITERS,
   MAX_LOCK_KEEP_MS,
-  MAX_LOCK_PEERS,
+  MAX_MEMBER_SESSIONS,
   MAX_LOCK_ROWS,
   MAX_LOCKS,
   MAX_SHARED_LOCKS,
@@ -27,7 +27,7 @@ import type {
 } from "../lock-protocol/message.ts";
 import { isLockName } from "../lock-protocol/name.ts";
 import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../schemas/state.ts";
-import { instant, durationUpTo, word } from "./time-schemas.ts";
+import { timestamp, durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();
@@ -69,12 +69,12 @@ const reportRow: Schema<LockReportRow> = v.object({
 
 const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
 
-export const lockAsk: Schema<LockReport> = v.object({
+export const lockReportSchema: Schema<LockReport> = v.object({
   kind: v.literal("lockAsk"),
   term: liveTerm,
   round: count,
   heard: count,
-  word,
+  word: originTimestamp,
   promisedMs: ttlMs,
   rows: rowsOf(reportRow),
   shares: v.exactOptional(list(shareReportRow, 0, MAX_LOCK_ROWS)),
@@ -91,14 +91,14 @@ const updateRow: Schema<LockUpdateRow> = v.object({
 
 const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
 
-export const lockTell: Schema<LockUpdate> = v.object({
+export const lockUpdateSchema: Schema<LockUpdate> = v.object({
   kind: v.literal("lockTell"),
   term: liveTerm,
   firstRound: count,
   number: count,
   since: count,
-  heard: v.nullable(instant),
-  word,
+  heard: v.nullable(timestamp),
+  word: originTimestamp,
   goodForMs: ttlMs,
   closedMs: v.nullable(ttlMs),
   rows: rowsOf(updateRow),
@@ -114,7 +114,7 @@ const tableRow: Schema<LockTableRow> = v.object({
   waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_TRANSFERRED_WAITERS),
 });
 
-export const lockTable: Schema<LockTableChunk> = v.pipe(
+export const lockTableChunkSchema: Schema<LockTableChunk> = v.pipe(
   v.object({
     kind: v.literal("lockTable"),
     term: liveTerm,
@@ -122,7 +122,7 @@ export const lockTable: Schema<LockTableChunk> = v.pipe(
     part: count,
     parts: v.pipe(count, v.minValue(1), v.maxValue(MAX_LOCKS)),
     closedMs: v.nullable(ttlMs),
-    peers: list(tablePeer, 0, MAX_LOCK_PEERS),
+    peers: list(tablePeer, 0, MAX_MEMBER_SESSIONS),
     rows: rowsOf(tableRow),
   }),
   v.check(({ part, parts }) => part < parts, "must have a chunk index below the chunk count"),

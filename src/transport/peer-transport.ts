@@ -7,7 +7,7 @@
 import { assert, present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
 import { hostPort, parseHostPort } from "../base/host-port.ts";
-import { MAX_QUEUE_BEFORE_LOCKS_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
+import { LOCK_BACKPRESSURE_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
@@ -22,13 +22,13 @@ import type {
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import { AddressBook } from "./address-book.ts";
-import { encode, outsiderOf } from "./codec.ts";
+import { encode, ungroupedLegacyPeerOf } from "./codec.ts";
 import { Dialler } from "./dialler.ts";
 import { explain } from "./explain.ts";
 import { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import { type InboundPeer, type PeerIdentity, type Introduced, messageFor } from "./handshake.ts";
+import { type InboundPeer, type PeerIdentity, type LocalIdentity, downgradeMessage } from "./handshake.ts";
 import { Listener } from "./listener.ts";
-import type { PeerTls } from "./outgoing.ts";
+import type { PeerTls } from "./outbound-connection.ts";
 import { reachableHost } from "./own-address.ts";
 import { Prober } from "./prober.ts";
 import type { TlsFiles } from "./tls-files.ts";
@@ -103,8 +103,8 @@ export class PeerTransport implements Transport {
       events: {
         message: (...args) => this.#activeHandlers()?.message(...args),
         failed: (source, cause) => {
-          const outsider = outsiderOf(cause);
-          if (outsider !== null) this.#activeHandlers()?.outsider?.(outsider);
+          const outsider = ungroupedLegacyPeerOf(cause);
+          if (outsider !== null) this.#activeHandlers()?.incompatiblePeer?.(outsider);
           this.#reportError(cause, source);
         },
         admitted: (peer) => this.#onPeerSeen(peer, addressOf(peer)),
@@ -120,7 +120,7 @@ export class PeerTransport implements Transport {
         listener.useMaterial(material);
         if (isCaRemoved) this.#reconnectAll();
       },
-      (error) => this.#activeHandlers()?.fault(error.code, tlsDir ?? "", error.message),
+      (error) => this.#activeHandlers()?.error(error.code, tlsDir ?? "", error.message),
     );
     this.#ticker = setInterval(() => this.#tick(), PEER_PING_INTERVAL_MS);
     this.#startMissingDiallers();
@@ -138,7 +138,7 @@ export class PeerTransport implements Transport {
     this.#startMissingDiallers();
   }
 
-  async ask(address: PeerAddress): Promise<ProbeResult | null> {
+  async probe(address: PeerAddress): Promise<ProbeResult | null> {
     if (hostPort(address) === this.#address) return null;
     return this.#prober.probe(address, { local: this.#localIdentity(), tls: this.#peerTls() });
   }
@@ -174,10 +174,10 @@ export class PeerTransport implements Transport {
   }
 
   #reportError({ code, message }: TenureError, where: string): void {
-    this.#activeHandlers()?.fault(code, where, message);
+    this.#activeHandlers()?.error(code, where, message);
   }
 
-  #localIdentity(): Introduced {
+  #localIdentity(): LocalIdentity {
     const local = present(this.#local, "the transport must be started first");
     const waitMs = this.#handlers?.waitMs?.() ?? 0;
     return { ...local, self: { ...local.self, address: this.#address }, waitMs };
@@ -200,7 +200,7 @@ export class PeerTransport implements Transport {
 
   /** Records a peer's current address, and redials if the outbound connection is missing or stale. */
   #onPeerSeen(peer: PeerIdentity, address: PeerAddress): void {
-    this.#addressBook.found(peer.member, address);
+    this.#addressBook.record(peer.member, address);
     this.#diallers.get(peer.member.name)?.wake(peer);
   }
 
@@ -209,12 +209,12 @@ export class PeerTransport implements Transport {
    * them, so a probe never displaces the connection to another incarnation.
    */
   #onProbe(peer: PeerIdentity, address: PeerAddress): void {
-    this.#activeHandlers()?.met?.(peer.member);
+    this.#activeHandlers()?.discovered?.(peer.member);
     const connected = this.connectedId(peer.member.name);
     if (connected === null || connected === peer.member.id) this.#onPeerSeen(peer, address);
   }
 
-  #startDialler(name: string, local: Introduced): void {
+  #startDialler(name: string, local: LocalIdentity): void {
     const dialler = new Dialler({
       name,
       local,
@@ -223,12 +223,12 @@ export class PeerTransport implements Transport {
       random: this.#options.random,
       events: {
         connected: ({ member, agreedGroupId, version, revision }, address) => {
-          this.#addressBook.found(member, address);
+          this.#addressBook.record(member, address);
           this.#activeHandlers()?.connected(member, agreedGroupId, version, revision);
         },
         disconnected: () => this.#activeHandlers()?.disconnected(name),
         failed: ({ code, message }, where) =>
-          this.#activeHandlers()?.fault(code, name, where === null ? message : `${where}: ${message}`),
+          this.#activeHandlers()?.error(code, name, where === null ? message : `${where}: ${message}`),
         roundTrip: (durationMs) => this.#activeHandlers()?.roundTrip(name, durationMs),
       },
     });
@@ -256,8 +256,8 @@ export class PeerTransport implements Transport {
       const dialler = this.#diallers.get(name);
       const revision = dialler?.peer?.revision ?? null;
       if (dialler === undefined || revision === null) return false;
-      const downgraded = messageFor(revision, message);
-      if (downgraded === null || (isLockMessage(message) && dialler.queuedBytes > MAX_QUEUE_BEFORE_LOCKS_BYTES))
+      const downgraded = downgradeMessage(revision, message);
+      if (downgraded === null || (isLockMessage(message) && dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES))
         return false;
       return dialler.send(encode(downgraded));
     } catch (error) {

@@ -3,14 +3,14 @@
  * pong closes the connection. All writes go through this class, so that a ping can piggyback on a message.
  */
 import { TenureError } from "../base/errors.ts";
-import { PEER_PING_INTERVAL_MS, PEER_SILENCE_MS } from "../base/limits.ts";
+import { PEER_PING_INTERVAL_MS, PEER_PING_TIMEOUT_MS } from "../base/limits.ts";
 import { encode } from "./codec.ts";
 import type { Connection } from "./connection.ts";
 
 const PING = encode({ kind: "ping" });
 const EMPTY = Buffer.alloc(0);
 /** The timeout must also elapse in ticks, so that a pause of this process is not mistaken for an unresponsive peer. */
-const MAX_MISSED_TICKS = Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS);
+const MAX_MISSED_TICKS = Math.ceil(PEER_PING_TIMEOUT_MS / PEER_PING_INTERVAL_MS);
 
 type Writer = Pick<Connection<object>, "write" | "endWith" | "fail">;
 
@@ -48,8 +48,8 @@ export class Pings {
       return;
     }
     this.#missedTicks += 1;
-    if (this.#missedTicks < MAX_MISSED_TICKS || performance.now() - this.#sentAtMs < PEER_SILENCE_MS) return;
-    this.#connection.fail(new TenureError("peer_timeout", `no pong received within ${PEER_SILENCE_MS} ms`));
+    if (this.#missedTicks < MAX_MISSED_TICKS || performance.now() - this.#sentAtMs < PEER_PING_TIMEOUT_MS) return;
+    this.#connection.fail(new TenureError("peer_timeout", `no pong received within ${PEER_PING_TIMEOUT_MS} ms`));
   }
 
   onPong(): void {

@@ -9,8 +9,8 @@ import type { PeerMessage } from "../ports/transport.ts";
 import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
-import { lockAsk, lockTable, lockTell } from "./lock-schemas.ts";
-import { durationUpTo, word } from "./time-schemas.ts";
+import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock-schemas.ts";
+import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
 const { liveTerm, memberId, memberSchema, snapshot, term } = state;
@@ -61,7 +61,7 @@ const appendReply: Schema<AppendReply> = v.object({
   leaving: flag,
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
-  word,
+  word: originTimestamp,
 });
 
 const installSnapshot: Schema<InstallSnapshot> = v.pipe(
@@ -102,11 +102,11 @@ export const MESSAGE_SCHEMAS: {
     round: count,
     lastIndex: index,
     leaseLeftMs: durationMs,
-    word,
+    word: originTimestamp,
   }),
-  lockAsk,
-  lockTell,
-  lockTable,
+  lockAsk: lockReportSchema,
+  lockTell: lockUpdateSchema,
+  lockTable: lockTableChunkSchema,
   joinRequest: v.object({ kind: v.literal("joinRequest") }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted: v.object({ kind: v.literal("joinAccepted"), snapshot }),

@@ -15,6 +15,6 @@ export const durationUpTo = (maxMs: number): Schema<number> =>
   );
 
 /** A timestamp is meaningful only to the node that created it, so any finite number is valid. */
-export const instant = v.custom<HolderMs>((value) => Number.isFinite(value), "must be a timestamp in ms");
+export const timestamp = v.custom<HolderMs>((value) => Number.isFinite(value), "must be a timestamp in ms");
 /** The wire format names the boot ID `life`. */
-export const word: Schema<OriginTimestamp> = v.object({ life: count, at: instant });
+export const originTimestamp: Schema<OriginTimestamp> = v.object({ life: count, at: timestamp });

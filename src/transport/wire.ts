@@ -6,7 +6,7 @@
  * and types in all future versions. Incompatible versions can therefore always report why they cannot connect.
  */
 import * as v from "valibot";
-import { MAX_NAME_LENGTH, MAX_REFUSAL_LENGTH, MAX_VERSION_LENGTH } from "../base/limits.ts";
+import { MAX_NAME_LENGTH, MAX_REJECTION_REASON_LENGTH, MAX_VERSION_LENGTH } from "../base/limits.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import { groupIdSchema, nameSchema, peerSchema } from "../schemas/state.ts";
 
@@ -42,7 +42,7 @@ export const welcomeSchema = v.object({
 });
 
 /** A protocol 2 hello from a pod that belongs to no group. */
-export const outsiderSchema = v.object({
+export const ungroupedLegacyHelloSchema = v.object({
   kind: v.literal("hello"),
   protocol: v.literal(2),
   groupId: v.null(),
@@ -69,7 +69,7 @@ export const refusalSchema = v.object({
   code: v.fallback(v.picklist(REFUSAL_CODES), "peer_protocol"),
   message: v.pipe(
     v.string(),
-    v.transform((text) => text.slice(0, MAX_REFUSAL_LENGTH)),
+    v.transform((text) => text.slice(0, MAX_REJECTION_REASON_LENGTH)),
   ),
   /** The sender. Only protocol 2 sets this field. */
   from: v.fallback(v.optional(v.object({ name: nameSchema })), undefined),

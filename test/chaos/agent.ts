@@ -8,7 +8,7 @@ import { get } from "node:http";
 import { connect } from "node:tls";
 import { unreachable } from "../../src/base/assert.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { NOWHERE } from "../support/cables.ts";
+import { REDIRECT_NOWHERE } from "../support/redirect-connections.ts";
 import { SERVICE } from "../support/local-group.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 import type { AgentResponse, AgentCounts, AgentCommand, AgentRequest, HttpResult } from "./agent-protocol.ts";
@@ -26,7 +26,7 @@ async function setPeers({
   cablesFile,
   isStrict,
 }: AgentCommand & { readonly do: "peers" }): Promise<void> {
-  const cables: Record<string, number> = isStrict ? { ...NOWHERE } : {};
+  const cables: Record<string, number> = isStrict ? { ...REDIRECT_NOWHERE } : {};
   for (const { name, host, port } of peers) {
     if (!proxied.includes(name)) continue;
     const link = links.get(name) ?? (await Link.open(() => delay));

@@ -6,7 +6,7 @@
  * so the lease would otherwise expire at the real rate.
  */
 import { writeFileSync } from "node:fs";
-import { Chance } from "../simulation/prng.ts";
+import { Prng } from "../simulation/prng.ts";
 import type { FaultKind } from "./kinds.ts";
 import { faketimeLibrary, type MissingCapabilities, skipReason } from "./capabilities.ts";
 
@@ -29,7 +29,7 @@ export function clocksOf(
   fileOf: (name: string) => string,
   slow = SLOW,
 ): ReadonlyMap<string, ClockProfile> {
-  const prng = new Chance(seed);
+  const prng = new Prng(seed);
   const order = names.toSorted().map((name) => ({ name, place: prng.next() }));
   const free = order.toSorted((a, b) => a.place - b.place).map(({ name }) => name);
   const clocks = new Map<string, ClockProfile>();

@@ -4,7 +4,7 @@
  */
 import { appendFileSync } from "node:fs";
 import { SERVICE } from "../support/local-group.ts";
-import { cablesFrom } from "../support/cables.ts";
+import { redirectEnv } from "../support/redirect-connections.ts";
 import { type Exit, type LogLine, Sidecar } from "../support/sidecar.ts";
 import { Agent } from "./agent-process.ts";
 import { type ClockProfile, rateOf, underClock } from "./clock.ts";
@@ -182,7 +182,7 @@ export class Pod {
       ...mark,
       TENURE_NAME: name,
       TENURE_SERVICE: SERVICE,
-      ...cablesFrom(cablesFile),
+      ...redirectEnv(cablesFile),
       TENURE_GROUP_LEASE: `file:${groupLeasePath}`,
       TENURE_DATA_DIR: volume.directory,
       TENURE_LEASE_DURATION: `${leaseMs}ms`,

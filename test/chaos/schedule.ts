@@ -5,7 +5,7 @@
  *
  * A plan produces the same rounds on every machine, but which pod is the holder varies and is only logged.
  */
-import { Chance } from "../simulation/prng.ts";
+import { Prng } from "../simulation/prng.ts";
 import { type FaultKind, rowOf, SLOW_KINDS } from "./kinds.ts";
 
 /** The current holder, or the index of one of the other pods. */
@@ -50,7 +50,7 @@ const SPREAD_BESIDE_SLOW = 9;
 
 /** Yields an infinite sequence of rounds. */
 export function* roundsOf(plan: Plan): Generator<Round, never> {
-  const prng = new Chance(plan.seed);
+  const prng = new Prng(plan.seed);
   const pending: FaultKind[] = shuffled(
     plan.kinds.filter((kind) => kind !== "clock-rate"),
     prng,
@@ -88,7 +88,7 @@ export function describe({ number, faults, settles }: Round): string {
   return `round ${number}: ${parts.join("; ")}${settles ? "" : "; does not wait for agreement"}`;
 }
 
-function kindsOfRound(plan: Plan, pending: FaultKind[], prng: Chance): readonly FaultKind[] {
+function kindsOfRound(plan: Plan, pending: FaultKind[], prng: Prng): readonly FaultKind[] {
   const drawable = plan.kinds.filter((kind) => rowOf(kind).weight > 0);
   if (drawable.length === 0) return [];
   const first = pending.pop() ?? pickWeighted(drawable, prng);
@@ -102,13 +102,13 @@ function kindsOfRound(plan: Plan, pending: FaultKind[], prng: Chance): readonly 
 }
 
 /** Prefers a kind that has not occurred yet. Slow kinds are excluded, so that a round has at most one. */
-function pickPendingOrWeighted(quick: readonly FaultKind[], pending: FaultKind[], prng: Chance): FaultKind {
+function pickPendingOrWeighted(quick: readonly FaultKind[], pending: FaultKind[], prng: Prng): FaultKind {
   const position = pending.findLastIndex((kind) => quick.includes(kind));
   const [kind] = position < 0 ? [] : pending.splice(position, 1);
   return kind ?? pickWeighted(quick, prng);
 }
 
-function pickWeighted(kinds: readonly FaultKind[], prng: Chance): FaultKind {
+function pickWeighted(kinds: readonly FaultKind[], prng: Prng): FaultKind {
   const total = kinds.reduce((sum, kind) => sum + rowOf(kind).weight, 0);
   let rest = prng.next() * total;
   for (const kind of kinds) {
@@ -122,12 +122,12 @@ function pickWeighted(kinds: readonly FaultKind[], prng: Chance): FaultKind {
  * The distribution is log-uniform, because a pause of a tenth of a lease exposes different bugs than one of five
  * leases.
  */
-function durationOf(kind: FaultKind, leaseMs: number, prng: Chance): number {
+function durationOf(kind: FaultKind, leaseMs: number, prng: Prng): number {
   const [low, high] = rowOf(kind).durationRange;
-  return low > 0 ? prng.magnitude(low * leaseMs, high * leaseMs) : prng.between(low * leaseMs, high * leaseMs);
+  return low > 0 ? prng.logUniform(low * leaseMs, high * leaseMs) : prng.between(low * leaseMs, high * leaseMs);
 }
 
-function shuffled<T>(items: readonly T[], prng: Chance): T[] {
+function shuffled<T>(items: readonly T[], prng: Prng): T[] {
   return items
     .map((item) => ({ item, sortKey: prng.next() }))
     .toSorted((a, b) => a.sortKey - b.sortKey)

@@ -7,7 +7,7 @@
 import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { missing } from "../../scripts/tools.ts";
+import { toolSkipReason } from "../../scripts/tools.ts";
 import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ElectionEvents } from "../../src/kubernetes/election-events.ts";
@@ -54,7 +54,7 @@ const OBJECTS = [
   },
 ];
 
-const missingTools = missing("etcd", "kube-apiserver");
+const missingTools = toolSkipReason("etcd", "kube-apiserver");
 
 describe.skipIf(missingTools !== null)(`a real API server${missingTools === null ? "" : ` (${missingTools})`}`, () => {
   let server: ApiServer;
@@ -99,7 +99,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
         const object = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: blank, spec: {} };
         expect(await server.ask("PUT", LEASE, object)).toMatchObject({ status: 200 });
       },
-      setAway,
+      setUnavailable: setAway,
       close: remove,
     };
   });

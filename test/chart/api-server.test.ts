@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { CRD_MODULES, folderOf } from "../../scripts/schemas.ts";
-import { API_SERVER_VERSION, missing, pathOf, TOOLS } from "../../scripts/tools.ts";
+import { API_SERVER_VERSION, toolSkipReason, pathOf, TOOLS } from "../../scripts/tools.ts";
 import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ensurePeerSecret, type PeerSecretOptions, rotatePeerSecret } from "../../src/kubernetes/peer-secret.ts";
 import { ApiServer } from "./support/api-server.ts";
@@ -69,7 +69,7 @@ describe("an API server", () => {
   };
 
   beforeAll(async () => {
-    if (missing(...TOOLS_NEEDED) !== null) return;
+    if (toolSkipReason(...TOOLS_NEEDED) !== null) return;
     started = await ApiServer.start();
     for (const object of [
       { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE, labels: LEVELS } },
@@ -117,7 +117,7 @@ describe("an API server", () => {
     let options: PeerSecretOptions;
 
     beforeAll(async () => {
-      if (missing(...TOOLS_NEEDED) !== null) return;
+      if (toolSkipReason(...TOOLS_NEEDED) !== null) return;
       helm("install", "app", CHART);
       const account = `/api/v1/namespaces/${NAMESPACE}/serviceaccounts/app-certs`;
       const { body } = await api().ask("POST", `${account}/token`, {});
@@ -130,7 +130,7 @@ describe("an API server", () => {
       vi.stubEnv("KUBERNETES_SERVICE_PORT", String(api().port));
       const kubernetes = await connectToKubernetes({ timeoutMs: 10_000, root: api().directory });
       const service = `app-peers.${NAMESPACE}.svc.cluster.local`;
-      options = { api: kubernetes, name: tls, service, say: () => undefined };
+      options = { api: kubernetes, name: tls, service, log: () => undefined };
     });
 
     it("are enough to make the Secret and to rotate it; upgrades and rollbacks do not touch it", async () => {
@@ -163,7 +163,7 @@ describe("an API server", () => {
 
   describe("with the kinds of others", () => {
     beforeAll(async () => {
-      if (missing(...TOOLS_NEEDED) !== null) return;
+      if (toolSkipReason(...TOOLS_NEEDED) !== null) return;
       for (const { module, folder } of CRD_MODULES) {
         const directory = join(folderOf(module, TOOLS), folder);
         for (const file of readdirSync(directory).filter((name) =>

@@ -79,7 +79,7 @@ describe("promtool check metrics", () => {
       sample: nodeSample,
       ready: () => true,
       version: "1.2.3",
-      watch: watchOptions({ certificateNotAfterMs: () => 1_800_000_000_000 }),
+      alerting: watchOptions({ certificateNotAfterMs: () => 1_800_000_000_000 }),
     });
     metrics.observe({ kind: "peerRoundTrip", peer: "app-0", durationMs: 0.3 });
     const body = await metrics.render();
@@ -116,7 +116,7 @@ describe("the number of series", () => {
       sample: () => nodeSample({ peers: everyone }),
       ready: () => true,
       version: "1.2.3",
-      watch: watchOptions(),
+      alerting: watchOptions(),
     });
     for (const { name } of everyone) metrics.observe({ kind: "peerRoundTrip", peer: name, durationMs: 1 });
     const body = await metrics.render();

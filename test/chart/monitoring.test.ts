@@ -23,7 +23,7 @@ const dashboard = readDashboard();
 const text = (...path: readonly string[]): string => readFileSync(join(ROOT, ...path), "utf8");
 
 function knownMetrics(): { readonly series: ReadonlySet<string>; readonly labels: ReadonlySet<string> } {
-  const metrics = createMetrics({ sample: nodeSample, ready: () => true, version: "1", watch: watchOptions() });
+  const metrics = createMetrics({ sample: nodeSample, ready: () => true, version: "1", alerting: watchOptions() });
   const rows = metrics.describe();
   const series = rows.flatMap(({ name, type }) =>
     type === "histogram" ? ["bucket", "sum", "count"].map((end) => `${name}_${end}`) : [name],

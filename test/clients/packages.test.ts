@@ -7,8 +7,8 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { tagModules } from "../../scripts/go-tags.ts";
-import { buildPackages, linkedFrom } from "../../scripts/packages.ts";
+import { tagModules } from "../../scripts/release/go-tags.ts";
+import { buildPackages, rewriteLinks } from "../../scripts/release/packages.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
@@ -167,9 +167,9 @@ func main() { fmt.Println(tenure.ErrLost, controller.Configure != nil, gocron.Lo
 
   it("have pages whose links lead to this version", () => {
     const page = "[a](../../docs/a.md#b) [c](https://example.org) [d](#e)";
-    expect(linkedFrom("clients/go", page, "1.0.0", "https://example.org/t")).toBe(
+    expect(rewriteLinks("clients/go", page, "1.0.0", "https://example.org/t")).toBe(
       "[a](https://example.org/t/blob/v1.0.0/docs/a.md#b) [c](https://example.org) [d](#e)",
     );
-    expect(linkedFrom("clients/go", page, "1.0.0", null)).toBe("a [c](https://example.org) [d](#e)");
+    expect(rewriteLinks("clients/go", page, "1.0.0", null)).toBe("a [c](https://example.org) [d](#e)");
   });
 });

@@ -93,7 +93,7 @@ describe("beside real sidecars", () => {
     });
     const held = async (not: string | null): Promise<{ readonly sidecar: Sidecar; readonly token: number }> => {
       const sidecar = await group.until("a program to have the lock", async () => {
-        const answers = await group.answers();
+        const answers = await group.leaderResponses();
         const holder = answers.find(({ isLeader, client, self }) => isLeader && client !== null && self !== not);
         return holder === undefined ? null : group.member(holder.self);
       });
@@ -104,7 +104,7 @@ describe("beside real sidecars", () => {
 
     await tryIn(group.members, program);
     const first = await held(null);
-    const released = first.sidecar.ask("POST", "/transfer");
+    const released = first.sidecar.request("POST", "/transfer");
     expect(await driverOf(first.sidecar).next()).toMatchObject({ seen: "lost" });
     const returnedMs = monotonicMs();
     driverOf(first.sidecar).order("returns");

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { missing, pathOf } from "../../scripts/tools.ts";
+import { toolSkipReason, pathOf } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
 import { IMAGE, Namespace, clusterSkipReason } from "./support/kubernetes.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
@@ -76,7 +76,7 @@ describe.skipIf(reason !== null)(`the leader Service${reason === null ? "" : ` (
   it.for(["helm", "helm3", "kubectl"] as const)(
     "still selects the leader after an upgrade with %s",
     async (tool, context) => {
-      const absent = tool === "kubectl" ? null : missing(tool);
+      const absent = tool === "kubectl" ? null : toolSkipReason(tool);
       context.skip(absent !== null, absent ?? "");
       const upgrade = ["app", CHART, ...values, `--set=commonLabels.upgraded=by-${tool}`];
       if (tool === "kubectl") {

@@ -10,8 +10,8 @@ import { startLockApi } from "../../src/api/server.ts";
 import { HTTP_CLOSE_GRACE_MS, MAX_BODY_BYTES } from "../../src/base/limits.ts";
 import { createFakeApplication } from "../support/fake-application.ts";
 import { createFakeLocks } from "../support/fake-locks.ts";
-import { ask as askAt, eventually, json, wire } from "../support/http.ts";
-import { startBench } from "../support/lock-api.ts";
+import { sendRequest as askAt, eventually, json, openRawConnection } from "../support/http.ts";
+import { startApiFixture } from "../support/lock-api.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
 const GET = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
@@ -19,7 +19,7 @@ const POLL = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 describe("Host and Origin", () => {
   it.each(["/leader", "/cluster", "/resign", "/nowhere"])("rejects %s with a foreign Host", async (path) => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(7);
     const method = path === "/resign" ? "POST" : "GET";
     for (const host of ["evil.example", "evil.example:4040", "127.0.0.1.evil.example", "localhost.evil.example"]) {
@@ -34,21 +34,21 @@ describe("Host and Origin", () => {
   });
 
   it("rejects a request without Host, or whose absolute target has a foreign host", async () => {
-    const { api } = await startBench();
+    const { api } = await startApiFixture();
     for (const request of [
       "GET /leader HTTP/1.0\r\n\r\n",
       "GET /leader HTTP/1.1\r\nConnection: close\r\n\r\n",
       "GET /leader HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n",
       "GET http://evil.example/leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
     ]) {
-      expect(await (await wire(api.port, request)).ended(), request).toMatch(/^HTTP\/1\.1 403 /);
+      expect(await (await openRawConnection(api.port, request)).ended(), request).toMatch(/^HTTP\/1\.1 403 /);
     }
     const absolute = "GET http://localhost:1/leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    expect(await (await wire(api.port, absolute)).ended()).toMatch(/503 .*"isLeader":false/s);
+    expect(await (await openRawConnection(api.port, absolute)).ended()).toMatch(/503 .*"isLeader":false/s);
   });
 
   it("rejects cross-origin requests and sends no CORS headers", async () => {
-    const { application, api, ask } = await startBench();
+    const { application, api, request: ask } = await startApiFixture();
     application.hold(7);
     const own = `127.0.0.1:${api.port}`;
     for (const origin of [
@@ -85,7 +85,7 @@ describe("paths and methods", () => {
     ["/resign", "POST"],
     ["/eligibility", "GET, HEAD, PUT"],
   ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(7);
     for (const method of ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"]) {
       if (allowed.split(", ").includes(method)) continue;
@@ -100,7 +100,7 @@ describe("paths and methods", () => {
   it.each(["/nowhere", "/leader/", "/LEADER", "/leader/x", "//leader", "/%6Ceader", "/__proto__", "/watch%00"])(
     "responds with 404 to %s",
     async (path) => {
-      const { ask } = await startBench();
+      const { request: ask } = await startApiFixture();
       const response = await ask(path);
       expect(response.status).toBe(404);
       expect(json(response)).toMatchObject({ error: { code: "not_found" } });
@@ -130,7 +130,7 @@ describe("bodies", () => {
     ["application/json", `{"to":"${"a".repeat(254)}"}`, "body_invalid"],
     ["application/json", '{"target":"app-2"}', "body_invalid"],
   ])("POST /resign rejects %s %s", async (type, body, code) => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(7);
     const response = await ask({ path: "/resign", method: "POST", headers: { "content-type": type }, body });
     expect(response.status).toBe(400);
@@ -141,7 +141,7 @@ describe("bodies", () => {
   it.each(["", "{}", '{"eligible":"false"}', '{"eligible":0}', '{"eligible":false,"x":1}', "false"])(
     "PUT /eligibility rejects %j",
     async (body) => {
-      const { application, ask } = await startBench();
+      const { application, request: ask } = await startApiFixture();
       const response = await ask({ path: "/eligibility", method: "PUT", headers: asJson, body });
       expect(response.status).toBe(400);
       expect(json(response)).toMatchObject({ error: { code: "body_invalid" } });
@@ -150,14 +150,14 @@ describe("bodies", () => {
   );
 
   it("rejects compressed and oversized bodies, with or without Content-Length, and stays usable", async () => {
-    const { api, ask } = await startBench();
+    const { api, request: ask } = await startApiFixture();
     const encoded = { ...asJson, "content-encoding": "gzip" };
     expect((await ask({ path: "/resign", method: "POST", headers: encoded, body: "x" })).status).toBe(400);
     const large = JSON.stringify({ to: "a".repeat(MAX_BODY_BYTES) });
     const announced = await ask({ path: "/resign", method: "POST", headers: asJson, body: large });
     expect(announced.status).toBe(413);
     expect(json(announced)).toMatchObject({ error: { code: "body_too_large" } });
-    const client = await wire(
+    const client = await openRawConnection(
       api.port,
       "POST /resign HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
     );
@@ -179,17 +179,20 @@ describe("readJson", () => {
 
 describe("connection limits", () => {
   it("times out an incomplete request, but not a long poll or a watch", async () => {
-    const { api } = await startBench({
+    const { api } = await startApiFixture({
       settings: { headersTimeout: 40, requestTimeout: 80, connectionsCheckingInterval: 10 },
     });
-    const dripping = await startBench({
+    const dripping = await startApiFixture({
       settings: { headersTimeout: 40, requestTimeout: 60_000, connectionsCheckingInterval: 10 },
     });
-    const poll = await wire(api.port, POLL);
-    const watcher = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    const body = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{");
-    const headers = await wire(dripping.api.port, "GET /leader HTTP/1.1\r\nHost: loc");
-    const idle = await wire(api.port);
+    const poll = await openRawConnection(api.port, POLL);
+    const watcher = await openRawConnection(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    const body = await openRawConnection(
+      api.port,
+      "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{",
+    );
+    const headers = await openRawConnection(dripping.api.port, "GET /leader HTTP/1.1\r\nHost: loc");
+    const idle = await openRawConnection(api.port);
     await Promise.all([headers.ended(), body.ended(), idle.ended()]);
     expect(poll.socket.closed).toBe(false);
     expect(watcher.socket.closed).toBe(false);
@@ -198,15 +201,19 @@ describe("connection limits", () => {
   });
 
   it("closes idle connections after the keep-alive timeout", async () => {
-    const { api } = await startBench({ settings: { keepAliveTimeout: 30 } });
-    const client = await wire(api.port, GET);
+    const { api } = await startApiFixture({ settings: { keepAliveTimeout: 30 } });
+    const client = await openRawConnection(api.port, GET);
     expect(await client.ended()).toContain("Connection: keep-alive");
   });
 
   it("evicts the oldest connection when the limit is reached", async () => {
-    const { api, ask, faults } = await startBench({ maxConnections: 8 });
-    const others = [await wire(api.port, POLL), await wire(api.port), await wire(api.port, "GET /leader HT")];
-    while (others.length < 8) others.push(await wire(api.port, GET));
+    const { api, request: ask, faults } = await startApiFixture({ maxConnections: 8 });
+    const others = [
+      await openRawConnection(api.port, POLL),
+      await openRawConnection(api.port),
+      await openRawConnection(api.port, "GET /leader HT"),
+    ];
+    while (others.length < 8) others.push(await openRawConnection(api.port, GET));
     expect((await ask("/leader")).status).toBe(503);
     expect(faults).toMatchObject([{ code: "http_too_many" }]);
     const [oldest, ...rest] = others;
@@ -218,8 +225,8 @@ describe("connection limits", () => {
   });
 
   it("responds while a thousand idle connections are open", async () => {
-    const { api, ask } = await startBench();
-    const idleClients = await Promise.all(Array.from({ length: 1_000 }, () => wire(api.port)));
+    const { api, request: ask } = await startApiFixture();
+    const idleClients = await Promise.all(Array.from({ length: 1_000 }, () => openRawConnection(api.port)));
     expect((await ask("/leader")).status).toBe(503);
     expect((await ask("/cluster")).status).toBe(200);
     for (const client of idleClients) client.socket.destroy();
@@ -228,12 +235,12 @@ describe("connection limits", () => {
 
 describe("a client that has disconnected", () => {
   it("has its resignation ignored, because it may have polled again since", async () => {
-    const { application, api, ask } = await startBench();
+    const { application, api, request: ask } = await startApiFixture();
     const resignations: unknown[] = [];
     application.onResign(async (to) => void resignations.push(to));
     // This first request loads the code.
     await ask({ path: "/resign", method: "POST" });
-    const { socket } = await wire(api.port);
+    const { socket } = await openRawConnection(api.port);
     socket.write('POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{"to":"app-2"}');
     socket.destroy();
     for (let sent = 0; sent < 5; sent += 1) await ask("/leader");
@@ -243,17 +250,20 @@ describe("a client that has disconnected", () => {
 
 describe("close", () => {
   it("completes waiting requests with the current state, finishes pending responses and frees the port", async () => {
-    const { application, api } = await startBench();
+    const { application, api } = await startApiFixture();
     const gate = Promise.withResolvers<void>();
     let isCalled = false;
     application.onResign(() => {
       isCalled = true;
       return gate.promise;
     });
-    const poll = await wire(api.port, POLL);
-    const watcher = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    const idle = await wire(api.port, GET);
-    const resign = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
+    const poll = await openRawConnection(api.port, POLL);
+    const watcher = await openRawConnection(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    const idle = await openRawConnection(api.port, GET);
+    const resign = await openRawConnection(
+      api.port,
+      "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n",
+    );
     await Promise.all([watcher.until(/id: 0\n/), idle.until(/503/), eventually(() => isCalled)]);
     expect(application.listeners(), "one listener per waiting request").toBe(2);
     const closed = api.close();
@@ -271,13 +281,16 @@ describe("close", () => {
   });
 
   it("destroys connections that do not finish within the grace period", async () => {
-    const { application, api } = await startBench();
+    const { application, api } = await startApiFixture();
     let isCalled = false;
     application.onResign(() => {
       isCalled = true;
       return new Promise(() => {});
     });
-    const resign = await wire(api.port, "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
+    const resign = await openRawConnection(
+      api.port,
+      "POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n",
+    );
     await eventually(() => isCalled);
     await api.close();
     expect(await resign.ended()).toBe("");
@@ -298,7 +311,7 @@ describe("listening", () => {
   };
 
   it("reports the port that is unavailable", async () => {
-    const { api } = await startBench();
+    const { api } = await startApiFixture();
     const rejected = start(api.port, null);
     await expect(rejected).rejects.toMatchObject({ code: "listen_failed" });
     await expect(rejected).rejects.toThrow(`cannot listen on 127.0.0.1:${api.port}: `);
@@ -306,7 +319,7 @@ describe("listening", () => {
 
   it("serves a Unix socket to every user and for any Host, and does not replace a live socket or a file", async () => {
     const path = join(directory.path, "lock.sock");
-    const { api } = await startBench({}, path);
+    const { api } = await startApiFixture({}, path);
     expect((await lstat(path)).mode & 0o777).toBe(0o666);
     for (const host of ["localhost", "evil.example", "%2Frun%2Flock.sock"]) {
       expect((await askAt({ socketPath: path, path: "/leader", headers: { host } })).status).toBe(503);

@@ -3,15 +3,15 @@ import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
-import { json, wire } from "../support/http.ts";
-import { startBench } from "../support/lock-api.ts";
+import { json, openRawConnection } from "../support/http.ts";
+import { startApiFixture } from "../support/lock-api.ts";
 
 const asJson = { "content-type": "application/json" };
 const put = (path: string) => ({ method: "PUT", path });
 
 describe("requesting a named lock", () => {
   it("responds like /leader, with the token and the remaining time as headers", async () => {
-    const { ask } = await startBench();
+    const { request: ask } = await startApiFixture();
     const response = await ask(put("/locks/report/leader?client=a"));
     const { token, remainingMs } = json(response) as { token: number; remainingMs: number };
     expect(response.status).toBe(200);
@@ -23,7 +23,7 @@ describe("requesting a named lock", () => {
   });
 
   it("accepts any text as a name, including unencoded slashes", async () => {
-    const { ask, locks } = await startBench();
+    const { request: ask, locks } = await startApiFixture();
     const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "nightly.report:v2?"];
     for (const name of names) {
       for (const path of new Set([encodeURIComponent(name), encodeURI(name).replace("?", "%3F")])) {
@@ -34,57 +34,57 @@ describe("requesting a named lock", () => {
   });
 
   it("holds a long poll until the client acquires the lock", async () => {
-    const { ask, locks } = await startBench();
-    locks.giveTo("report", "app-2");
+    const { request: ask, locks } = await startApiFixture();
+    locks.assignTo("report", "app-2");
     const first = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
     const waiting = ask(put(`/locks/report/leader?client=a&index=${first.index}&wait=1m`));
-    locks.giveTo("report", null);
+    locks.assignTo("report", null);
     expect((await waiting).status).toBe(200);
   });
 
   it("reports a grant immediately, and a change between other holders after a delay", async () => {
-    const { ask, locks } = await startBench();
-    locks.giveTo("report", "app-2");
+    const { request: ask, locks } = await startApiFixture();
+    locks.assignTo("report", "app-2");
     let { index } = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
     const wait = () => ask(put(`/locks/report/leader?client=a&index=${index}&wait=1m`));
     const startedAt = performance.now();
-    locks.giveTo("report", "app-3");
+    locks.assignTo("report", "app-3");
     const response = await wait();
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(WAITER_NOTIFY_DELAY_MS - 1);
     expect(json(response)).toMatchObject({ isLeader: false, name: "app-3" });
     ({ index } = json(response) as { index: number });
     const waiting = wait();
-    locks.giveTo("report", "app-2");
-    locks.giveTo("report", null);
+    locks.assignTo("report", "app-2");
+    locks.assignTo("report", null);
     expect((await waiting).status).toBe(200);
   });
 
   it("delays the response until the lock's status is known", async () => {
-    const { ask, locks } = await startBench();
-    locks.knowNothing("no-quorum");
+    const { request: ask, locks } = await startApiFixture();
+    locks.setUnknown("no-quorum");
     const waiting = ask(put("/locks/report/leader?client=a&try=1m"));
     const started = performance.now();
     expect(json(await ask(put("/locks/report/leader?client=b&try=50ms")))).toMatchObject({ reason: "no-quorum" });
     expect(performance.now() - started).toBeGreaterThanOrEqual(49);
-    locks.giveTo("report", "app-2");
-    locks.knowNothing(null);
+    locks.assignTo("report", "app-2");
+    locks.setUnknown(null);
     const response = await waiting;
     expect([response.status, json(response)]).toEqual([503, expect.objectContaining({ name: "app-2" })]);
-    expect(locks.heard, "a try-lock does not stay in the queue").toContain("a leaves report");
+    expect(locks.calls, "a try-lock does not stay in the queue").toContain("a leaves report");
   });
 
   it("does not acquire the lock on GET", async () => {
-    const { ask, locks } = await startBench();
+    const { request: ask, locks } = await startApiFixture();
     expect(json(await ask("/locks/report/leader"))).toMatchObject({ isLeader: false, reason: "free" });
     expect(locks.list().held).toEqual([]);
   });
 
   it("ends a long poll with the current status when the sidecar stops", async () => {
-    const { ask, api, locks } = await startBench();
-    locks.giveTo("report", "app-2");
+    const { request: ask, api, locks } = await startApiFixture();
+    locks.assignTo("report", "app-2");
     const { index } = json(await ask(put("/locks/report/leader"))) as { index: number };
     const waiting = ask(put(`/locks/report/leader?index=${index}&wait=1m`));
-    await expect.poll(() => locks.heard.length).toBe(2);
+    await expect.poll(() => locks.calls.length).toBe(2);
     await api.close();
     expect((await waiting).status).toBe(503);
   });
@@ -101,12 +101,12 @@ const KINDS = [
 
 describe.each(KINDS)("a pending request for $kind that is refused later", ({ name, request }) => {
   it.each(["a notification", "its timeout", "shutdown"])("receives too_many_locks on %s", async (trigger) => {
-    const { ask, api, locks, faults } = await startBench();
-    locks.knowNothing("no-quorum");
-    const subscribe = locks.waits.bind(locks);
-    locks.waits = (lockRequest, notify) => {
-      locks.breakWith(new TenureError("too_many_locks", "the table is full"));
-      if (trigger === "a notification") setImmediate(() => locks.giveTo(name, "app-2"));
+    const { request: ask, api, locks, faults } = await startApiFixture();
+    locks.setUnknown("no-quorum");
+    const subscribe = locks.trackWait.bind(locks);
+    locks.trackWait = (lockRequest, notify) => {
+      locks.failWith(new TenureError("too_many_locks", "the table is full"));
+      if (trigger === "a notification") setImmediate(() => locks.assignTo(name, "app-2"));
       if (trigger === "shutdown") setImmediate(() => void api.close());
       return subscribe(lockRequest, notify);
     };
@@ -120,11 +120,11 @@ describe.each(KINDS)("a long poll for $kind with an index above the current one"
   const query = `client=a&index=${Number.MAX_SAFE_INTEGER}&wait=5m`;
 
   it("returns at the next change, as for /leader", async () => {
-    const { ask, locks } = await startBench();
-    locks.giveTo(name, "app-2");
-    const subscribe = locks.waits.bind(locks);
-    locks.waits = (lockRequest, notify) => {
-      setImmediate(() => locks.giveTo(name, "app-3"));
+    const { request: ask, locks } = await startApiFixture();
+    locks.assignTo(name, "app-2");
+    const subscribe = locks.trackWait.bind(locks);
+    locks.trackWait = (lockRequest, notify) => {
+      setImmediate(() => locks.assignTo(name, "app-3"));
       return subscribe(lockRequest, notify);
     };
     // A watcher polls the lock, because the response to a queued client is delayed in any case.
@@ -133,7 +133,7 @@ describe.each(KINDS)("a long poll for $kind with an index above the current one"
   });
 
   it("returns immediately if the request itself is granted", async () => {
-    const { ask } = await startBench();
+    const { request: ask } = await startApiFixture();
     expect((await ask(request(query))).status).toBe(200);
   });
 });
@@ -143,55 +143,55 @@ describe("a client that stops waiting", () => {
     ["index=2&wait=5m", "a is suspended for report"],
     ["try=5m", "a leaves report"],
   ])("by closing the connection of a request with %s is reported", async (query, report) => {
-    const { api, locks } = await startBench();
-    locks.giveTo("report", "app-2");
-    locks.knowNothing("no-quorum");
+    const { api, locks } = await startApiFixture();
+    locks.assignTo("report", "app-2");
+    locks.setUnknown("no-quorum");
     const socket = connect(api.port, "127.0.0.1");
     socket.write(`PUT /locks/report/leader?client=a&${query} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-    await expect.poll(() => locks.heard).toEqual(["a asks for report"]);
+    await expect.poll(() => locks.calls).toEqual(["a asks for report"]);
     socket.destroy();
-    await expect.poll(() => locks.heard).toEqual(["a asks for report", report]);
+    await expect.poll(() => locks.calls).toEqual(["a asks for report", report]);
   });
 
   it("because its long poll has timed out is suspended, unless it holds the lock", async () => {
-    const { ask, locks } = await startBench();
+    const { request: ask, locks } = await startApiFixture();
     const { index } = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
     for (const client of ["a", "b"]) await ask(put(`/locks/report/leader?client=${client}&index=${index}&wait=10ms`));
-    expect(locks.heard.filter((each) => each.includes("suspended"))).toEqual(["b is suspended for report"]);
+    expect(locks.calls.filter((each) => each.includes("suspended"))).toEqual(["b is suspended for report"]);
   });
 
   it("because the limit of waiters is reached is suspended", async () => {
-    const { ask, locks } = await startBench({ maxLockWaiters: 0 });
-    locks.giveTo("report", "app-2");
+    const { request: ask, locks } = await startApiFixture({ maxLockWaiters: 0 });
+    locks.assignTo("report", "app-2");
     const response = await ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
     expect(json(response)).toMatchObject({ error: { code: "too_many_waiters" } });
-    expect(locks.heard).toContain("a is suspended for report");
+    expect(locks.calls).toContain("a is suspended for report");
   });
 });
 
 describe("pending requests for named locks", () => {
   it("do not count toward the limit for long polls of /leader", async () => {
-    const { ask, locks } = await startBench({ maxWaiters: 1, maxLockWaiters: 1 });
-    locks.giveTo("report", "app-2");
+    const { request: ask, locks } = await startApiFixture({ maxWaiters: 1, maxLockWaiters: 1 });
+    locks.assignTo("report", "app-2");
     const pending = ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
-    await expect.poll(() => locks.heard).toHaveLength(1);
+    await expect.poll(() => locks.calls).toHaveLength(1);
     const refused = await ask(put("/locks/report/leader?client=b&index=2&wait=5m"));
     expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(json(await ask("/leader?index=999999&wait=10ms"))).toMatchObject({ isLeader: false });
-    locks.giveTo("report", null);
+    locks.assignTo("report", null);
     expect((await pending).status).toBe(200);
   });
 });
 
 describe("a connection that carries many client names", () => {
   it("keeps only the most recently used ones connected", async () => {
-    const { api, locks } = await startBench();
+    const { api, locks } = await startApiFixture();
     const connected = new Set<string>();
-    locks.connects = (client) => {
+    locks.trackConnection = (client) => {
       connected.add(client);
       return () => void connected.delete(client);
     };
-    const connection = await wire(api.port);
+    const connection = await openRawConnection(api.port);
     const { socket } = connection;
     const others = Array.from({ length: 2 * MAX_CLIENTS_PER_CONNECTION }, (_, at) => `c${at}`);
     for (const [at, client] of others.flatMap((other) => ["steady", other]).entries()) {
@@ -206,7 +206,7 @@ describe("a connection that carries many client names", () => {
 
 describe("releasing a named lock", () => {
   it("requires the holder's client ID and token", async () => {
-    const { ask, locks } = await startBench();
+    const { request: ask, locks } = await startApiFixture();
     const { token } = json(await ask(put("/locks/report/leader?client=a"))) as { token: number };
     const resign = (client: string, body: object) =>
       ask({
@@ -218,7 +218,7 @@ describe("releasing a named lock", () => {
     expect((await resign("b", {})).status).toBe(409);
     expect((await resign("a", { token: token - 1 })).status).toBe(409);
     expect(json(await resign("a", { token, keepMs: 20_000 }))).toEqual({ released: true });
-    expect(locks.heard).toContain("a gives back report, kept for 20000 ms");
+    expect(locks.calls).toContain("a gives back report, kept for 20000 ms");
   });
 });
 
@@ -239,7 +239,7 @@ describe("an invalid request", () => {
       "host_forbidden",
     ],
   ])("with %s is rejected with a specific error code", async (_what, request, code) => {
-    const { ask, faults } = await startBench();
+    const { request: ask, faults } = await startApiFixture();
     const path = encodeURI(request.path).replaceAll("%25", "%");
     expect(json(await ask({ ...request, path }))).toMatchObject({ error: { code } });
     expect(faults).toEqual([]);
@@ -250,21 +250,21 @@ describe("requesting a share", () => {
   const putJson = (path: string, body: string) => ({ method: "PUT", path, headers: asJson, body });
 
   it("responds with all locks of the client, and the remaining time as a header", async () => {
-    const bench = await startBench();
-    const response = await bench.ask(putJson("/shares/orders?client=a", '{"of":64}'));
+    const bench = await startApiFixture();
+    const response = await bench.request(putJson("/shares/orders?client=a", '{"of":64}'));
     expect(response.status).toBe(200);
     expect(json(response)).toMatchObject({ locks: [{ name: "orders/0", wanted: false }], reason: "holder" });
     expect(response.headers["remaining-ms"]).toBe(`${(json(response) as { remainingMs: number }).remainingMs}`);
-    expect((await bench.ask(putJson("/shares/a%2Fb%20c?client=a", '{"of":1}'))).status).toBe(200);
-    expect(bench.locks.heard).toEqual(["a asks for orders/ of 64", "a asks for a/b c/ of 1"]);
+    expect((await bench.request(putJson("/shares/a%2Fb%20c?client=a", '{"of":1}'))).status).toBe(200);
+    expect(bench.locks.calls).toEqual(["a asks for orders/ of 64", "a asks for a/b c/ of 1"]);
   });
 
   it("supports long polling with index and wait", async () => {
-    const { ask: send, locks } = await startBench();
+    const { request: send, locks } = await startApiFixture();
     const { index } = json(await send(putJson("/shares/orders?client=a", '{"of":64}'))) as { index: number };
     const waiting = send(putJson(`/shares/orders?client=a&index=${index}&wait=1m`, '{"of":64}'));
-    await expect.poll(() => locks.heard.length).toBe(2);
-    locks.giveTo("orders", "app-2");
+    await expect.poll(() => locks.calls.length).toBe(2);
+    locks.assignTo("orders", "app-2");
     expect((await waiting).status).toBe(503);
   });
 
@@ -277,7 +277,7 @@ describe("requesting a share", () => {
     ["/shares/%00", '{"of":1}', "lock_invalid"],
     [`/shares/${"x".repeat(MAX_LOCK_NAME_BYTES - 2)}`, '{"of":64}', "lock_invalid"],
   ])("refuses %s %s", async (path, body, code) => {
-    const { ask: send } = await startBench();
+    const { request: send } = await startApiFixture();
     const response = await send(putJson(path, body));
     expect([response.status, json(response)]).toEqual([400, { error: expect.objectContaining({ code }) as unknown }]);
   });

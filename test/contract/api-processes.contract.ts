@@ -1,45 +1,48 @@
 /** How the API reports client sessions to the node: their IDs, connections and pending long polls. */
 import { describe, expect, it } from "vitest";
-import { eventually, json, wire } from "../support/http.ts";
-import { startBench } from "../support/lock-api.ts";
+import { eventually, json, openRawConnection } from "../support/http.ts";
+import { startApiFixture } from "../support/lock-api.ts";
 
 const get = (target: string): string => `GET ${target} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
 
 describe("a client with an ID", () => {
   it("is connected while one of its connections is open", async () => {
-    const { application, api } = await startBench();
-    const client = await wire(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
+    const { application, api } = await startApiFixture();
+    const client = await openRawConnection(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
     await client.until(/"client":null\}.*"client":null\}$/s);
-    expect(application.heard).toEqual(["worker-1 connects", "worker-1 asks", "worker-1 asks"]);
+    expect(application.calls).toEqual(["worker-1 connects", "worker-1 asks", "worker-1 asks"]);
     client.socket.destroy();
-    await eventually(() => application.heard.includes("worker-1 has left"));
-    expect(application.heard).toHaveLength(4);
+    await eventually(() => application.calls.includes("worker-1 has left"));
+    expect(application.calls).toHaveLength(4);
   });
 
   it("stops waiting when the connection of its long poll closes", async () => {
-    const { application, api } = await startBench();
-    const client = await wire(api.port, get("/leader?client=worker-1&index=0&wait=300s"));
-    await eventually(() => application.heard.includes("worker-1 waits"));
+    const { application, api } = await startApiFixture();
+    const client = await openRawConnection(api.port, get("/leader?client=worker-1&index=0&wait=300s"));
+    await eventually(() => application.calls.includes("worker-1 waits"));
     client.socket.destroy();
-    await eventually(() => application.heard.includes("worker-1 has left"));
-    expect(application.heard.filter((line) => line === "worker-1 waits no more")).toHaveLength(1);
+    await eventually(() => application.calls.includes("worker-1 has left"));
+    expect(application.calls.filter((line) => line === "worker-1 waits no more")).toHaveLength(1);
   });
 
   it("does not count as waiting because of an open watch, unlike an anonymous client", async () => {
-    const { application, api } = await startBench();
-    const clients = [await wire(api.port, get("/watch?client=worker-1")), await wire(api.port, get("/watch"))];
+    const { application, api } = await startApiFixture();
+    const clients = [
+      await openRawConnection(api.port, get("/watch?client=worker-1")),
+      await openRawConnection(api.port, get("/watch")),
+    ];
     for (const client of clients) await client.until(/\n\n/);
-    expect(application.heard).toContain("somebody waits");
-    expect(application.heard).not.toContain("worker-1 waits");
+    expect(application.calls).toContain("somebody waits");
+    expect(application.calls).not.toContain("worker-1 waits");
     for (const { socket } of clients) socket.destroy();
     await eventually(() => application.listeners() === 0);
   });
 
   it.each(["", "a b", "é", "a/b", "x".repeat(65), "a&client=b"])("is rejected if the ID is %j", async (name) => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     const response = await ask(`/leader?client=${name === "é" ? "%C3%A9" : name.replace(" ", "%20")}`);
     expect(response.status).toBe(400);
     expect(json(response)).toMatchObject({ error: { code: "query_invalid" } });
-    expect(application.heard).toEqual([]);
+    expect(application.calls).toEqual([]);
   });
 });

@@ -1,8 +1,8 @@
 /** Waiting for a change with a long poll or a watch. */
 import { describe, expect, it } from "vitest";
 import { MAX_PIPELINED_REQUESTS } from "../../src/base/limits.ts";
-import { eventually, json, wire } from "../support/http.ts";
-import { startBench } from "../support/lock-api.ts";
+import { eventually, json, openRawConnection } from "../support/http.ts";
+import { startApiFixture } from "../support/lock-api.ts";
 
 const WATCH = "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -14,7 +14,7 @@ function eventsOf(text: string): { readonly id: string; readonly data: Record<st
 
 describe("long poll", () => {
   it("responds immediately when the client's index is behind", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.follow("app-2");
     application.follow("app-0");
     for (const index of [0, 1]) {
@@ -24,7 +24,7 @@ describe("long poll", () => {
   });
 
   it("waits while the current index does not exceed the client's, however large that is", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.follow("app-2");
     for (const index of [1, 2, Number.MAX_SAFE_INTEGER]) {
       const startMs = performance.now();
@@ -34,17 +34,17 @@ describe("long poll", () => {
   });
 
   it("responds at the next change when the client's index is ahead, as after a restart", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     const pending = ask(`/leader?index=${Number.MAX_SAFE_INTEGER}&wait=300s`);
-    await eventually(() => application.asked() > 0);
+    await eventually(() => application.leaderCalls() > 0);
     application.hold(7);
     expect(json(await pending)).toMatchObject({ isLeader: true, index: 1 });
   });
 
   it("waits for a change and responds with the new state", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     const pending = ask("/leader?index=0&wait=300s");
-    await eventually(() => application.asked() > 0);
+    await eventually(() => application.leaderCalls() > 0);
     application.notify();
     application.hold(7);
     const response = await pending;
@@ -54,7 +54,7 @@ describe("long poll", () => {
   });
 
   it("computes the response when the wait times out, not when it began", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(7, 60);
     const startMs = performance.now();
     const response = await ask("/leader?index=1&wait=120ms");
@@ -65,26 +65,26 @@ describe("long poll", () => {
   });
 
   it("computes the response to a pipelined request when it is written", async () => {
-    const { application, api } = await startBench();
+    const { application, api } = await startApiFixture();
     application.hold(7, 60);
     const poll = "GET /leader?index=1&wait=120ms HTTP/1.1\r\nHost: localhost\r\n\r\n";
     const plain = "GET /leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    const responses = await (await wire(api.port, poll + plain)).ended();
+    const responses = await (await openRawConnection(api.port, poll + plain)).ended();
     expect(responses.match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 503", "HTTP/1.1 503"]);
   });
 
   it("closes a connection that exceeds the pipelining limit", async () => {
-    const { api } = await startBench();
+    const { api } = await startApiFixture();
     const poll = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n";
     const plain = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    const withinLimit = await wire(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS - 1));
-    expect(await (await wire(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS))).ended()).toBe("");
+    const withinLimit = await openRawConnection(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS - 1));
+    expect(await (await openRawConnection(api.port, poll + plain.repeat(MAX_PIPELINED_REQUESTS))).ended()).toBe("");
     expect(withinLimit.socket.closed).toBe(false);
     withinLimit.socket.destroy();
   });
 
   it("responds immediately with wait=0s", async () => {
-    const { ask } = await startBench();
+    const { request: ask } = await startApiFixture();
     expect(json(await ask("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
   });
 
@@ -102,7 +102,7 @@ describe("long poll", () => {
     ["index=1&index=2", 'invalid index "1, 2": expected one value'],
     ["wait=1s", "wait requires index"],
   ])("rejects ?%s", async (query, message) => {
-    const { ask } = await startBench();
+    const { request: ask } = await startApiFixture();
     const response = await ask(`/leader?${query}`);
     expect(response.status).toBe(400);
     const { error } = json(response) as { error: { code: string; message: string } };
@@ -111,9 +111,12 @@ describe("long poll", () => {
   });
 
   it("frees the waiter slot when the client disconnects", async () => {
-    const { application, api, ask } = await startBench({ maxWaiters: 1 });
-    const client = await wire(api.port, "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    await eventually(() => application.asked() === 1);
+    const { application, api, request: ask } = await startApiFixture({ maxWaiters: 1 });
+    const client = await openRawConnection(
+      api.port,
+      "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n",
+    );
+    await eventually(() => application.leaderCalls() === 1);
     const rejected = await ask("/leader?index=0&wait=300s");
     expect(rejected.status).toBe(503);
     expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
@@ -127,8 +130,8 @@ describe("long poll", () => {
 
 describe("GET /watch", () => {
   it("sends the current state and each change, but no event for a renewal", async () => {
-    const { application, api } = await startBench();
-    const client = await wire(api.port, WATCH);
+    const { application, api } = await startApiFixture();
+    const client = await openRawConnection(api.port, WATCH);
     await client.until(/\n\n/);
     expect(client.received()).toMatch(/^HTTP\/1\.1 200 OK\r\nContent-Type: text\/event-stream\r\n/);
     expect(client.received()).toContain("Cache-Control: no-store\r\n");
@@ -146,19 +149,19 @@ describe("GET /watch", () => {
   });
 
   it("sends keep-alive comments between events", async () => {
-    const { api } = await startBench({ watchCommentIntervalMs: 20 });
-    const client = await wire(api.port, WATCH);
+    const { api } = await startApiFixture({ watchCommentIntervalMs: 20 });
+    const client = await openRawConnection(api.port, WATCH);
     await client.until(/\n:\n\n[^]*\n:\n\n/);
     expect(eventsOf(client.received())).toHaveLength(1);
     client.socket.destroy();
   });
 
   it("disconnects a slow reader without delaying other readers", async () => {
-    const { application, api, ask } = await startBench({ maxWatchQueueBytes: 4_096, maxWaiters: 2 });
-    const slow = await wire(api.port, WATCH);
+    const { application, api, request: ask } = await startApiFixture({ maxWatchQueueBytes: 4_096, maxWaiters: 2 });
+    const slow = await openRawConnection(api.port, WATCH);
     await slow.until(/id: 0\n/);
     slow.socket.pause();
-    const fast = await wire(api.port, WATCH);
+    const fast = await openRawConnection(api.port, WATCH);
     await fast.until(/id: 0\n/);
     // The kernel's buffers fill up first. The fast reader consumes each event before the next one is produced.
     const name = "n".repeat(60_000);
@@ -184,16 +187,17 @@ describe("GET /watch", () => {
   });
 
   it("shares the waiter limit with long polls, and frees a slot when a watcher disconnects", async () => {
-    const { api, ask } = await startBench({ maxWaiters: 1 });
-    const first = await wire(api.port, WATCH);
+    const { api, request: ask } = await startApiFixture({ maxWaiters: 1 });
+    const first = await openRawConnection(api.port, WATCH);
     await first.until(/id: 0\n/);
     const rejected = await ask("/watch");
     expect(rejected.status).toBe(503);
     expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(json(await ask("/leader?index=0&wait=1s"))).toMatchObject({ error: { code: "too_many_waiters" } });
     first.socket.destroy();
-    let second = await wire(api.port, WATCH);
-    while ((await second.until(/\n\n|\}$/)).includes("too_many_waiters")) second = await wire(api.port, WATCH);
+    let second = await openRawConnection(api.port, WATCH);
+    while ((await second.until(/\n\n|\}$/)).includes("too_many_waiters"))
+      second = await openRawConnection(api.port, WATCH);
     expect(second.received()).toContain("text/event-stream");
     second.socket.destroy();
   });

@@ -1,8 +1,8 @@
 /** Black-box tests of the lock API's responses over real HTTP. */
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import { eventually, json, wire } from "../support/http.ts";
-import { startBench } from "../support/lock-api.ts";
+import { eventually, json, openRawConnection } from "../support/http.ts";
+import { startApiFixture } from "../support/lock-api.ts";
 
 const TOKEN = 251_301_442_093_057;
 const FIELDS = [
@@ -21,7 +21,7 @@ const FIELDS = [
 
 describe("GET /leader", () => {
   it("is 503 with every field while another pod holds the lock", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.follow("app-2");
     const response = await ask("/leader");
     expect(response.status).toBe(503);
@@ -45,7 +45,7 @@ describe("GET /leader", () => {
   });
 
   it("is 200 with the token, the remaining time and the deadline while this pod holds the lock", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(TOKEN, 5_000);
     const beforeNs = process.hrtime.bigint();
     const response = await ask("/leader");
@@ -61,8 +61,8 @@ describe("GET /leader", () => {
   });
 
   it("computes a fresh response for every request, even on the same connection", async () => {
-    const { application, api } = await startBench();
-    const client = await wire(api.port);
+    const { application, api } = await startApiFixture();
+    const client = await openRawConnection(api.port);
     const get = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
     client.socket.write(get);
     await client.until(/503 Service Unavailable.*"index":0,"client":null\}$/s);
@@ -77,10 +77,13 @@ describe("GET /leader", () => {
   });
 
   it("responds to HEAD with the status and headers of GET and no body", async () => {
-    const { application, api, ask } = await startBench();
+    const { application, api, request: ask } = await startApiFixture();
     application.hold(TOKEN);
     const get = await ask("/leader");
-    const client = await wire(api.port, "HEAD /leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    const client = await openRawConnection(
+      api.port,
+      "HEAD /leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
+    );
     const head = await client.ended();
     expect(head).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
     expect(head).toContain(`Fencing-Token: ${TOKEN}\r\n`);
@@ -92,9 +95,9 @@ describe("GET /leader", () => {
   });
 
   it("responds with 500, reports the error and sends no token when the application port throws", async () => {
-    const { application, ask, faults } = await startBench();
+    const { application, request: ask, faults } = await startApiFixture();
     application.hold(TOKEN);
-    application.breakWith(new Error("boom"));
+    application.failWith(new Error("boom"));
     for (const path of ["/leader", "/leader?index=0", "/", "/cluster", "/history", "/watch"]) {
       const response = await ask(path);
       expect(response.status, path).toBe(500);
@@ -103,14 +106,14 @@ describe("GET /leader", () => {
     }
     expect(faults).toHaveLength(6);
     expect(faults[0]).toEqual({ code: "internal", where: "/leader", message: "boom" });
-    application.breakWith(null);
+    application.failWith(null);
     expect((await ask("/leader")).status).toBe(200);
   });
 });
 
 describe("GET /", () => {
   it("returns the holder's name or an empty string, in the leader-elector format", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     expect((await ask("/")).text).toBe('{"name":""}');
     application.follow("app-2");
     expect((await ask("/")).text).toBe('{"name":"app-2"}');
@@ -123,7 +126,7 @@ describe("GET /", () => {
 
 describe("GET /cluster and /history", () => {
   it("return the overview unchanged", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.follow("app-2");
     expect(json(await ask("/cluster"))).toEqual(application.cluster());
     expect(json(await ask("/history"))).toEqual(application.history());
@@ -135,7 +138,7 @@ describe("GET /cluster and /history", () => {
 
 describe("POST /resign", () => {
   it("responds only after the lock is released", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(TOKEN);
     const gate = Promise.withResolvers<void>();
     const targets: (string | null)[] = [];
@@ -158,7 +161,7 @@ describe("POST /resign", () => {
   });
 
   it("passes `to` through, and treats an empty body, {} and null as any pod", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     const targets: (string | null)[] = [];
     application.onResign(async (to) => void targets.push(to));
     const headers = { "content-type": "application/json; charset=utf-8" };
@@ -177,7 +180,7 @@ describe("POST /resign", () => {
   });
 
   it("passes the token through, with or without a target", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     const calls: unknown[] = [];
     application.onResign(async (to, token) => void calls.push({ ...(to && { to }), ...(token && { token }) }));
     for (const body of ['{"token":41}', '{"token":42,"to":"app-2"}', '{"token":null}']) {
@@ -187,7 +190,7 @@ describe("POST /resign", () => {
   });
 
   it("is 409 for a pod that is not the holder, and for a target that cannot take over", async () => {
-    const { application, ask, faults } = await startBench();
+    const { application, request: ask, faults } = await startApiFixture();
     const rejected = await ask({ path: "/resign", method: "POST" });
     expect(rejected.status).toBe(409);
     expect(json(rejected)).toEqual({ error: { code: "not_holder", message: "app-1 does not hold the lock" } });
@@ -200,7 +203,7 @@ describe("POST /resign", () => {
   });
 
   it("is 503 during shutdown, and 500 for an internal error", async () => {
-    const { application, ask, faults } = await startBench();
+    const { application, request: ask, faults } = await startApiFixture();
     application.onResign(() => Promise.reject(new TenureError("shutting_down", "the sidecar is stopping")));
     const stopping = await ask({ path: "/resign", method: "POST" });
     expect(stopping.status).toBe(503);
@@ -214,7 +217,7 @@ describe("POST /resign", () => {
 
 describe("POST /transfer", () => {
   it("starts a transfer to `to`, and responds only after the lock is released", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(TOKEN);
     const calls: (string | null)[] = [];
     const gate = Promise.withResolvers<void>();
@@ -238,7 +241,7 @@ describe("POST /transfer", () => {
   });
 
   it("rejects a misspelled field", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     application.hold(TOKEN);
     const response = await ask({ path: "/transfer", method: "POST", body: '{"too":"app-2"}' });
     expect(response.status).toBe(400);
@@ -248,7 +251,7 @@ describe("POST /transfer", () => {
 
 describe("/eligibility", () => {
   it("is set by PUT and read by GET", async () => {
-    const { application, ask } = await startBench();
+    const { application, request: ask } = await startApiFixture();
     expect(json(await ask("/eligibility"))).toEqual({ eligible: true });
     const response = await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":false}' });
     expect(response.status).toBe(200);

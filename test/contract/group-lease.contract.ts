@@ -3,14 +3,14 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { GroupLeaseStore, GroupRecord } from "../../src/ports/group-lease.ts";
 
 /** One group lease object, with controls for external changes and outages. */
-export interface GroupLeaseWorld {
+export interface GroupLeaseFixture {
   /** Opens a store for another pod. */
   open(): Promise<GroupLeaseStore>;
   /** Deletes the object, as an operator might. */
   delete(): Promise<void>;
   /** Leaves the object in place without a record, as if it had been created or cleared by hand. */
   empty(): Promise<void>;
-  setAway(isAway: boolean): Promise<void>;
+  setUnavailable(isAway: boolean): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -36,9 +36,9 @@ const OTHER: GroupRecord = {
 
 const UNAVAILABLE = { name: "TenureError", code: "group_lease_unavailable" };
 
-export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupLeaseWorld>): void {
+export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupLeaseFixture>): void {
   describe(`group lease: ${name}`, () => {
-    let world: GroupLeaseWorld;
+    let world: GroupLeaseFixture;
     let one: GroupLeaseStore;
     let two: GroupLeaseStore;
 
@@ -117,10 +117,10 @@ export function groupLeaseContract(name: string, makeWorld: () => Promise<GroupL
 
     it("rejects with group_lease_unavailable during an outage, and then recovers", async () => {
       const version = await one.write(RECORD, null);
-      await world.setAway(true);
+      await world.setUnavailable(true);
       await expect(one.read()).rejects.toMatchObject(UNAVAILABLE);
       await expect(two.write(OTHER, version)).rejects.toMatchObject(UNAVAILABLE);
-      await world.setAway(false);
+      await world.setUnavailable(false);
       expect(await one.read()).toEqual({ version, record: RECORD });
     });
 

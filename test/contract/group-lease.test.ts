@@ -5,18 +5,18 @@ import { vi } from "vitest";
 import { FileGroupLease } from "../../src/group-lease-store/file.ts";
 import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
-import { AWAY, MemoryGroupLease, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { groupLeaseContract } from "./group-lease.contract.ts";
 
 groupLeaseContract("in memory", async () => {
   const lease = new MemoryGroupLease();
-  let network = PROMPT;
+  let network = IMMEDIATE;
   return {
     open: async () => lease.connect(() => network),
     delete: async () => lease.delete(),
     empty: async () => void lease.put(null),
-    setAway: async (isAway) => void (network = isAway ? AWAY : PROMPT),
+    setUnavailable: async (isAway) => void (network = isAway ? UNREACHABLE : IMMEDIATE),
     close: async () => undefined,
   };
 });
@@ -29,7 +29,7 @@ groupLeaseContract("in a directory", async () => {
     open: async () => new FileGroupLease(path),
     delete: () => rm(path, { recursive: true }),
     empty: () => writeFile(join(path, "1.json"), ""),
-    setAway: async (isAway) => {
+    setUnavailable: async (isAway) => {
       const elsewhere = `${folder}-elsewhere`;
       if (isAway) {
         await rename(folder, elsewhere);
@@ -55,7 +55,7 @@ groupLeaseContract("at the Kubernetes API server", async () => {
       const uid = server.objects.get(path)?.metadata["uid"];
       server.objects.set(path, { metadata: { name: "app", uid, resourceVersion: "emptied" }, spec: {} });
     },
-    setAway: async (isAway) => {
+    setUnavailable: async (isAway) => {
       server.intercept = (_, response) => {
         if (isAway) response.writeHead(503).end();
         return isAway;

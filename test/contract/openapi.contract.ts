@@ -20,8 +20,8 @@ import {
 import { ERRORS, TenureError } from "../../src/base/errors.ts";
 import { REASONS } from "../../src/ports/application.ts";
 import { LOCK_REASONS, SHARE_REASONS } from "../../src/ports/named-locks.ts";
-import { json, wire, type Ask } from "../support/http.ts";
-import { startBench, type Bench } from "../support/lock-api.ts";
+import { json, openRawConnection, type TestRequest } from "../support/http.ts";
+import { startApiFixture, type ApiFixture } from "../support/lock-api.ts";
 
 interface Media {
   readonly schema: object;
@@ -73,29 +73,30 @@ function operations(): { path: string; method: string; operation: Operation }[] 
 
 interface Case {
   readonly status: number;
-  readonly ask: Ask;
-  readonly prepare?: (bench: Bench) => void | Promise<void>;
+  readonly ask: TestRequest;
+  readonly prepare?: (bench: ApiFixture) => void | Promise<void>;
 }
 
 const asJson = { "content-type": "application/json" };
 const foreignHost = { host: "evil.example" };
-const holdLocks = ({ application, locks }: Bench): void => {
+const holdLocks = ({ application, locks }: ApiFixture): void => {
   application.hold(251_301_442_093_057);
-  locks.ask({ name: "report", client: null, wants: "lock" });
+  locks.requestLock({ name: "report", client: null, wants: "lock" });
 };
-const failInternally = ({ application, locks }: Bench): void => {
-  application.breakWith(new Error("boom"));
-  locks.breakWith(new Error("boom"));
+const failInternally = ({ application, locks }: ApiFixture): void => {
+  application.failWith(new Error("boom"));
+  locks.failWith(new Error("boom"));
 };
-const lockElsewhere = ({ locks }: Bench): void => locks.giveTo("report", "app-2");
-const lockHere = ({ locks }: Bench): void => void locks.ask({ name: "report", client: null, wants: "lock" });
-const shutDown = ({ application, locks }: Bench): void => {
-  application.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
-  locks.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
+const lockElsewhere = ({ locks }: ApiFixture): void => locks.assignTo("report", "app-2");
+const lockHere = ({ locks }: ApiFixture): void =>
+  void locks.requestLock({ name: "report", client: null, wants: "lock" });
+const shutDown = ({ application, locks }: ApiFixture): void => {
+  application.failWith(new TenureError("shutting_down", "the sidecar is stopping"));
+  locks.failWith(new TenureError("shutting_down", "the sidecar is stopping"));
 };
 /** Occupies the only waiter slot. */
-const fillWaiters = async ({ api }: Bench): Promise<void> => {
-  const client = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+const fillWaiters = async ({ api }: ApiFixture): Promise<void> => {
+  const client = await openRawConnection(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
   await client.until(/id: 0\n/);
 };
 
@@ -112,7 +113,7 @@ function cases(): Case[] {
   const addGetAndHead = (
     status: number,
     path: string,
-    options: Pick<Case, "prepare"> & Pick<Ask, "headers"> = {},
+    options: Pick<Case, "prepare"> & Pick<TestRequest, "headers"> = {},
   ): void => {
     const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, ask: { path, method, headers } });
@@ -186,11 +187,11 @@ function cases(): Case[] {
 
 describe("responses", () => {
   it.each(cases())("$status $ask.method $ask.path is as documented", async ({ status, ask, prepare }) => {
-    const bench = await startBench({ maxWaiters: 1 });
+    const bench = await startApiFixture({ maxWaiters: 1 });
     await prepare?.(bench);
     const { method = "GET" } = ask;
     const path = templateOf(ask.path);
-    const response = await bench.ask(ask);
+    const response = await bench.request(ask);
     expect(response.status).toBe(status);
     const documented = SPEC.paths[path]?.[method.toLowerCase()]?.responses[status];
     expect(documented, "documented").toBeDefined();
@@ -212,9 +213,9 @@ describe("responses", () => {
   });
 
   it("of a watch are a stream of documented events", async () => {
-    const { api, application } = await startBench();
+    const { api, application } = await startApiFixture();
     application.hold(7);
-    const client = await wire(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    const client = await openRawConnection(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
     const text = await client.until(/\n\n/);
     const [, data = ""] = /^event: leadership\nid: 1\ndata: (.*)$/m.exec(text) ?? [];
     expect(text).toMatch(/^HTTP\/1\.1 200 /);

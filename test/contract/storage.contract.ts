@@ -12,17 +12,17 @@ import {
   anyMove,
   appendOf,
   callsOf,
-  FOUNDED,
+  BOOTSTRAPPED,
   hardState,
   IDENTITY,
   JOINED,
-  LIVES,
+  REJOIN_LIFECYCLE,
   noop,
   oneOfEach,
-  REBORN,
+  NEXT_IDENTITY,
   snapshotAt,
-} from "../support/storage-lives.ts";
-import { carryOut, EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "../support/storage-model.ts";
+} from "../support/storage-sequences.ts";
+import { applyCall, EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "../support/storage-model.ts";
 
 const LOG_1_TO_4 = appendOf({ hardState: hardState(2), entries: [noop(1, 1), noop(2, 1), noop(3, 2), noop(4, 2)] });
 
@@ -32,7 +32,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
     let syncs: number[];
     const observer: StorageObserver = {
       synced: (durationMs) => syncs.push(durationMs),
-      tailCut: (bytes) => expect.fail(`a tail of ${bytes} bytes was truncated`),
+      tornWriteTruncated: (bytes) => expect.fail(`a tail of ${bytes} bytes was truncated`),
     };
 
     beforeEach(async () => {
@@ -49,7 +49,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
     /** Returns a loaded storage with an identity, a snapshot at index 0, and the effects of `calls`. */
     async function member(...calls: readonly StorageCall[]): Promise<Storage> {
       const { storage } = await opened();
-      for (const call of [...FOUNDED, ...calls]) await carryOut(storage, call);
+      for (const call of [...BOOTSTRAPPED, ...calls]) await applyCall(storage, call);
       return storage;
     }
 
@@ -69,8 +69,8 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
     it("keeps every acknowledged call across closes and crashes", async () => {
       let { storage } = await opened();
       let expected = EMPTY_STATE;
-      for (const [step, call] of LIVES.entries()) {
-        await carryOut(storage, call);
+      for (const [step, call] of REJOIN_LIFECYCLE.entries()) {
+        await applyCall(storage, call);
         expected = stateAfter(expected, call);
         await (step % 2 === 0 ? storage.close() : fixture.crash());
         const next = await opened();
@@ -103,7 +103,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
             const storage = await other.open(observer);
             await storage.load();
             const calls = callsOf(moves);
-            for (const call of calls) await carryOut(storage, call);
+            for (const call of calls) await applyCall(storage, call);
             await (crashes ? other.crash() : storage.close());
             const again = await other.open(observer);
             expect(await again.load()).toStrictEqual(statesOf(calls).at(-1));
@@ -160,10 +160,10 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
 
     it("accepts a snapshot of a later term and appends in that term, as a joining node does", async () => {
       const { storage } = await opened();
-      for (const call of JOINED) await carryOut(storage, call);
+      for (const call of JOINED) await applyCall(storage, call);
       await storage.close();
       const { storage: second, state } = await opened();
-      expect(state).toStrictEqual({ ...EMPTY_STATE, identity: REBORN, snapshot: snapshotAt(40, 7) });
+      expect(state).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY, snapshot: snapshotAt(40, 7) });
       await expect(second.append({ entries: [noop(41, 8)] })).rejects.toThrow(AssertionError);
       await second.close();
       const { storage: third } = await opened();
@@ -180,9 +180,9 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       await expect(storage.append({ hardState: hardState(3), entries: [] })).rejects.toThrow(AssertionError);
       expect(await reopened(storage)).toStrictEqual(EMPTY_STATE);
       const { storage: second } = await opened();
-      for (const call of FOUNDED) await carryOut(second, call);
+      for (const call of BOOTSTRAPPED) await applyCall(second, call);
       await second.wipe();
-      for (const call of JOINED) await carryOut(second, call);
+      for (const call of JOINED) await applyCall(second, call);
       expect(await reopened(second)).toStrictEqual(statesOf(JOINED).at(-1));
     });
 
@@ -277,7 +277,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       ["an older snapshot", { kind: "saveSnapshot", snapshot: { ...snapshotAt(0, 0), index: logIndex(1) } }],
     ])("fails an assertion for %s", async (_case, call) => {
       const storage = await member(LOG_1_TO_4, { kind: "saveSnapshot", snapshot: snapshotAt(2, 1) });
-      await expect(carryOut(storage, call)).rejects.toThrow(AssertionError);
+      await expect(applyCall(storage, call)).rejects.toThrow(AssertionError);
       const state = await reopened(storage);
       expect(state.entries).toStrictEqual([noop(3, 2), noop(4, 2)]);
       expect(state.hardState).toStrictEqual(hardState(2));
@@ -315,7 +315,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       ];
       for (const call of early) {
         const { storage } = await opened();
-        await expect(carryOut(storage, call)).rejects.toThrow(AssertionError);
+        await expect(applyCall(storage, call)).rejects.toThrow(AssertionError);
         expect(await reopened(storage)).toStrictEqual(EMPTY_STATE);
       }
       const { storage } = await opened();

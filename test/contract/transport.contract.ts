@@ -285,7 +285,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
         async (groupId) => {
           const one = await node(localPeer("app-0", 1, { groupId: null }), []);
           const two = await node(localPeer("app-1", 2, { groupId }), []);
-          expect(await one.transport.ask(addressOf(two))).toEqual({ kind: "peer", member: two.self, groupId });
+          expect(await one.transport.probe(addressOf(two))).toEqual({ kind: "peer", member: two.self, groupId });
           expect(one.transport.connectedId("app-1")).toBeNull();
           expect([...one.seen.events, ...two.seen.events]).toEqual([]);
         },
@@ -294,7 +294,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       it("records the other end's address at both ends", async () => {
         const one = await node(localPeer("app-0", 1), []);
         const two = await node(localPeer("app-1", 2), [one.local.self]);
-        await one.transport.ask(addressOf(two));
+        await one.transport.probe(addressOf(two));
         one.transport.setPeers([{ ...two.local.self, address: "127.0.0.9:9" }]);
         await one.seen.untilConnected("app-1");
         await two.seen.untilConnected("app-0");
@@ -302,7 +302,7 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
 
       it("does not disturb established connections", async () => {
         const [one, two] = await connectedPair();
-        const results = await Promise.all([1, 2, 3].map(() => one.transport.ask(addressOf(two))));
+        const results = await Promise.all([1, 2, 3].map(() => one.transport.probe(addressOf(two))));
         expect(results.map((result) => result?.kind)).toEqual(["peer", "peer", "peer"]);
         for (const [from, to] of [[one, two] as const, [two, one] as const]) {
           from.transport.send(to.local.self, heartbeat(1));
@@ -314,8 +314,8 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
       it("does not replace a connected peer with another incarnation of the same name", async () => {
         const [one, two] = await connectedPair();
         const namesake = await node(localPeer("app-1", 9), []);
-        expect(await namesake.transport.ask(addressOf(one))).toMatchObject({ member: one.self });
-        expect(await one.transport.ask(addressOf(namesake))).toMatchObject({ member: namesake.self });
+        expect(await namesake.transport.probe(addressOf(one))).toMatchObject({ member: one.self });
+        expect(await one.transport.probe(addressOf(namesake))).toMatchObject({ member: namesake.self });
         one.transport.send(two.local.self, heartbeat(1));
         await two.seen.until(() => two.seen.messages().length === 1);
         expect(one.seen.of("disconnected")).toEqual([]);
@@ -329,10 +329,10 @@ export function transportContract(name: string, makeWorld: () => Promise<Transpo
           await node(localPeer("app-2", 3, { group: "other" }), []),
           await node(localPeer("app-3", 4, { groupId: OTHER_GROUP_ID }), []),
         ];
-        const results = [one, gone, ...others].map((each) => one.transport.ask(addressOf(each)));
+        const results = [one, gone, ...others].map((each) => one.transport.probe(addressOf(each)));
         expect(await Promise.all(results)).toEqual([null, null, null, null]);
         await one.transport.close();
-        expect(await one.transport.ask(addressOf(gone))).toBeNull();
+        expect(await one.transport.probe(addressOf(gone))).toBeNull();
       });
     });
 

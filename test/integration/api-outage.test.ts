@@ -1,6 +1,6 @@
 /** Named locks across an API server outage that outlasts the group lease. */
 import { expect, it } from "vitest";
-import { AWAY, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
 
@@ -18,7 +18,7 @@ it("grants each partition once after the leader restarted while the group lease 
   };
   await work(10_000);
 
-  for (const pod of world.ordinals()) world.reachGroupLease(pod, AWAY);
+  for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
   while (world.holders().length > 0) await work(250);
   const leader = world.leader();
   await world.kill(leader);
@@ -26,7 +26,7 @@ it("grants each partition once after the leader restarted while the group lease 
   clients[leader] = shareClient(world, leader, PARTITIONS);
   await work(20_000);
 
-  for (const pod of world.ordinals()) world.reachGroupLease(pod, PROMPT);
+  for (const pod of world.ordinals()) world.setApiTiming(pod, IMMEDIATE);
   await work(30_000);
   expect(clients.flatMap((poll) => poll())).toHaveLength(PARTITIONS);
 });
@@ -46,7 +46,7 @@ async function shareAgainDuringOutage(alsoByName: boolean) {
     }
   };
   await poll(12_000, share);
-  for (const pod of world.ordinals()) world.reachGroupLease(pod, AWAY);
+  for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
   // The client pauses for the last 5 s of the group lease, polls once after it has expired, and then stops.
   const leftMs = world.node(leader).replica?.groupLeaseLeftMs(world.clock.now()) ?? 0;
   await poll(leftMs - 5_000, share);
@@ -54,7 +54,7 @@ async function shareAgainDuringOutage(alsoByName: boolean) {
   share();
   await world.run(15_000);
   await poll(1_000, share, ...(alsoByName ? [lockClient(world, second, "orders/1")] : []));
-  for (const pod of world.ordinals()) world.reachGroupLease(pod, PROMPT);
+  for (const pod of world.ordinals()) world.setApiTiming(pod, IMMEDIATE);
   await poll(3_000, share);
   return { world, second, share, poll };
 }

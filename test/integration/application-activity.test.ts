@@ -16,7 +16,7 @@ function createActivity(timeoutMs = TIMEOUT_MS) {
   const activity = new ApplicationActivity(clock, timeoutMs, D);
   const state = (): string => {
     const now = clock.monotonic();
-    return activity.isSilent(now) ? "timed out" : activity.isActive(now) ? "active" : "neither";
+    return activity.hasTimedOut(now) ? "timed out" : activity.isActive(now) ? "active" : "neither";
   };
   return { clock, activity, state };
 }
@@ -28,28 +28,28 @@ describe("ApplicationActivity", () => {
     expect(state()).toBe("neither");
     clock.nowMs += 1;
     expect(state()).toBe("timed out");
-    activity.asked();
+    activity.touch();
     expect(state()).toBe("neither");
   });
 
   it("becomes active after sending requests for a full timeout period without timing out", () => {
     const { clock, activity, state } = createActivity();
-    activity.asked();
+    activity.touch();
     clock.nowMs += TIMEOUT_MS - 1;
-    activity.asked();
+    activity.touch();
     expect(state()).toBe("neither");
     clock.nowMs += 1;
     expect(state()).toBe("active");
     for (const _ of [1, 2, 3]) {
       clock.nowMs += TIMEOUT_MS;
-      activity.asked();
+      activity.touch();
       expect(state(), "occasional requests do not count").toBe("neither");
     }
   });
 
   it("does not time out while a request is pending", () => {
     const { clock, activity, state } = createActivity();
-    const [first, second] = [activity.waits(), activity.waits()];
+    const [first, second] = [activity.trackWait(), activity.trackWait()];
     clock.nowMs += 10 * TIMEOUT_MS;
     first();
     expect(state()).toBe("active");
@@ -62,7 +62,7 @@ describe("ApplicationActivity", () => {
 
   it("neither times out nor becomes active if the timeout is 0", () => {
     const { clock, activity, state } = createActivity(0);
-    activity.asked();
+    activity.touch();
     clock.nowMs += 1e9;
     expect(state()).toBe("neither");
   });
@@ -102,7 +102,7 @@ describe("a holder with an idle application", () => {
     const { world, holder, first, second } = await start();
     await world.run(3 * applicationTimeoutMs);
     expect(world.holders()).toEqual([holder]);
-    const endWait = new NodeApplication(world.node(holder)).waits(null);
+    const endWait = new NodeApplication(world.node(holder)).trackWait(null);
     await poll(world, [first, second], D / 4, 2 * applicationTimeoutMs);
     expect(world.holders()).toEqual([holder]);
     endWait();

@@ -133,7 +133,7 @@ describe("a change listener", () => {
     const world = await NodeWorld.formed(3);
     const follower = world.follower();
     await world.kill(follower);
-    world.cutOff(follower);
+    world.isolate(follower);
     const notifications: string[] = [];
     await world.start(follower, (node) => {
       const application = new NodeApplication(node);

@@ -15,7 +15,7 @@ const CANCELLATIONS: readonly {
 }[] = [
   { how: "disconnects", stop: (_, disconnect) => disconnect() },
   { how: "times out", stop: (locks) => locks.suspend(GONE) },
-  { how: "abandons a try-lock", stop: (locks) => locks.leave(GONE) },
+  { how: "abandons a try-lock", stop: (locks) => locks.cancel(GONE) },
 ];
 
 /** The leader holds the lock. The client "gone" is first in the queue, on a follower; "next" is second. */
@@ -25,8 +25,8 @@ async function queue(nextIsOn: "the same pod" | "another pod" = "another pod") {
   const nextPod = nextIsOn === "the same pod" ? follower : third;
   await pods.acquire(leader, NAME, "holder");
   const locks = pods.locks(follower);
-  const disconnect = locks.connects("gone");
-  locks.ask(GONE);
+  const disconnect = locks.trackConnection("gone");
+  locks.requestLock(GONE);
   await pods.world.run(PROMPT_MS);
   pods.request(nextPod, NAME, "next");
   await pods.world.run(PROMPT_MS);
@@ -60,14 +60,14 @@ describe.each(CANCELLATIONS)("when the first waiter $how", ({ stop }) => {
     const { pods, locks, follower, nextPod, disconnect, release } = await queue();
     release();
     await pods.acquire(follower, NAME, "gone");
-    const { remainingMs } = locks.ask(GONE).response;
+    const { remainingMs } = locks.requestLock(GONE).response;
     stop(locks, disconnect);
     expect(await pods.acquire(nextPod, NAME, "next")).toBeGreaterThanOrEqual(remainingMs);
   });
 
   it("another pending request of the same client still gets the lock", async () => {
     const { pods, world, locks, follower, disconnect, release } = await queue();
-    locks.waits(GONE, () => undefined);
+    locks.trackWait(GONE, () => undefined);
     stop(locks, disconnect);
     release();
     await world.run(PROMPT_MS);
@@ -80,7 +80,7 @@ describe.each(["the same pod", "another pod"] as const)("ahead of a waiter on %s
     const { pods, world, locks, follower, release } = await queue(where);
     locks.suspend(GONE);
     await world.run(D / 2);
-    locks.ask(GONE);
+    locks.requestLock(GONE);
     await world.run(PROMPT_MS);
     release();
     expect(await pods.acquire(follower, NAME, "gone")).toBeLessThanOrEqual(PROMPT_MS);
@@ -90,8 +90,8 @@ describe.each(["the same pod", "another pod"] as const)("ahead of a waiter on %s
     const { pods, world, locks, follower, disconnect, release } = await queue(where);
     disconnect();
     await world.run(D / 2);
-    const disconnectAgain = locks.connects("gone");
-    locks.ask(GONE);
+    const disconnectAgain = locks.trackConnection("gone");
+    locks.requestLock(GONE);
     disconnectAgain();
     await world.run(PROMPT_MS);
     release();
@@ -113,9 +113,9 @@ it("a share client that has disconnected gets no locks", async () => {
   const { world } = pods;
   const [leader = 0, follower = 0] = pods.byRole;
   const countOf = (pod: number, client: string): number =>
-    pods.locks(pod).share(shareRequestFor(4, client)).response.locks.length;
+    pods.locks(pod).requestShare(shareRequestFor(4, client)).response.locks.length;
   await world.until("one client holds the set", () => countOf(leader, "stays") === 4);
-  const disconnect = pods.locks(follower).connects("gone");
+  const disconnect = pods.locks(follower).trackConnection("gone");
   countOf(follower, "gone");
   await world.run(PROMPT_MS);
   pods.locks(leader).resign("orders/0", "stays", null, 0);

@@ -23,7 +23,7 @@ const REQUESTS = [
 function send(pods: LockPods, pod: number, request: LockRequest | ShareRequest): string {
   const locks = pods.locks(pod);
   try {
-    return (request.wants === "share" ? locks.share(request) : locks.ask(request)).response.reason;
+    return (request.wants === "share" ? locks.requestShare(request) : locks.requestLock(request)).response.reason;
   } catch (error) {
     if (error instanceof TenureError) return error.code;
     throw error;
@@ -88,7 +88,7 @@ describe("in a group with a full table", () => {
     const { pods, world, follower } = await fullGroup();
     const notifications: LockNotification[] = [];
     send(pods, follower, LOCK);
-    pods.locks(follower).waits(LOCK, (each) => notifications.push(each));
+    pods.locks(follower).trackWait(LOCK, (each) => notifications.push(each));
     await world.run(PROMPT_MS);
     expect(notifications).toEqual(["refusal"]);
     expect(send(pods, follower, LOCK)).toBe(REFUSED);
@@ -112,7 +112,7 @@ describe("in a group with a full table", () => {
     const { world } = pods;
     const [leader = 0, ...followers] = pods.byRole;
     const share = shareRequestFor(MAX_LOCKS, "worker");
-    const poll = (): number[] => followers.map((pod) => pods.locks(pod).share(share).response.locks.length);
+    const poll = (): number[] => followers.map((pod) => pods.locks(pod).requestShare(share).response.locks.length);
     await world.until("all partitions are assigned", () => poll().join() === "2,2");
     await world.kill(leader);
     for (const end = world.clock.nowMs + 5 * D; world.clock.nowMs < end; await world.run(10)) {
@@ -129,10 +129,11 @@ it("a set keeps its place in the table while one of its locks is held", async ()
   const pods = await LockPods.start(1, { limits: { maxLocks: MAX_LOCKS } });
   const { world } = pods;
   const locks = pods.locks(0);
-  const countOf = (client: string): number => locks.share(shareRequestFor(MAX_LOCKS, client)).response.locks.length;
-  locks.connects("old");
+  const countOf = (client: string): number =>
+    locks.requestShare(shareRequestFor(MAX_LOCKS, client)).response.locks.length;
+  locks.trackConnection("old");
   await world.until("the first client holds the set", () => countOf("old") === MAX_LOCKS);
-  locks.share(shareRequestFor(MAX_LOCKS, "old", false));
+  locks.requestShare(shareRequestFor(MAX_LOCKS, "old", false));
   for (const lock of pods.held(0).slice(1)) locks.resign(lock, "old", null, 0);
   await world.run(5 * D);
   expect(send(pods, 0, LOCK)).toBe(REFUSED);

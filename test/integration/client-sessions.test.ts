@@ -23,7 +23,7 @@ class Process {
   constructor(name: string, application: NodeApplication) {
     this.name = name;
     this.#application = application;
-    this.#disconnect = application.connects(name);
+    this.#disconnect = application.trackConnection(name);
     this.response = application.leader(name);
   }
 
@@ -101,13 +101,13 @@ describe("processes in one pod", () => {
 
   it("do not count as idle while a request is pending", async () => {
     const { world, applications, overview, holder } = await start(1);
-    const endWait = applications[holder]?.waits("a");
+    const endWait = applications[holder]?.trackWait("a");
     await world.run(3 * APPLICATION_TIMEOUT_MS);
-    expect(overview.sample().applicationSilentMs).toBe(0);
+    expect(overview.sample().applicationIdleMs).toBe(0);
     expect(overview.cluster().trouble).toBeNull();
     endWait?.();
     await world.run(D);
-    expect(overview.sample().applicationSilentMs).toBe(D);
+    expect(overview.sample().applicationIdleMs).toBe(D);
   });
 
   it("pass the lock on within the pod after a resignation if no other pod is active", async () => {

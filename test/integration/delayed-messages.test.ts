@@ -66,7 +66,7 @@ describe("a follower", () => {
     const { world, follower, deliver, restart } = await interceptFollower();
     const { id } = world.self(follower);
     const groupId = present(world.node(follower).groupId, "the pod is in a group");
-    world.cutOff(follower);
+    world.isolate(follower);
     deliver(world.self(world.leader()), { kind: "removed", groupId, member: id }, null);
     await world.until("the pod has a new incarnation", () => world.self(follower).id !== id);
     const again = world.self(follower).id;
@@ -101,7 +101,7 @@ describe("a follower", () => {
     const [one, other] = [0, 1, 2].filter((at) => at !== follower).map((at) => world.self(at));
     const votes = (): readonly boolean[] =>
       sent().flatMap((message) => (message.kind === "voteReply" && message.term === TERM ? [message.granted] : []));
-    world.cutOff(follower);
+    world.isolate(follower);
     deliver(present(one, "there is a first candidate"), voteRequest());
     await world.until("the follower has voted", () => votes().length === 1);
     expect(votes()).toEqual([true]);

@@ -28,7 +28,7 @@ describe("a pod that is made ineligible", () => {
     const world = await NodeWorld.formed(1);
     const application = new NodeApplication(world.node(0));
     const locks = new NodeLocks(world.node(0), application);
-    const poll = (client: string) => locks.share(shareRequestFor(2, client)).response;
+    const poll = (client: string) => locks.requestShare(shareRequestFor(2, client)).response;
     await world.until("the client holds both partitions", () => poll("holder").locks.length === 2);
     void application.setEligible(false);
     expect(poll("holder")).toMatchObject({ locks: [], reason: "draining" });
@@ -39,8 +39,8 @@ describe("a pod that is made ineligible", () => {
     const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
     const application = new NodeApplication(world.node(0));
     const locks = new NodeLocks(world.node(0), application);
-    const lock = () => locks.ask({ name: "report", client: "a", wants: "lock" }).response;
-    const share = () => locks.share(shareRequestFor(2, "b")).response;
+    const lock = () => locks.requestLock({ name: "report", client: "a", wants: "lock" }).response;
+    const share = () => locks.requestShare(shareRequestFor(2, "b")).response;
     await world.until("both clients are holders", () => [lock().isLeader, share().locks.length === 2].every(Boolean));
     const [token, partitionToken] = [lock().token ?? Infinity, share().locks[0]?.token ?? Infinity];
 
@@ -64,7 +64,7 @@ describe("a change of eligibility while the pod is in no group", () => {
     const application = new NodeApplication(node);
     await world.until("the pod has joined", () => world.configuration().learners.length === 1 && node.replica !== null);
     void application.setEligible(!eligible);
-    world.cutOff(5);
+    world.isolate(5);
     await world.until("the pod is evicted", () => world.configuration().learners.length === 0, 200_000);
     world.syncMs = (pod) => (pod === 5 ? 500 : 0);
     world.heal();

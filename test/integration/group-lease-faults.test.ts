@@ -3,7 +3,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { AWAY, type Journey, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, type RequestTiming, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
 const T = 60_000;
@@ -13,22 +13,22 @@ async function formed(size: number, groupLeaseDurationMs = T): Promise<NodeWorld
   return world;
 }
 
-function reachGroupLease(world: NodeWorld, journey: Journey): void {
-  for (const ordinal of world.ordinals()) world.reachGroupLease(ordinal, journey);
+function reachGroupLease(world: NodeWorld, journey: RequestTiming): void {
+  for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, journey);
 }
 
 describe("the release of a group", () => {
   it("is safe if it takes effect late, because the last member admits no pod and shares no expiry", async () => {
     const world = await formed(1);
-    world.reachGroupLease(0, { thereMs: 12_000, backMs: 0, patienceMs: 3_000 });
+    world.setApiTiming(0, { requestMs: 12_000, responseMs: 0, timeoutMs: 3_000 });
     void world.leave(0);
     await world.run(500);
     await world.add(1);
-    world.reachGroupLease(1, AWAY);
+    world.setApiTiming(1, UNREACHABLE);
     await world.run(10_500);
     await world.add(2);
-    world.cutOff(2);
-    expect(await world.mostHolders(5_000)).toBe(1);
+    world.isolate(2);
+    expect(await world.maxHolders(5_000)).toBe(1);
   });
 
   it.each([0, 200])(
@@ -36,7 +36,7 @@ describe("the release of a group", () => {
     async (ageMs) => {
       const world = await formed(1);
       const killedAt = world.clock.nowMs;
-      const { remainingMs } = world.standing(0);
+      const { remainingMs } = world.status(0);
       await world.kill(0);
       await world.start(0);
       await world.run(ageMs);
@@ -49,7 +49,7 @@ describe("the release of a group", () => {
   it("follows a bootstrap that was in flight when the pod received SIGTERM", async () => {
     const world = new NodeWorld();
     await world.add(0);
-    world.reachGroupLease(0, { thereMs: 50, backMs: 50, patienceMs: 3_000 });
+    world.setApiTiming(0, { requestMs: 50, responseMs: 50, timeoutMs: 3_000 });
     await world.until("the Lease has been created", () => world.groupLease.object !== null);
     expect(world.node(0).groupId).toBeNull();
     await world.stop(0);
@@ -60,23 +60,23 @@ describe("the release of a group", () => {
 describe("a group with an unreliable API server", () => {
   it("regains a holder after an outage that outlasts the group lease", async () => {
     const world = await formed(3);
-    reachGroupLease(world, AWAY);
+    reachGroupLease(world, UNREACHABLE);
     await world.run(2 * T);
     expect(world.holders()).toEqual([]);
-    reachGroupLease(world, PROMPT);
+    reachGroupLease(world, IMMEDIATE);
     await world.until("a pod holds the lock", () => world.holders().length === 1, 3_000);
   });
 
   it("has no holder if all sidecars restart during an outage, until the outage ends", async () => {
     const world = await formed(3);
-    reachGroupLease(world, AWAY);
+    reachGroupLease(world, UNREACHABLE);
     for (const ordinal of world.ordinals()) {
       await world.kill(ordinal);
       await world.start(ordinal);
     }
     await world.run(3_000);
     expect(world.holders()).toEqual([]);
-    reachGroupLease(world, PROMPT);
+    reachGroupLease(world, IMMEDIATE);
     await world.until("a pod holds the lock", () => world.holders().length === 1, 3_000);
   });
 
@@ -86,13 +86,13 @@ describe("a group with an unreliable API server", () => {
     [4_000, 2_100, 1_130],
   ])(
     "keeps its holder with a lease of %i ms, outages of %i ms and %i ms between them",
-    async (durationMs, awayMs, thereMs) => {
+    async (durationMs, awayMs, requestMs) => {
       const world = await formed(3, durationMs);
       for (let round = 0; round < 10; round += 1) {
-        reachGroupLease(world, AWAY);
+        reachGroupLease(world, UNREACHABLE);
         await world.run(awayMs);
-        reachGroupLease(world, PROMPT);
-        await world.run(thereMs);
+        reachGroupLease(world, IMMEDIATE);
+        await world.run(requestMs);
         expect(world.holders()).toHaveLength(1);
       }
     },
@@ -100,7 +100,7 @@ describe("a group with an unreliable API server", () => {
 
   it.each([3_500, 12_000])("keeps a single pod as the holder when each request takes %i ms", async (ms) => {
     const world = await formed(1);
-    reachGroupLease(world, { thereMs: ms / 2, backMs: ms / 2, patienceMs: KUBERNETES_TIMEOUT_MS });
+    reachGroupLease(world, { requestMs: ms / 2, responseMs: ms / 2, timeoutMs: KUBERNETES_TIMEOUT_MS });
     for (let left = 3 * T; left > 0; left -= 500) {
       await world.run(500);
       expect(world.holders()).toEqual([0]);
@@ -109,12 +109,12 @@ describe("a group with an unreliable API server", () => {
 
   it("recovers from quorum loss despite slow responses", async () => {
     const world = await formed(3, 10_000);
-    reachGroupLease(world, { thereMs: 1_000, backMs: 1_000, patienceMs: 3_000 });
+    reachGroupLease(world, { requestMs: 1_000, responseMs: 1_000, timeoutMs: 3_000 });
     for (const ordinal of world.ordinals().slice(1)) await world.kill(ordinal, "lost");
     await world.run(2_000);
     expect(world.holders()).toEqual([]);
     await world.until("a pod holds the lock", () => world.holders().length === 1, 25_000);
-    reachGroupLease(world, PROMPT);
+    reachGroupLease(world, IMMEDIATE);
     await world.run(3_000);
   });
 });
@@ -134,9 +134,9 @@ it("waits for the duration of a deleted Lease that it has seen, and then issues 
   await world.add(0);
   await world.run(1_000);
   world.groupLease.delete();
-  expect(await world.mostHolders(9_000)).toBe(0);
+  expect(await world.maxHolders(9_000)).toBe(0);
   await world.until("the pod holds the lock", () => world.holders().length === 1, 3_000);
-  expect(world.standing(0).token).toBeGreaterThan(tokenBase);
+  expect(world.status(0).token).toBeGreaterThan(tokenBase);
 });
 
 it("ends an expired group when a group with lower tokens has recreated the deleted Lease", async () => {
@@ -146,14 +146,14 @@ it("ends an expired group when a group with lower tokens has recreated the delet
   for (const ordinal of [0, 1, 2]) await world.add(ordinal, { groupLeaseDurationMs: 5_000 });
   await world.until("all pods are members", () => world.holders().length === 1 && world.members().length === 3);
   await world.run(5_000);
-  reachGroupLease(world, AWAY);
+  reachGroupLease(world, UNREACHABLE);
   world.groupLease.delete();
   await world.run(8_000);
   world.directory.isEmpty = true;
   await world.add(3, { groupLeaseDurationMs: 5_000 });
   await world.until("the new pod has bootstrapped a group", () => world.holders()[0] === 3);
   world.directory.isEmpty = false;
-  reachGroupLease(world, PROMPT);
+  reachGroupLease(world, IMMEDIATE);
   const groupId = (): string | undefined => world.groupLease.object?.record?.groupId;
   await world.until("all pods are in one group", () =>
     world.ordinals().every((ordinal) => world.node(ordinal).groupId === groupId()),
@@ -163,9 +163,9 @@ it("ends an expired group when a group with lower tokens has recreated the delet
 it("does not query DNS while there is a Raft leader", async () => {
   const world = await formed(3);
   await world.run(3_000);
-  const before = world.directory.questions;
+  const before = world.directory.lookups;
   await world.run(5_000);
-  expect(world.directory.questions).toBe(before);
+  expect(world.directory.lookups).toBe(before);
 });
 
 it.each([180_000, 300_000])(

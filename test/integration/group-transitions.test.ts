@@ -31,7 +31,7 @@ async function wiping(): Promise<NodeWorld> {
     "the pod has joined as a learner",
     () => world.configuration().learners.length === 1 && world.node(5).replica !== null,
   );
-  world.cutOff(5);
+  world.isolate(5);
   await world.until("the pod has been evicted", () => world.configuration().learners.length === 0, 200_000);
   const writes = slowDisk(world, 5);
   world.heal();

@@ -87,10 +87,10 @@ describe("a joining pod", () => {
     await world.add(5);
     await world.until("the pod has been admitted", () => {
       const hasJoined = world.isMember(5);
-      if (hasJoined) for (const from of voters) world.mute(from, 5);
+      if (hasJoined) for (const from of voters) world.cutOneWay(from, 5);
       return hasJoined;
     });
-    world.cutOff(5);
+    world.isolate(5);
     const first = world.self(5).id;
     await world.until(
       "the pod has been evicted",

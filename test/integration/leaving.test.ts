@@ -44,7 +44,7 @@ describe("a member that shuts down", () => {
     const world = await NodeWorld.formed(3);
     await world.run(30_000);
     const leader = world.leader();
-    world.cutOff(leader);
+    world.isolate(leader);
     await world.until(
       "the leader has stepped down",
       () => world.core(leader)?.lockView(world.clock.now()).role !== "leader",
@@ -72,7 +72,7 @@ describe("a member that shuts down", () => {
 
   it("rejoins as a learner even if the notice of its removal was lost", async () => {
     const world = await withLearner();
-    for (const from of [0, 1, 2, 3, 4]) world.mute(from, 5);
+    for (const from of [0, 1, 2, 3, 4]) world.cutOneWay(from, 5);
     await world.stop(5);
     await world.until(
       "the learner has been removed",
@@ -91,7 +91,7 @@ describe("an unresponsive member", () => {
     await world.add(3);
     await world.until("the pod has joined as a learner", () => world.isMember(3));
     const unresponsive = world.follower();
-    world.cutOff(unresponsive);
+    world.isolate(unresponsive);
     await world.run(MEMBER_EVICTION_TIMEOUT_MS / 2);
     expect(world.roles()).toBe("app-0 app-1 app-2 + app-3");
     await world.until("the learner has been promoted", () => !world.roles().includes("+"), MEMBER_EVICTION_TIMEOUT_MS);
@@ -100,7 +100,7 @@ describe("an unresponsive member", () => {
 
   it("is evicted as a learner, and rejoins as a new incarnation once the partition heals", async () => {
     const world = await withLearner();
-    world.cutOff(5);
+    world.isolate(5);
     const old = world.self(5).id;
     await world.until(
       "the pod has been dropped",
@@ -117,7 +117,7 @@ describe("a member that was partitioned while others joined", () => {
   it("forms a quorum with two voters that it has never contacted", async () => {
     const world = await NodeWorld.formed(3);
     const partitioned = world.follower();
-    world.cutOff(partitioned);
+    world.isolate(partitioned);
     for (const ordinal of [3, 4]) {
       await world.add(ordinal);
       world.cut(partitioned, ordinal);
@@ -142,7 +142,7 @@ describe("the remaining members", () => {
     await world.stop(leaver);
     await world.until("the pod has been dropped", () => !names().includes(nameOf(leaver)), 15_000);
     // The new pod cannot send to the watcher, which can therefore learn of it only from the configuration.
-    world.mute(4, watcher);
+    world.cutOneWay(4, watcher);
     await world.add(4);
     await world.until("the watcher connects to the new pod", () => names().includes(nameOf(4)), 5_000);
   });

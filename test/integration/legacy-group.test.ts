@@ -11,7 +11,7 @@ it("bootstraps a group with higher tokens once the old group's lease has expired
   const startedMs = world.clock.nowMs;
   await world.add(0, {}, ({ options: { storage } }) => {
     const load = storage.load.bind(storage);
-    storage.load = async () => ({ ...(await load()), earlier: LEGACY_GROUP });
+    storage.load = async () => ({ ...(await load()), legacyGroup: LEGACY_GROUP });
   });
   await world.until("a pod holds the lock", () => world.holders().length === 1);
   expect(world.node(0).tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);

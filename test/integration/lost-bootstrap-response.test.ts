@@ -1,6 +1,6 @@
 /** One of two voters bootstraps a group, but never receives the response, so the old group continues. */
 import { expect, it } from "vitest";
-import { AWAY } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
@@ -14,21 +14,21 @@ it("keeps a new pod waiting for the old group's longer lease", async () => {
   const before = world.groupLease.object?.record;
   expect(before?.durationMs).toBe(300_000);
 
-  world.reachGroupLease(leader, AWAY);
+  world.setApiTiming(leader, UNREACHABLE);
   const store = world.node(follower).options.groupLease;
   const write = store.write.bind(store);
   store.write = (record, version) => {
-    world.reachGroupLease(follower, { thereMs: 20, backMs: Infinity, patienceMs: 1_000 });
+    world.setApiTiming(follower, { requestMs: 20, responseMs: Infinity, timeoutMs: 1_000 });
     return write(record, version);
   };
   world.cut(leader, follower);
   await world.until("the bootstrap write lands", () => world.groupLease.object?.record?.groupId !== before?.groupId);
-  world.reachGroupLease(follower, AWAY);
+  world.setApiTiming(follower, UNREACHABLE);
   world.heal();
   await world.until("the old group has a leader again", () => world.holders().length === 1);
 
-  world.cutOff(3);
+  world.isolate(3);
   await world.add(3, DEFAULTS);
-  expect(await world.mostHolders(320_000)).toBe(1);
+  expect(await world.maxHolders(320_000)).toBe(1);
   expect(world.holders()).toEqual([3]);
 });

@@ -19,8 +19,9 @@ async function start(size: number, applicationTimeoutMs = 0) {
   const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const request = (at: number, client: string, name = NAME): LockResponse =>
-    pod(at).ask({ name, client, wants: "lock" }).response;
-  const watch = (at: number, name = NAME): LockResponse => pod(at).ask({ name, client: null, wants: "watch" }).response;
+    pod(at).requestLock({ name, client, wants: "lock" }).response;
+  const watch = (at: number, name = NAME): LockResponse =>
+    pod(at).requestLock({ name, client: null, wants: "watch" }).response;
   /** Polls until the client holds the lock, and returns how long that took in ms. */
   const acquire = async (at: number, client: string, name = NAME): Promise<number> => {
     const from = world.clock.nowMs;
@@ -82,7 +83,7 @@ describe("a named lock", () => {
     await world.start(0);
     expect(index - initial, "changes outnumber milliseconds").toBeGreaterThan(world.clock.nowMs - startedAtMs);
     const restarted = new NodeLocks(world.node(0), new NodeApplication(world.node(0)));
-    expect(restarted.ask({ name: NAME, client: "a", wants: "lock" }).response.index).toBeGreaterThan(index);
+    expect(restarted.requestLock({ name: NAME, client: "a", wants: "lock" }).response.index).toBeGreaterThan(index);
   });
 
   it("is held by one client of a pod at a time", async () => {
@@ -100,8 +101,8 @@ describe("a named lock", () => {
     await acquire(0, "a");
     const seen: LockResponse[] = [];
     const lockRequest = { name: NAME, client: "b", wants: "lock" } as const;
-    pod(1).ask(lockRequest);
-    onTestFinished(pod(1).waits(lockRequest, () => seen.push(pod(1).ask(lockRequest).response)));
+    pod(1).requestLock(lockRequest);
+    onTestFinished(pod(1).trackWait(lockRequest, () => seen.push(pod(1).requestLock(lockRequest).response)));
     await work(0, "a", 4 * WAITER_TIMEOUT_MS);
     pod(0).resign(NAME, "a", null, 0);
     await world.until("the waiter holds the lock", () => seen.at(-1)?.isLeader === true, D);
@@ -115,12 +116,12 @@ describe("a named lock", () => {
     const notifications: string[] = [];
     for (const client of ["b", "c", "d"]) {
       const lockRequest = { name: NAME, client, wants: "lock" } as const;
-      let { isAnswered } = pod(1).ask(lockRequest);
+      let { isAnswered } = pod(1).requestLock(lockRequest);
       const onNotify = (what: string): void => {
         notifications.push(`${client}: ${what}`);
-        ({ isAnswered } = pod(1).ask(lockRequest));
+        ({ isAnswered } = pod(1).requestLock(lockRequest));
       };
-      onTestFinished(pod(1).waits(lockRequest, onNotify));
+      onTestFinished(pod(1).trackWait(lockRequest, onNotify));
       await world.until(`${client} has a response`, () => isAnswered, D / 4);
     }
     expect(notifications.filter((each) => each.startsWith("b"))).toEqual(["b: change", "b: answer", "b: answer"]);
@@ -160,7 +161,7 @@ describe("a client that stops polling", () => {
 
   it("keeps its lock until the application timeout if it stays connected", async () => {
     const { pod, acquire } = await start(3, 4 * TTL);
-    const disconnect = pod(0).connects("a");
+    const disconnect = pod(0).trackConnection("a");
     await acquire(0, "a");
     expect(await acquire(1, "b")).toBeGreaterThan(3.9 * TTL);
     disconnect();
@@ -259,9 +260,9 @@ describe("in a group with pods that do not support named locks", () => {
     const [a = 0, b = 0] = world.ordinals().filter((at) => at !== leader);
     const connect = (at: number, other: number, supportsLocks: boolean): void => {
       const program = { version: null, revision: supportsLocks ? MIN_REVISION_LOCKS : 1 };
-      world.node(at).peers.connected(world.self(other), program, world.clock.now().monotonicMs);
+      world.node(at).peers.recordHandshake(world.self(other), program, world.clock.now().monotonicMs);
     };
-    const requestOnce = (at: number) => pod(at).ask({ name: NAME, client: "a", wants: "lock" });
+    const requestOnce = (at: number) => pod(at).requestLock({ name: NAME, client: "a", wants: "lock" });
     const unsupported = { isAnswered: true, response: { isLeader: false, token: null, reason: "old-version" } };
     connect(a, b, false);
     expect(requestOnce(a), "a quorum supports named locks").toMatchObject({

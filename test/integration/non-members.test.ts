@@ -39,7 +39,7 @@ describe("a removed incarnation", () => {
     world.syncMs = () => 100;
     void world.node(leaver).replica?.leave(0);
     await world.until("the pod is being removed", () => world.members().length === 2, 400_000);
-    world.cutOff(leaver);
+    world.isolate(leaver);
     await world.run(15_000);
     world.heal();
     await world.until("the pod has a new incarnation", () => world.self(leaver).id !== old, 400_000);
@@ -49,7 +49,7 @@ describe("a removed incarnation", () => {
     const world = await NodeWorld.formed(5);
     await world.add(5);
     await world.until("the pod has joined as a learner", () => world.isMember(5));
-    world.cutOff(5);
+    world.isolate(5);
     const old = world.self(5).id;
     await world.until("the pod has been evicted", () => world.configuration().learners.length === 0, 200_000);
     world.heal();

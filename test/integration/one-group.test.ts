@@ -1,6 +1,6 @@
 /** The lifecycle of a group under one group lease: bootstrap, growth, recovery from quorum loss, and release. */
 import { afterEach, describe, expect, it } from "vitest";
-import { AWAY } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
 let world = new NodeWorld();
@@ -28,7 +28,7 @@ describe("a group", () => {
 
   it("is bootstrapped only once when many pods start simultaneously", async () => {
     for (let ordinal = 0; ordinal < 5; ordinal += 1) await world.add(ordinal);
-    expect(await world.mostHolders(3_000)).toBe(1);
+    expect(await world.maxHolders(3_000)).toBe(1);
     expect(world.members()).toHaveLength(5);
   });
 
@@ -50,7 +50,7 @@ describe("recovery", () => {
     await world.kill(second, "lost");
     await world.start(first);
     await world.start(second);
-    expect(await world.mostHolders(9_000)).toBe(0);
+    expect(await world.maxHolders(9_000)).toBe(0);
     await world.until("a pod holds the lock", () => world.holders().length === 1, 4_000);
     await world.until("all pods are in one group", () => world.members().length === 3, 3_000);
     expect(world.groupLease.object?.record?.tokenBase).toBeGreaterThan(token);
@@ -72,7 +72,7 @@ describe("recovery", () => {
   it("survives an API server outage, including a failover, for at least 40% of the group lease", async () => {
     world = await NodeWorld.formed(3, { groupLeaseDurationMs: 60_000 });
     await world.run(30_000);
-    for (const ordinal of world.ordinals()) world.reachGroupLease(ordinal, AWAY);
+    for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, UNREACHABLE);
     await world.run(8_000);
     await world.kill(world.leader());
     await world.until("another pod holds the lock", () => world.holders().length === 1, 3_000);

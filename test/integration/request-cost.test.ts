@@ -18,7 +18,7 @@ it("a client that connects, acquires, releases and disconnects visits no other h
   const pods = await LockPods.start(1);
   await pods.holdAll(0, NAMES);
   const visits = countVisits(pods);
-  const disconnect = pods.locks(0).connects("a");
+  const disconnect = pods.locks(0).trackConnection("a");
   expect(pods.request(0, "report", "a").isLeader).toBe(true);
   pods.locks(0).resign("report", "a", null, 0);
   disconnect();
@@ -30,7 +30,7 @@ it("a client that opens a connection for each request visits only the requested 
   const pods = await LockPods.start(1);
   const visits = countVisits(pods);
   for (const name of NAMES) {
-    const disconnect = pods.locks(0).connects("a");
+    const disconnect = pods.locks(0).trackConnection("a");
     expect(pods.request(0, name, "a").isLeader).toBe(true);
     disconnect();
   }
@@ -39,7 +39,7 @@ it("a client that opens a connection for each request visits only the requested 
 
 it("the locks of an idle client are released as soon as it disconnects", async () => {
   const pods = await LockPods.start(1);
-  const disconnect = pods.locks(0).connects("a");
+  const disconnect = pods.locks(0).trackConnection("a");
   await pods.acquire(0, "report", "a");
   await pods.world.run(5 * D);
   expect(pods.held(0)).toEqual(["report"]);
@@ -51,8 +51,8 @@ it("a request does not rebalance a set that has a client on an unresponsive pod"
   const pods = await LockPods.start(3);
   const [leader = 0, follower = 0] = pods.byRole;
   const share = shareRequestFor(4, "worker");
-  const poll = (pod: number): number => pods.locks(pod).share(share).response.locks.length;
-  pods.locks(leader).connects("worker");
+  const poll = (pod: number): number => pods.locks(pod).requestShare(share).response.locks.length;
+  pods.locks(leader).trackConnection("worker");
   await pods.world.until("all partitions are assigned", () => poll(leader) + poll(follower) === 4);
   await pods.world.kill(follower);
   await pods.world.until("the leader holds the whole set", () => poll(leader) === 4);

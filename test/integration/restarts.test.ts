@@ -44,7 +44,7 @@ it.each([
 it("does not assume the membership on another pod's disk, even after a second restart", async () => {
   const world = await NodeWorld.formed(3);
   const ordinal = world.follower();
-  world.cutOff(ordinal);
+  world.isolate(ordinal);
   for (const _ of ["first", "next"]) {
     await world.kill(ordinal);
     await world.start(ordinal, ({ options }) => void Object.assign(options, { podUid: "another pod" }));

@@ -17,7 +17,7 @@ async function start(podCount: number) {
   const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const poll = (at: number, size = 64, client = "a", more = true): ShareResponse =>
-    pod(at).share(shareRequestFor(size, client, more)).response;
+    pod(at).requestShare(shareRequestFor(size, client, more)).response;
   /** Keeps polling on the given pods until the condition holds. */
   const until = (
     what: string,
@@ -96,9 +96,9 @@ describe("a share", () => {
     const leader = world.leader();
     const other = world.ordinals().find((at) => at !== leader) ?? 0;
     const program = { version: null, revision: MIN_REVISION_LOCKS };
-    world.node(other).peers.connected(world.self(leader), program, world.clock.now().monotonicMs);
+    world.node(other).peers.recordHandshake(world.self(leader), program, world.clock.now().monotonicMs);
     const request = shareRequestFor(64, "a");
-    expect(pod(other).share(request)).toMatchObject({
+    expect(pod(other).requestShare(request)).toMatchObject({
       isAnswered: true,
       response: { reason: "old-version", locks: [] },
     });

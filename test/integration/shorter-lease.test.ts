@@ -3,7 +3,7 @@
  * one. Whatever happens to the group next, the lock must not be granted again before that grant has expired (N10).
  */
 import { describe, expect, it } from "vitest";
-import { AWAY } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient, withLease } from "./support/lock-clients.ts";
 
@@ -20,8 +20,8 @@ async function rollOut() {
   }
   const oldHolder = lockClient(world, 1);
   await world.until("pod 1 acquires the lock", () => oldHolder().isLeader, 300_000);
-  world.cutOff(1);
-  world.reachGroupLease(1, AWAY);
+  world.isolate(1);
+  world.setApiTiming(1, UNREACHABLE);
   const oldDeadlineMs = world.clock.nowMs + oldHolder().remainingMs;
   await world.moveTo(2);
   await world.add(3, SHORT);

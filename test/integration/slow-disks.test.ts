@@ -2,7 +2,7 @@
  * Slow disks: a handover waits for few syncs and never for the old holder's, and a group-lease renewal is not delayed.
  */
 import { expect, it } from "vitest";
-import { AWAY, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
 it.each([3, 5])(
@@ -42,7 +42,7 @@ it("renews the group lease as soon as the leader has a quorum, even with slow fo
   await world.run(1_000);
   // Only the future leader can reach the API server.
   for (const pod of [0, 1, 2]) await world.kill(pod);
-  for (const pod of [0, 1, 2]) world.reachGroupLease(pod, pod === 1 ? PROMPT : AWAY);
+  for (const pod of [0, 1, 2]) world.setApiTiming(pod, pod === 1 ? IMMEDIATE : UNREACHABLE);
   world.syncMs = (pod) => (pod === 1 ? 0 : 30);
   for (const pod of [0, 1, 2]) void world.start(pod);
   const from = world.clock.nowMs;

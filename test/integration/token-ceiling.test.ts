@@ -5,7 +5,7 @@ import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import type { GroupRecord } from "../../src/ports/group-lease.ts";
-import { AWAY, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
@@ -16,7 +16,7 @@ const recordOf = (world: NodeWorld): GroupRecord => present(world.groupLease.obj
 
 async function leaderToken(world: NodeWorld): Promise<number> {
   await world.until("a pod is the leader", () => world.holders().length === 1, 400_000);
-  return present(world.standing(world.leader()).token, "the leader has a token");
+  return present(world.status(world.leader()).token, "the leader has a token");
 }
 
 /** Acquires and releases one named lock on the leader for that long. Returns its tokens. */
@@ -25,7 +25,7 @@ async function cycle(world: NodeWorld, durationMs: number): Promise<readonly num
   const locks = new NodeLocks(node, new NodeApplication(node));
   const tokens: number[] = [];
   for (const endMs = world.clock.nowMs + durationMs; world.clock.nowMs < endMs; await world.run(10)) {
-    const { isLeader, token } = locks.ask({ name: "report", client: "worker", wants: "lock" }).response;
+    const { isLeader, token } = locks.requestLock({ name: "report", client: "worker", wants: "lock" }).response;
     if (!isLeader || token === null) continue;
     expect(token).toBeLessThanOrEqual(recordOf(world).tokenCeiling ?? 0);
     tokens.push(token);
@@ -56,22 +56,22 @@ describe("fencing tokens", () => {
   it("continue past the first ceiling, also if only the followers reach the API server", async () => {
     const world = await NodeWorld.formed(3, SMALL);
     await world.run(6_000);
-    world.reachGroupLease(world.leader(), AWAY);
+    world.setApiTiming(world.leader(), UNREACHABLE);
     expect((await cycle(world, 20_000)).length).toBeGreaterThan(3 * HEADROOM);
   });
 
   it("stop at the ceiling during an API server outage, and resume after it", async () => {
     const world = await NodeWorld.formed(3, SMALL);
     await world.run(6_000);
-    for (const pod of world.ordinals()) world.reachGroupLease(pod, AWAY);
+    for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
     const ceiling = present(recordOf(world).tokenCeiling, "the Lease has a ceiling");
     expect((await cycle(world, 20_000)).at(-1)).toBe(ceiling);
     expect(world.holders(), "the current leader keeps its token").toHaveLength(1);
 
     await world.kill(world.leader());
-    expect(await world.mostHolders(10_000), "its successor gets none").toBe(0);
+    expect(await world.maxHolders(10_000), "its successor gets none").toBe(0);
 
-    for (const pod of world.ordinals()) world.reachGroupLease(pod, PROMPT);
+    for (const pod of world.ordinals()) world.setApiTiming(pod, IMMEDIATE);
     expect(await leaderToken(world)).toBeGreaterThan(ceiling);
     expect((await cycle(world, 10_000)).length).toBeGreaterThan(HEADROOM);
   });

@@ -2,7 +2,7 @@
  * Either of two voters can continue alone, with the Lease as the tiebreaker (docs/internals/group-lease.md#two-voters).
  */
 import { describe, expect, it, vi } from "vitest";
-import { AWAY, PROMPT } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 
@@ -57,7 +57,7 @@ describe("two voters", () => {
     const { world, holder, other } = await paired();
     // With this latency, the write succeeds in time only if it is sent before the third missed heartbeat.
     const oneWayMs = (U - 3.2 * H) / 2;
-    world.reachGroupLease(holder, { thereMs: oneWayMs, backMs: oneWayMs, patienceMs: 10 * D });
+    world.setApiTiming(holder, { requestMs: oneWayMs, responseMs: oneWayMs, timeoutMs: 10 * D });
     await world.kill(other, "lost");
     await expectHolderFor(world, holder, 5 * D);
   });
@@ -85,9 +85,9 @@ describe("two voters", () => {
   it("keep the holder during an API server outage of one minute", async () => {
     const { world, holder, other } = await paired();
     await world.run(100_000);
-    for (const pod of [holder, other]) world.reachGroupLease(pod, AWAY);
+    for (const pod of [holder, other]) world.setApiTiming(pod, UNREACHABLE);
     await expectHolderFor(world, holder, 60_000);
-    for (const pod of [holder, other]) world.reachGroupLease(pod, PROMPT);
+    for (const pod of [holder, other]) world.setApiTiming(pod, IMMEDIATE);
     await expectHolderFor(world, holder, 10_000);
   });
 
@@ -114,7 +114,7 @@ describe("two voters", () => {
 
   it("fail over without overlap if only the other voter reaches the API server during a partition", async () => {
     const { world, holder, other } = await paired();
-    world.reachGroupLease(holder, AWAY);
+    world.setApiTiming(holder, UNREACHABLE);
     world.cut(holder, other);
     while (!world.holders().includes(other)) {
       await world.run(5);
@@ -122,18 +122,18 @@ describe("two voters", () => {
     }
     await expectHolderFor(world, other, 5_000);
     world.heal();
-    world.reachGroupLease(holder, PROMPT);
+    world.setApiTiming(holder, IMMEDIATE);
     await world.until("there are two voters again", () => isPair(world), 40_000);
     expect(world.holders()).toEqual([other]);
   });
 
   it("fail over soon after an API server outage during which the holder was lost", async () => {
     const { world, holder, other } = await paired();
-    world.reachGroupLease(other, AWAY);
+    world.setApiTiming(other, UNREACHABLE);
     await world.kill(holder, "lost");
     await world.run(20_000);
     expect(world.holders()).toEqual([]);
-    world.reachGroupLease(other, PROMPT);
+    world.setApiTiming(other, IMMEDIATE);
     expect(await msUntilHeld(world, other, 30_000)).toBeLessThan(3_000);
   });
 });
@@ -160,9 +160,9 @@ it.each([0, 30_000, 58_000, 61_000, 65_000, 90_000])(
     await world.kill(lost, "lost");
     await expectHolderFor(world, holder, afterMs);
     const survivors = [0, 1, 2].filter((pod) => pod !== lost);
-    for (const pod of survivors) world.reachGroupLease(pod, AWAY);
+    for (const pod of survivors) world.setApiTiming(pod, UNREACHABLE);
     await expectHolderFor(world, holder, 60_000);
-    for (const pod of survivors) world.reachGroupLease(pod, PROMPT);
+    for (const pod of survivors) world.setApiTiming(pod, IMMEDIATE);
     await expectHolderFor(world, holder, 10_000);
   },
 );

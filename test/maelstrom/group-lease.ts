@@ -1,6 +1,6 @@
 /** The group lease under Maelstrom, stored in one key of its lin-kv service instead of the Kubernetes API server. */
 import { TenureError } from "../../src/base/errors.ts";
-import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../src/ports/group-lease.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../src/ports/group-lease.ts";
 import type { Body, Network } from "./network.ts";
 
 /** The object's version is its whole text, which a write counter makes unique. */
@@ -13,7 +13,7 @@ export class MaelstromGroupLease implements GroupLeaseStore {
     this.#network = network;
   }
 
-  async read(): Promise<GroupObject | null> {
+  async read(): Promise<VersionedGroupRecord | null> {
     const { type, value } = await this.#request({ type: "read" });
     const version = String(value);
     return type === "read_ok" ? { version, record: JSON.parse(version) as GroupRecord } : null;

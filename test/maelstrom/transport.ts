@@ -51,7 +51,7 @@ export class MaelstromTransport implements Transport {
     this.#greet();
   }
 
-  async ask({ port }: { readonly port: number }): Promise<ProbeResult | null> {
+  async probe({ port }: { readonly port: number }): Promise<ProbeResult | null> {
     const sender = (await this.#network.request(this.#network.nodes[port - 1] ?? "", this.hello()))?.sender;
     return sender !== undefined && this.#isCompatible(sender)
       ? { kind: "peer", member: sender.self, groupId: sender.groupId }

@@ -8,7 +8,7 @@
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { PROFILES } from "../simulation/profiles.ts";
 import { simulate } from "../simulation/simulate.ts";
-import { isChecked, lookOnlyFor, RULES } from "../simulation/violation.ts";
+import { isChecked, checkOnly, RULES } from "../simulation/violation.ts";
 
 export interface Kill {
   readonly seed: number;
@@ -67,5 +67,5 @@ async function search(seconds: number, wanted: number): Promise<SearchResult> {
 }
 
 const [seconds = "20", wanted = "3", only] = process.argv.slice(2);
-if (only !== undefined) lookOnlyFor(RULES.find((rule) => rule === only) ?? null);
+if (only !== undefined) checkOnly(RULES.find((rule) => rule === only) ?? null);
 console.log(JSON.stringify(await search(Number(seconds), Number(wanted))));

@@ -11,19 +11,19 @@ import { logIndex } from "../../src/base/types.ts";
 import { Cluster, memberAt } from "../support/cluster.ts";
 import { baseOf, configurationOf, nowOf } from "../support/entries.ts";
 import { appendRequest, handover } from "../support/messages.ts";
-import { eventsOf, only, positionOf, sent, sentTo, Solo } from "../support/solo.ts";
+import { eventsOf, only, positionOf, sent, sentTo, CoreFixture } from "../support/core-fixture.ts";
 import { D, H } from "../support/timing.ts";
 
 /** A follower of m1 in term 4, with an empty log. */
-function followerOf1(): Solo {
-  const node = new Solo();
+function followerOf1(): CoreFixture {
+  const node = new CoreFixture();
   node.receive(1, appendRequest(4));
   return node;
 }
 
 describe("3.10 the prior leader", () => {
   it("3.10: (1) stops accepting requests: it neither holds nor claims the lock after resigning", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(2, { matchIndex: 1 });
     const { lastIndex } = node.view;
     node.resign(2);
@@ -34,21 +34,21 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: (2) sends the target its missing entries before it hands over", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(2, { matchIndex: 1 });
     expect(sent(node.resign(2), "handover")).toEqual([]);
     node.after(H).tick();
-    expect(node.asked(2).entries).toMatchObject([{ kind: "claim" }]);
+    expect(node.lastAppendTo(2).entries).toMatchObject([{ kind: "claim" }]);
     expect(sentTo(node.ack(2), 2)).toMatchObject([{ kind: "handover", lastIndex: 2 }]);
   });
 
   it("3.10: (2) hands over immediately to a target that has the whole log", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     expect(node.resign(1).send.map(({ to, message }) => [positionOf(to), message.kind])).toEqual([[1, "handover"]]);
   });
 
   it("3.10, stricter than the section: (2) also waits until the whole log is committed", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.elect();
     node.persisted();
     node.ack(1);
@@ -57,20 +57,20 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: (3) sends the handover message only to the target", () => {
-    const node = new Solo({ voters: 5 }).hold();
+    const node = new CoreFixture({ voters: 5 }).hold();
     node.ack(3);
     const handovers = node.resign(3).send.filter(({ message }) => message.kind === "handover");
     expect(handovers.map(({ to }) => positionOf(to))).toEqual([3]);
   });
 
   it("3.10, unlike the section: steps down when it sends the handover, without a new term", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.resign(1);
     expect(node.view).toMatchObject({ role: "follower", term: 1, leader: null });
   });
 
   it("3.10: reports a failed transfer if the target does not take over within about an election timeout", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.resign(1);
     const startedMs = node.nowMs;
     expect(eventsOf(node.wake(), "transferFailed")).toEqual([{ kind: "transferFailed", term: 1 }]);
@@ -79,7 +79,7 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10, unlike the section: does not resume leadership after a failed transfer (etcd-io/raft#99)", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.resign(1);
     for (const peer of [1, 2]) node.ack(peer);
     expect(node.view).toMatchObject({ role: "follower", held: null });
@@ -88,7 +88,7 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: falls back to another voter if the target does not catch up in time", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(2, { matchIndex: 1 });
     node.resign(2);
     const startedMs = node.nowMs;
@@ -99,7 +99,7 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: steps down to force an election if no voter is ready in time", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.after(H).tick();
     for (const peer of [1, 2]) node.ack(peer, { matchIndex: 1 });
     node.resign();
@@ -109,7 +109,7 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: chooses an eligible, responsive target by priority and log length if none is named", () => {
-    const node = new Solo({ voters: 5 }).hold();
+    const node = new CoreFixture({ voters: 5 }).hold();
     node.ack(1, { eligible: false, priority: 9 });
     node.ack(2, { priority: 1 });
     node.ack(3, { priority: 3, matchIndex: 1 });
@@ -118,14 +118,14 @@ describe("3.10 the prior leader", () => {
   });
 
   it("3.10: rejects a target that is not a voter, is ineligible, or has not replied within U", () => {
-    const unresponsive = new Solo({ voters: 5 }).hold();
+    const unresponsive = new CoreFixture({ voters: 5 }).hold();
     expect(eventsOf(unresponsive.resign(4), "transferStarted")).toEqual([]);
-    const ineligible = new Solo().hold();
+    const ineligible = new CoreFixture().hold();
     ineligible.ack(1, { eligible: false });
     expect(eventsOf(ineligible.resign(1), "transferStarted")).toEqual([]);
-    const unknown = new Solo().hold();
+    const unknown = new CoreFixture().hold();
     expect(eventsOf(unknown.resign(7), "transferStarted")).toEqual([]);
-    const learner = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+    const learner = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
     learner.ack(3, { priority: 100 });
     expect(learner.core.transferTarget("m3", nowOf(learner.nowMs))).toBeNull();
     expect(eventsOf(learner.resign(), "transferStarted")).toMatchObject([{ target: { name: "m1" } }]);
@@ -169,7 +169,7 @@ describe("3.10 the target", () => {
   });
 
   it("3.10: ignores a handover if it has been elected in the meantime", () => {
-    const leader = new Solo().hold();
+    const leader = new CoreFixture().hold();
     expect(leader.receive(1, handover(1, { lastIndex: leader.view.lastIndex })).send).toEqual([]);
     expect(leader.view).toMatchObject({ role: "leader", lastIndex: 2 });
   });

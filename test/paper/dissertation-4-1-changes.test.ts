@@ -23,17 +23,17 @@ import {
   votersOf,
 } from "../support/entries.ts";
 import { appendReply } from "../support/messages.ts";
-import { eventsOf, positionOf, sent, sentTo, Solo } from "../support/solo.ts";
+import { eventsOf, positionOf, sent, sentTo, CoreFixture } from "../support/core-fixture.ts";
 
 /** Returns m0 as the leader of these members. All members are up to date, and the whole log is committed. */
-function leaderOf(voters: readonly number[], learners: readonly number[] = []): Solo {
-  const node = new Solo({ base: baseOf(configurationOf(voters, learners)) }).hold();
+function leaderOf(voters: readonly number[], learners: readonly number[] = []): CoreFixture {
+  const node = new CoreFixture({ base: baseOf(configurationOf(voters, learners)) }).hold();
   for (const learner of learners) node.ack(learner);
   return node;
 }
 
 /** Makes the change, and acknowledges it from every voter of the new configuration. */
-function commit(node: Solo, change: MemberChange): void {
+function commit(node: CoreFixture, change: MemberChange): void {
   node.change(change);
   node.persisted();
   for (const voter of node.view.configuration.voters.map(positionOf)) if (voter !== node.self) node.ack(voter);
@@ -135,7 +135,7 @@ describe("4.1 single-server changes", () => {
   });
 
   it("4.1, erratum of 2015: no change before an entry of the leader's own term is committed (copycat#23)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     expect(node.change(add(3)).persist).toBeNull();
     node.persisted();
@@ -190,8 +190,8 @@ describe("4.2.1 catching up new servers", () => {
     const node = leaderOf([0, 1, 2]);
     node.change(add(3));
     node.receive(3, appendReply(1, { accepted: false, matchIndex: 0 }));
-    expect(node.asked(3)).toMatchObject({ prevIndex: 0 });
-    expect(node.asked(3).entries).toEqual(node.entries);
+    expect(node.lastAppendTo(3)).toMatchObject({ prevIndex: 0 });
+    expect(node.lastAppendTo(3).entries).toEqual(node.entries);
     node.ack(3);
     expect(node.view.peers.find(({ member }) => member.id === memberAt(3).id)).toMatchObject({ matchIndex: 3 });
   });
@@ -248,7 +248,7 @@ describe("4.3 arbitrary changes", () => {
   });
 
   it("4.3: two servers cannot be swapped, because the second change is rejected while the first is pending", () => {
-    const node = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3]), 2, 1), entries: logOf() }).hold();
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3]), 2, 1), entries: logOf() }).hold();
     node.change(remove(1));
     node.persisted();
     node.ack(3);

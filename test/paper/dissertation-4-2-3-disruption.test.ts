@@ -8,12 +8,12 @@
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
 import { appendRequest, preVoteRequest, voteRequest } from "../support/messages.ts";
-import { only, Solo } from "../support/solo.ts";
+import { only, CoreFixture } from "../support/core-fixture.ts";
 import { D, U } from "../support/timing.ts";
 
 describe("4.2.3 a server with an active leader", () => {
   it("4.2.3: rejects PreVotes within the minimum election timeout", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(4));
     node.at(U - 0.001);
     expect(only(node.receive(2, preVoteRequest(5, 9, 9)), "preVoteReply")).toMatchObject({ granted: false, term: 4 });
@@ -22,7 +22,7 @@ describe("4.2.3 a server with an active leader", () => {
   });
 
   it("4.2.3: derives that timeout from the leader's lease duration, not from its own", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(4, { leaseDurationMs: 5 * D }));
     node.at(5 * U - 0.001).tick();
     expect(only(node.receive(2, preVoteRequest(5, 9, 9)), "preVoteReply").granted).toBe(false);
@@ -30,7 +30,7 @@ describe("4.2.3 a server with an active leader", () => {
   });
 
   it("4.2.3: as the leader, rejects PreVotes only while its lease is valid", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.at(node.nowMs + U - 0.001);
     expect(only(node.receive(2, preVoteRequest(5, 99, 4)), "preVoteReply").granted).toBe(false);
     node.after(0.001);
@@ -38,7 +38,7 @@ describe("4.2.3 a server with an active leader", () => {
   });
 
   it("3.10 in 4.2.3: still grants a vote request, because some disruptions are intended", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(4));
     expect(only(node.receive(2, voteRequest(5)), "voteReply").granted).toBe(true);
   });

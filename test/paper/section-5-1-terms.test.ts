@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { Message } from "../../src/raft/message.ts";
 import { hardStateOf } from "../support/entries.ts";
 import { appendReply, appendRequest, preVoteReply, voteReply, voteRequest } from "../support/messages.ts";
-import { eventsOf, only, Solo } from "../support/solo.ts";
+import { eventsOf, only, CoreFixture } from "../support/core-fixture.ts";
 
 /** Returns every kind of message from which a node can learn of a newer term. */
 function messagesWithTerm(atTerm: number): readonly (readonly [string, Message])[] {
@@ -22,8 +22,8 @@ function messagesWithTerm(atTerm: number): readonly (readonly [string, Message])
   ];
 }
 
-function inTerm(atTerm: number, votedFor: number | null = null): Solo {
-  return new Solo({ hardState: hardStateOf(atTerm, votedFor) });
+function inTerm(atTerm: number, votedFor: number | null = null): CoreFixture {
+  return new CoreFixture({ hardState: hardStateOf(atTerm, votedFor) });
 }
 
 describe("5.1 terms", () => {
@@ -87,7 +87,7 @@ describe("5.1 terms", () => {
     node.elect();
     node.persisted();
     for (const from of [1, 2]) node.receive(from, appendReply(4, { round: 1, matchIndex: 1 }));
-    expect(node.view).toMatchObject({ role: "leader", term: 5, commitIndex: 0, leaseRuns: false });
+    expect(node.view).toMatchObject({ role: "leader", term: 5, commitIndex: 0, isLeaseValid: false });
   });
 
   it("5.1: the term never decreases", () => {
@@ -101,7 +101,7 @@ describe("5.1 terms", () => {
   it("5.1: the current term and the vote survive a restart", () => {
     const node = inTerm(4);
     node.receive(2, voteRequest(6));
-    const restarted = new Solo({ hardState: node.hardState });
+    const restarted = new CoreFixture({ hardState: node.hardState });
     expect(restarted.view.term).toBe(6);
     expect(only(restarted.receive(1, voteRequest(6)), "voteReply").granted).toBe(false);
     expect(only(restarted.receive(2, voteRequest(6)), "voteReply").granted).toBe(true);

@@ -8,17 +8,17 @@ import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, nowOf } from "../support/entries.ts";
 import { appendRequest, voteReply, voteRequest } from "../support/messages.ts";
-import { eventsOf, only, positionOf, sent, Solo } from "../support/solo.ts";
+import { eventsOf, only, positionOf, sent, CoreFixture } from "../support/core-fixture.ts";
 import { D, H, U, WINDOW } from "../support/timing.ts";
 
 describe("5.2 followers", () => {
   it("5.2: a server starts as a follower, even if it was the leader of its current term", () => {
-    expect(new Solo().view.role).toBe("follower");
-    expect(new Solo({ hardState: hardStateOf(4, 0) }).view).toMatchObject({ role: "follower", leader: null });
+    expect(new CoreFixture().view.role).toBe("follower");
+    expect(new CoreFixture({ hardState: hardStateOf(4, 0) }).view).toMatchObject({ role: "follower", leader: null });
   });
 
   it("5.2: a server remains a follower while it receives appends from a leader", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     for (let at = 0; at < 20 * U; at += U - 1) {
       node.at(at).receive(1, appendRequest(1, { round: at + 1 }));
       expect(node.core.wakeAt(nowOf(at))).toBeGreaterThanOrEqual(at + U);
@@ -28,7 +28,7 @@ describe("5.2 followers", () => {
   });
 
   it("5.2: a follower starts an election after an election timeout without appends", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1));
     const effects = node.wake();
     expect(node.nowMs).toBeGreaterThanOrEqual(U);
@@ -37,7 +37,7 @@ describe("5.2 followers", () => {
   });
 
   it("5.2: a follower sends no unsolicited messages before its timeout", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1));
     expect(node.at(U - 1).tick().send).toEqual([]);
   });
@@ -45,7 +45,7 @@ describe("5.2 followers", () => {
 
 describe("5.2 candidates", () => {
   it("5.2: a candidate increments its term, votes for itself, and requests votes from all other servers", () => {
-    const node = new Solo({ voters: 5, hardState: hardStateOf(3), entries: logOf(1, 1, 3) });
+    const node = new CoreFixture({ voters: 5, hardState: hardStateOf(3), entries: logOf(1, 1, 3) });
     const effects = node.campaign();
     expect(node.view).toMatchObject({ role: "candidate", term: 4, leader: null });
     expect(effects.persist?.hardState).toMatchObject({ term: 4, votedFor: node.configuration.voters[0]?.id });
@@ -64,7 +64,7 @@ describe("5.2 candidates", () => {
     [6, 3],
     [7, 3],
   ])("5.2: among %d servers, a candidate needs its own vote and %d more", (voters, needed) => {
-    const node = new Solo({ voters });
+    const node = new CoreFixture({ voters });
     node.campaign();
     for (let from = 1; from <= needed; from += 1) {
       expect(node.view.role).toBe("candidate");
@@ -74,14 +74,14 @@ describe("5.2 candidates", () => {
   });
 
   it("5.2: a duplicated vote counts once", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.campaign();
     for (let times = 0; times < 4; times += 1) node.receive(1, voteReply(1, true));
     expect(node.view.role).toBe("candidate");
   });
 
   it("5.2: each server votes for at most one candidate in a term, first come, first served", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     expect(only(node.receive(1, voteRequest(1)), "voteReply").granted).toBe(true);
     expect(only(node.receive(2, voteRequest(1)), "voteReply").granted).toBe(false);
     expect(only(node.receive(1, voteRequest(1)), "voteReply").granted).toBe(true);
@@ -89,14 +89,14 @@ describe("5.2 candidates", () => {
   });
 
   it("5.2: a vote is durable before it is sent", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     const effects = node.receive(2, voteRequest(1));
     expect(effects.persist?.hardState).toMatchObject({ term: 1, votedFor: node.configuration.voters[2]?.id });
     expect(only(effects, "voteReply").granted).toBe(true);
   });
 
   it("5.2: a vote is also persisted when the term does not change", () => {
-    const node = new Solo({ hardState: hardStateOf(4) });
+    const node = new CoreFixture({ hardState: hardStateOf(4) });
     const effects = node.receive(2, voteRequest(4));
     expect(only(effects, "voteReply").granted).toBe(true);
     expect(effects.persist?.hardState).toMatchObject({ term: 4, votedFor: node.configuration.voters[2]?.id });
@@ -104,14 +104,14 @@ describe("5.2 candidates", () => {
   });
 
   it("5.2: a candidate does not vote for another candidate in its term", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.campaign();
     expect(only(node.receive(1, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
     expect(node.view.role).toBe("candidate");
   });
 
   it("5.2: a winner immediately sends heartbeats to all other servers", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     const effects = node.elect();
     expect(effects.send.map(({ to, message }) => [positionOf(to), message.kind, message.term])).toEqual(
       [1, 2, 3, 4].map((to) => [to, "appendRequest", 1]),
@@ -119,7 +119,7 @@ describe("5.2 candidates", () => {
   });
 
   it("5.2: a leader sends periodic heartbeats to prevent new elections", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     const elected = node.nowMs;
     for (let round = 2; round < 6; round += 1) {
@@ -131,21 +131,21 @@ describe("5.2 candidates", () => {
   });
 
   it.each([5, 6])("5.2: a candidate in term 5 becomes a follower on an append of term %d", (leaderTerm) => {
-    const node = new Solo({ hardState: hardStateOf(4) });
+    const node = new CoreFixture({ hardState: hardStateOf(4) });
     node.campaign();
     node.receive(1, appendRequest(leaderTerm));
     expect(node.view).toMatchObject({ role: "follower", term: leaderTerm, leader: node.configuration.voters[1]?.id });
   });
 
   it("5.2: a candidate rejects an append from a lower term and remains a candidate", () => {
-    const node = new Solo({ hardState: hardStateOf(4) });
+    const node = new CoreFixture({ hardState: hardStateOf(4) });
     node.campaign();
     expect(only(node.receive(1, appendRequest(4)), "appendReply")).toMatchObject({ accepted: false, term: 5 });
     expect(node.view).toMatchObject({ role: "candidate", term: 5 });
   });
 
   it("5.2: a candidate that neither wins nor loses times out and starts an election in the next term", () => {
-    const node = new Solo({ voters: 4 });
+    const node = new CoreFixture({ voters: 4 });
     node.campaign();
     node.receive(1, voteReply(1, true));
     node.receive(2, voteReply(1, false));
@@ -159,7 +159,7 @@ describe("5.2 candidates", () => {
   });
 
   it("5.2: votes from a split election do not count in the next term", () => {
-    const node = new Solo({ voters: 4 });
+    const node = new CoreFixture({ voters: 4 });
     node.campaign();
     node.receive(1, voteReply(1, true));
     node.campaign();
@@ -171,7 +171,7 @@ describe("5.2 candidates", () => {
 
 describe("5.2 randomized timeouts", () => {
   const draws = Array.from({ length: 400 }, (_, seed) => {
-    const node = new Solo({ seed });
+    const node = new CoreFixture({ seed });
     node.receive(1, appendRequest(1));
     return node.core.wakeAt(nowOf(0));
   });
@@ -188,7 +188,7 @@ describe("5.2 randomized timeouts", () => {
   });
 
   it("5.2: are chosen again at the start of each election", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     const waits = Array.from({ length: 30 }, () => {
       const before = node.nowMs;
       node.wake();
@@ -226,7 +226,7 @@ describe("5.2 election safety (figure 3)", () => {
   });
 
   it("figure 3: a leader fails an assertion on an append from another leader of its term", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     expect(() => node.receive(1, appendRequest(1))).toThrow("one leader at a time");
   });

@@ -8,9 +8,9 @@ import type { Effects } from "../../src/raft/effect.ts";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, noop, termsOf } from "../support/entries.ts";
 import { appendRequest, voteRequest } from "../support/messages.ts";
-import { only, raftNode, type Solo } from "../support/solo.ts";
+import { only, raftNode, type CoreFixture } from "../support/core-fixture.ts";
 
-function followerWith(terms: readonly number[], atTerm = terms.at(-1) ?? 0): Solo {
+function followerWith(terms: readonly number[], atTerm = terms.at(-1) ?? 0): CoreFixture {
   return raftNode({ hardState: hardStateOf(atTerm, null, 1), entries: logOf(...terms) });
 }
 
@@ -172,7 +172,7 @@ describe("5.3 backtracking", () => {
         leader.elect();
         let rejections = 0;
         for (;;) {
-          const reply = replyTo(follower.receive(0, leader.asked(1)));
+          const reply = replyTo(follower.receive(0, leader.lastAppendTo(1)));
           leader.receive(1, reply);
           if (reply.accepted) break;
           rejections += 1;

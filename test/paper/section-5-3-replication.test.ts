@@ -7,11 +7,11 @@ import { describe, expect, it } from "vitest";
 import { MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
 import { hardStateOf, logOf, noop, termsOf } from "../support/entries.ts";
 import { appendReply } from "../support/messages.ts";
-import { only, positionOf, raftNode, sent, sentTo, type Solo } from "../support/solo.ts";
+import { only, positionOf, raftNode, sent, sentTo, type CoreFixture } from "../support/core-fixture.ts";
 import { H } from "../support/timing.ts";
 
 /** Returns a newly elected leader whose log has entries of these terms. Its no-op is not yet durable. */
-function leaderOver(terms: readonly number[], voters = 3): Solo {
+function leaderOver(terms: readonly number[], voters = 3): CoreFixture {
   const node = raftNode({ voters, hardState: hardStateOf(terms.at(-1) ?? 0), entries: logOf(...terms) });
   node.elect();
   return node;
@@ -38,12 +38,12 @@ describe("5.3 the leader appends and replicates", () => {
 
   it("5.3: an append carries the index and term of the entry before the new ones", () => {
     const node = leaderOver([1, 1, 3]);
-    expect(node.asked(1)).toMatchObject({ prevIndex: 3, prevTerm: 3, entries: [noop(4, 4)] });
+    expect(node.lastAppendTo(1)).toMatchObject({ prevIndex: 3, prevTerm: 3, entries: [noop(4, 4)] });
   });
 
   it("5.3: nextIndex is initialized to the index after the leader's last entry", () => {
     const node = leaderOver([1, 1, 3]);
-    for (const peer of [1, 2]) expect(node.asked(peer).prevIndex).toBe(3);
+    for (const peer of [1, 2]) expect(node.lastAppendTo(peer).prevIndex).toBe(3);
   });
 
   it("5.3: the leader retries until every follower has every entry, even after the commit", () => {
@@ -54,11 +54,11 @@ describe("5.3 the leader appends and replicates", () => {
     for (let round = 0; round < 5; round += 1) {
       node.wake();
       node.ack(1);
-      expect(node.asked(2).entries[0]).toEqual(noop(2, 2));
+      expect(node.lastAppendTo(2).entries[0]).toEqual(noop(2, 2));
     }
     node.ack(2);
     node.wake();
-    expect(node.asked(2).entries).toEqual([]);
+    expect(node.lastAppendTo(2).entries).toEqual([]);
   });
 
   it("5.3: a lagging follower catches up in batches of bounded size", () => {
@@ -66,11 +66,11 @@ describe("5.3 the leader appends and replicates", () => {
     node.receive(1, appendReply(2, { round: 1, accepted: false, matchIndex: 0 }));
     const sizes: number[] = [];
     for (let step = 0; step < 4; step += 1) {
-      sizes.push(node.asked(1).entries.length);
+      sizes.push(node.lastAppendTo(1).entries.length);
       node.ack(1);
     }
     expect(sizes).toEqual([MAX_APPEND_ENTRIES, MAX_APPEND_ENTRIES, MAX_APPEND_ENTRIES, 1]);
-    expect(node.asked(1).entries).toHaveLength(1);
+    expect(node.lastAppendTo(1).entries).toHaveLength(1);
     expect(node.view.peers.find(({ member }) => positionOf(member) === 1)?.matchIndex).toBe(node.view.lastIndex);
   });
 });
@@ -145,8 +145,8 @@ describe("5.3 consistency", () => {
   it("5.3: the leader jumps to the end of a shorter follower log in one step", () => {
     const node = leaderOver([1, 1, 1, 2, 3]);
     node.ack(1, { accepted: false, matchIndex: 1 });
-    expect(node.asked(1)).toMatchObject({ prevIndex: 1, prevTerm: 1 });
-    expect(termsOf(node.asked(1).entries)).toEqual([1, 1, 2, 3, 4]);
+    expect(node.lastAppendTo(1)).toMatchObject({ prevIndex: 1, prevTerm: 1 });
+    expect(termsOf(node.lastAppendTo(1).entries)).toEqual([1, 1, 2, 3, 4]);
   });
 
   it("5.3: a reordered rejection does not discard a known match", () => {
@@ -156,7 +156,7 @@ describe("5.3 consistency", () => {
     node.ack(1);
     expect(node.receive(1, reordered).send, "an immediate retry would be rejected again").toEqual([]);
     node.wake();
-    expect(node.asked(1).prevIndex).toBe(4);
+    expect(node.lastAppendTo(1).prevIndex).toBe(4);
     expect(node.view.commitIndex).toBe(4);
   });
 
@@ -172,8 +172,8 @@ describe("5.3 consistency", () => {
   it("5.3: the leader tracks nextIndex separately for each follower", () => {
     const node = leaderOver([1, 1, 3]);
     node.ack(1, { accepted: false, matchIndex: 0 });
-    expect(node.asked(1).prevIndex).toBe(0);
-    expect(node.asked(2).prevIndex).toBe(3);
+    expect(node.lastAppendTo(1).prevIndex).toBe(0);
+    expect(node.lastAppendTo(2).prevIndex).toBe(3);
   });
 
   it("figure 3, leader append-only: a leader never overwrites or deletes its own entries, it only appends", () => {

@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, noop, release, termsOf } from "../support/entries.ts";
 import { appendReply, appendRequest, voteReply, voteRequest } from "../support/messages.ts";
-import { only, raftNode, sent, type Solo } from "../support/solo.ts";
+import { only, raftNode, sent, type CoreFixture } from "../support/core-fixture.ts";
 
 describe("5.4.1 election restriction", () => {
   it("5.4.1: a vote request carries the index and term of the candidate's last entry", () => {
@@ -85,14 +85,14 @@ describe("5.4.2 entries from previous terms", () => {
     const node = raftNode({ hardState: hardStateOf(3), entries: logOf(1, 2) });
     node.elect();
     node.receive(1, appendReply(4, { round: 1, accepted: false, matchIndex: 0 }));
-    expect(termsOf(node.asked(1).entries)).toEqual([1, 2, 4]);
+    expect(termsOf(node.lastAppendTo(1).entries)).toEqual([1, 2, 4]);
   });
 });
 
 /** Figure 8: S1 to S5 are m0 to m4. At index 2, S5 has an entry of term 3, and S1 and S2 have one of term 2. */
 describe("figure 8", () => {
   /** (c): S1 is the leader again in term 4, and has replicated its entry of term 2 to S2 and S3. */
-  function s1InTermFour(): Solo {
+  function s1InTermFour(): CoreFixture {
     const s1 = raftNode({ voters: 5, hardState: hardStateOf(3), entries: logOf(1, 2) });
     s1.elect();
     s1.persisted();

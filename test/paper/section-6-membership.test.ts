@@ -15,16 +15,16 @@ import {
   voteReply,
   voteRequest,
 } from "../support/messages.ts";
-import { eventsOf, only, positionOf, raftNode, Solo } from "../support/solo.ts";
+import { eventsOf, only, positionOf, raftNode, CoreFixture } from "../support/core-fixture.ts";
 
 const FOUR = configurationOf([0, 1, 2, 3]);
 
 /** Returns m0 of a three-voter group, with an uncommitted four-voter configuration at the end of its log. */
-function withEntry(): Solo {
-  return new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), config(2, 1, FOUR)] });
+function withEntry(): CoreFixture {
+  return new CoreFixture({ hardState: hardStateOf(1), entries: [noop(1, 1), config(2, 1, FOUR)] });
 }
 
-function preVoteRecipients(node: Solo): readonly number[] {
+function preVoteRecipients(node: CoreFixture): readonly number[] {
   return node.wake().send.map(({ to }) => positionOf(to));
 }
 
@@ -36,7 +36,7 @@ describe("6 and 4.1 configurations", () => {
   });
 
   it("6: a follower campaigns among the new voters as soon as it has appended the configuration", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1, { entries: [noop(1, 1), config(2, 1, FOUR)] }));
     expect(node.view.commitIndex).toBe(0);
     expect(preVoteRecipients(node)).toEqual([1, 2, 3]);
@@ -69,9 +69,9 @@ describe("6 and 4.1 configurations", () => {
     for (const from of [1, 3]) node.receive(from, voteReply(2, true));
     node.persisted();
     node.ack(1);
-    expect(node.view).toMatchObject({ commitIndex: 0, leaseRuns: false });
+    expect(node.view).toMatchObject({ commitIndex: 0, isLeaseValid: false });
     node.ack(3);
-    expect(node.view).toMatchObject({ commitIndex: 4, leaseRuns: true });
+    expect(node.view).toMatchObject({ commitIndex: 4, isLeaseValid: true });
   });
 
   it("4.1: majorities of two configurations that differ by one server always intersect", () => {
@@ -81,13 +81,16 @@ describe("6 and 4.1 configurations", () => {
   });
 
   it("4.1: a server that is not in the latest configuration does not campaign", () => {
-    const node = new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), config(2, 1, configurationOf([1, 2]))] });
+    const node = new CoreFixture({
+      hardState: hardStateOf(1),
+      entries: [noop(1, 1), config(2, 1, configurationOf([1, 2]))],
+    });
     expect(preVoteRecipients(node)).toEqual([]);
     expect(node.view.role).toBe("follower");
   });
 
   it("4.1: a server handles requests from servers outside its configuration", () => {
-    const node = new Solo({ hardState: hardStateOf(1) });
+    const node = new CoreFixture({ hardState: hardStateOf(1) });
     expect(only(node.receive(4, voteRequest(2, 5, 1)), "voteReply").granted).toBe(true);
     expect(only(node.receive(4, appendRequest(2)), "appendReply").accepted).toBe(true);
     expect(node.view.leader).not.toBeNull();
@@ -101,15 +104,15 @@ describe("6 and 4.2.1 learners", () => {
     const node = raftNode({ base: learner, voters: 3 });
     node.elect();
     node.persisted();
-    expect(node.asked(3).entries).toEqual([noop(1, 1)]);
+    expect(node.lastAppendTo(3).entries).toEqual([noop(1, 1)]);
     node.ack(3);
-    expect(node.view).toMatchObject({ commitIndex: 0, leaseRuns: false });
+    expect(node.view).toMatchObject({ commitIndex: 0, isLeaseValid: false });
     node.ack(1);
     expect(node.view.commitIndex).toBe(1);
   });
 
   it("4.2.1: a candidate requests no vote from a learner and ignores its replies", () => {
-    const node = new Solo({ base: learner });
+    const node = new CoreFixture({ base: learner });
     expect(preVoteRecipients(node)).toEqual([1, 2]);
     node.receive(3, preVoteReply(1, true));
     expect(node.view.role).toBe("preCandidate");
@@ -119,11 +122,11 @@ describe("6 and 4.2.1 learners", () => {
   });
 
   it("4.2.1: a learner's promise causes no wait, and its vote does not affect the outcome", () => {
-    const node = new Solo({ base: learner });
+    const node = new CoreFixture({ base: learner });
     node.campaign();
     node.receive(3, voteReply(1, true, 9_000));
     expect(eventsOf(node.receive(1, voteReply(1, true)), "waiting")).toEqual([]);
-    const loser = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3, 4])) });
+    const loser = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3, 4])) });
     loser.campaign();
     loser.receive(1, voteReply(1, false));
     loser.receive(3, voteReply(1, true));
@@ -133,13 +136,13 @@ describe("6 and 4.2.1 learners", () => {
   });
 
   it("4.2.1: a learner never campaigns, however long it has no leader", () => {
-    const node = new Solo({ self: 3, base: learner });
+    const node = new CoreFixture({ self: 3, base: learner });
     for (let attempt = 0; attempt < 20; attempt += 1) expect(node.wake().send).toEqual([]);
     expect(node.view).toMatchObject({ role: "follower", term: 0 });
   });
 
   it("4.2.1: a learner stores, acknowledges and applies like any follower", () => {
-    const node = new Solo({ self: 3, base: learner });
+    const node = new CoreFixture({ self: 3, base: learner });
     const effects = node.receive(0, appendRequest(1, { entries: logOf(1, 1), commitIndex: 2 }));
     expect(only(effects, "appendReply")).toMatchObject({ accepted: true, matchIndex: 2 });
     expect(effects.apply).toHaveLength(2);
@@ -147,12 +150,12 @@ describe("6 and 4.2.1 learners", () => {
 
   it("4.2.1: a promoted learner campaigns as a voter", () => {
     const promoted = [noop(1, 1), config(2, 1, FOUR)];
-    const node = new Solo({ self: 3, base: learner, hardState: hardStateOf(1), entries: promoted });
+    const node = new CoreFixture({ self: 3, base: learner, hardState: hardStateOf(1), entries: promoted });
     expect(preVoteRecipients(node)).toEqual([0, 1, 2]);
   });
 
   it("4.2.2: votes and acknowledgements from a removed server are ignored", () => {
-    const node = new Solo({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1]))] });
+    const node = new CoreFixture({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1]))] });
     node.wake();
     node.receive(2, preVoteReply(2, true));
     expect(node.view.role).toBe("preCandidate");
@@ -162,13 +165,13 @@ describe("6 and 4.2.1 learners", () => {
     node.receive(1, voteReply(2, true));
     node.persisted();
     node.receive(2, appendReply(2, { round: 1, matchIndex: 2 }));
-    expect(node.view).toMatchObject({ role: "leader", commitIndex: 0, leaseRuns: false });
+    expect(node.view).toMatchObject({ role: "leader", commitIndex: 0, isLeaseValid: false });
   });
 });
 
 describe("6 and 4.2.3 disruptive servers", () => {
   it("6: a removed server's PreVote is rejected while a leader is active, and the term is unchanged", () => {
-    const node = new Solo({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1, 2]))] });
+    const node = new CoreFixture({ hardState: hardStateOf(1), entries: [config(1, 1, configurationOf([0, 1, 2]))] });
     node.receive(1, appendRequest(1, { prevIndex: 1, prevTerm: 1 }));
     const effects = node.receive(4, preVoteRequest(9, 9, 1));
     expect(only(effects, "preVoteReply").granted).toBe(false);

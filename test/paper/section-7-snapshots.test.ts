@@ -12,12 +12,12 @@ import type { Entry } from "../../src/raft/entry.ts";
 import { Cluster, memberAt, TOKEN_BASE } from "../support/cluster.ts";
 import { claim, config, configurationOf, hardStateOf, logOf, noop } from "../support/entries.ts";
 import { appendReply, appendRequest, installSnapshot, preVoteRequest } from "../support/messages.ts";
-import { only, raftNode, sentTo, type Solo } from "../support/solo.ts";
+import { only, raftNode, sentTo, type CoreFixture } from "../support/core-fixture.ts";
 import { follower, leaderWith, noops, snapshotAt } from "../support/snapshots.ts";
 import { U } from "../support/timing.ts";
 
 /** Returns m0 as leader of term 2, compacted up to its claim. m1 matches up to there; m2's progress is unknown. */
-const compacted = (): Solo => leaderWith(FULL);
+const compacted = (): CoreFixture => leaderWith(FULL);
 const indexes = (entries: readonly Entry[]): readonly number[] => entries.map(({ index }) => index);
 const rejection = (matchIndex: number) => appendReply(2, { accepted: false, matchIndex });
 
@@ -34,7 +34,7 @@ describe("7 a snapshot", () => {
     expect(only(node.receive(0, appendRequest(1, { ...behind, prevTerm: 1 })), "appendReply").accepted).toBe(true);
     const leader = compacted();
     leader.wake();
-    expect(leader.asked(1)).toMatchObject({ prevIndex: FULL, prevTerm: 2 });
+    expect(leader.lastAppendTo(1)).toMatchObject({ prevIndex: FULL, prevTerm: 2 });
   });
 
   it("7: contains the configuration as of the last included index, not a later one", () => {

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, noop } from "../support/entries.ts";
-import { raftNode, sent, Solo } from "../support/solo.ts";
+import { raftNode, sent, CoreFixture } from "../support/core-fixture.ts";
 import { U } from "../support/timing.ts";
 
 describe("8 read-only requests", () => {
@@ -17,11 +17,11 @@ describe("8 read-only requests", () => {
   });
 
   it("8: a leader does not hold the lock before its no-op is committed", () => {
-    const node = new Solo({ hardState: hardStateOf(3), entries: logOf(1, 3) });
+    const node = new CoreFixture({ hardState: hardStateOf(3), entries: logOf(1, 3) });
     node.elect();
     node.ack(1, { matchIndex: 2 });
     node.ack(2, { matchIndex: 2 });
-    expect(node.view).toMatchObject({ leaseRuns: true, held: null });
+    expect(node.view).toMatchObject({ isLeaseValid: true, held: null });
     node.persisted();
     node.wake();
     node.ack(1);
@@ -29,7 +29,7 @@ describe("8 read-only requests", () => {
   });
 
   it("8: a leader holds the lock only after a recent exchange with a majority", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     expect(node.view.held).not.toBeNull();
     node.after(U);
     expect(node.view.held).toBeNull();

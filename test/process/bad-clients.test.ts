@@ -8,7 +8,7 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { HTTP_REQUEST_TIMEOUT_MS, MAX_WAITERS } from "../../src/base/limits.ts";
-import { ask, wire } from "../support/http.ts";
+import { sendRequest, openRawConnection } from "../support/http.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
@@ -34,7 +34,7 @@ beforeAll(async () => {
     heartbeatInterval: "200ms",
     env: (name) => ({ TENURE_HTTP_SOCKET: socketOf(name) }),
   });
-  await group.agreed();
+  await group.untilAgreed();
   await Promise.all(group.members.map(warmUp));
   guard = await TenureGuard.of(group);
   slow = new SlowClient(guard.holder);
@@ -58,7 +58,7 @@ function socketOf(name: string): string {
 
 async function warmUp(member: Sidecar): Promise<void> {
   for (let round = 0; round < 300; round += 1) {
-    for (const path of ["/leader", "/cluster", "/nothing"]) await member.ask("GET", path);
+    for (const path of ["/leader", "/cluster", "/nothing"]) await member.request("GET", path);
     await member.ops("/metrics");
   }
 }
@@ -66,14 +66,20 @@ async function warmUp(member: Sidecar): Promise<void> {
 describe("the lock API", () => {
   it("closes a connection that does not speak HTTP", async () => {
     const { api } = guard.holder.ports;
-    const garbage = await (await wire(api, "\0\0\0\u0001x\r\n\r\n")).ended();
-    const large = await (await wire(api, `GET /leader HTTP/1.1\r\nX: ${"x".repeat(20_000)}\r\n\r\n`)).ended();
+    const garbage = await (await openRawConnection(api, "\0\0\0\u0001x\r\n\r\n")).ended();
+    const large = await (
+      await openRawConnection(api, `GET /leader HTTP/1.1\r\nX: ${"x".repeat(20_000)}\r\n\r\n`)
+    ).ended();
     expect(garbage).toMatch(/^HTTP\/1\.1 400 /u);
     expect(large).toMatch(/^HTTP\/1\.1 431 /u);
   });
 
   it("serves /leader on its Unix socket regardless of the Host header", async () => {
-    const response = await ask({ socketPath: socketOf(guard.holder.name), path: "/leader", headers: { host: "any" } });
+    const response = await sendRequest({
+      socketPath: socketOf(guard.holder.name),
+      path: "/leader",
+      headers: { host: "any" },
+    });
     expect(response.status).toBe(200);
     expect(JSON.parse(response.text)).toMatchObject({ isLeader: true, self: guard.holder.name });
   });
@@ -105,7 +111,7 @@ describe("idle and slow clients", () => {
         (await openFiles(holder)) >= before + idle.length ? true : null,
       );
     }
-    expect((await ask({ port: holder.ports.api, path: "/cluster" })).status).toBe(200);
+    expect((await sendRequest({ port: holder.ports.api, path: "/cluster" })).status).toBe(200);
     expect((await holder.ops("/healthz")).status).toBe(200);
     for (const socket of idle) socket.destroy();
     await group.until("all connections to close", async () =>
@@ -118,7 +124,7 @@ describe("idle and slow clients", () => {
     const idle = await openMany(holder.ports.ops, MANY);
     const openedAtMs = performance.now();
     await group.until("a probe to succeed", async () => {
-      const response = await ask({ port: holder.ports.ops, path: "/healthz" }).catch(() => null);
+      const response = await sendRequest({ port: holder.ports.ops, path: "/healthz" }).catch(() => null);
       return response?.status === 200 ? true : null;
     });
     // The probe must succeed well before the idle connections would time out.
@@ -133,7 +139,7 @@ describe("idle and slow clients", () => {
   it("are disconnected if they never read /watch, while another watcher receives every event", async () => {
     const [follower] = group.othersThan(guard.holder);
     if (follower === undefined) throw new Error("expected three members");
-    const reading = await wire(follower.ports.api, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    const reading = await openRawConnection(follower.ports.api, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
     const path = socketOf(follower.name);
     // Use a Unix socket, for which the kernel buffers only about 200 KiB.
     const stalled = connect(path);
@@ -144,7 +150,7 @@ describe("idle and slow clients", () => {
     let index = 0;
     await group.until("the stalled watcher to be disconnected", async () => {
       for (let change = 1; change <= 20; change += 1) {
-        await follower.ask("PUT", "/eligibility", { body: { eligible: change % 2 === 0 } });
+        await follower.request("PUT", "/eligibility", { body: { eligible: change % 2 === 0 } });
       }
       ({ index } = await follower.leader());
       return (await acceptedOn(path)) === 0 ? true : null;
@@ -164,7 +170,7 @@ describe("idle and slow clients", () => {
     const statuses: Promise<number>[] = [];
     for (let count = 0; count <= MAX_WAITERS; count += 1) {
       statuses.push(
-        holder.ask("GET", path, { signal: done.signal }).then(
+        holder.request("GET", path, { signal: done.signal }).then(
           ({ status }) => status,
           () => 0,
         ),
@@ -174,7 +180,7 @@ describe("idle and slow clients", () => {
     done.abort();
     await Promise.all(statuses);
     const again = await group.until("a free waiter slot", async () => {
-      const { status, text } = await holder.ask("GET", `/leader?index=${index}&wait=10ms`);
+      const { status, text } = await holder.request("GET", `/leader?index=${index}&wait=10ms`);
       return status === 200 ? text : null;
     });
     expect((JSON.parse(again) as Leader).index).toBe(index);
@@ -187,11 +193,11 @@ describe("idle and slow clients", () => {
 
 /** Sends one byte of a header every second. */
 class SlowClient {
-  readonly #wire: ReturnType<typeof wire>;
+  readonly #wire: ReturnType<typeof openRawConnection>;
   readonly #drip: NodeJS.Timeout;
 
   constructor(member: Sidecar) {
-    this.#wire = wire(member.ports.api, "GET /leader HTTP/1.1\r\nHost: localhost\r\nX: ");
+    this.#wire = openRawConnection(member.ports.api, "GET /leader HTTP/1.1\r\nHost: localhost\r\nX: ");
     this.#drip = setInterval(() => void this.#wire.then(({ socket }) => socket.write("x")), 1_000);
   }
 

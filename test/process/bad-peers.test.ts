@@ -23,8 +23,8 @@ let groupId: string;
 
 beforeAll(async () => {
   group = await LocalGroup.start({ size: 3, leaseDuration: "2s", heartbeatInterval: "200ms" });
-  const holder = await group.agreed();
-  groupId = (JSON.parse((await holder.ask("GET", "/cluster")).text) as { groupId: string }).groupId;
+  const holder = await group.untilAgreed();
+  groupId = (JSON.parse((await holder.request("GET", "/cluster")).text) as { groupId: string }).groupId;
   await Promise.all(group.members.map(warmUp));
   guard = await TenureGuard.of(group);
 });

@@ -61,12 +61,12 @@ describe("dist/main.js", () => {
 
   /** Requests the routes of both ports, and then shuts the sidecar down gracefully. */
   async function exerciseRoutes(group: LocalGroup): Promise<void> {
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     for (const path of ["/", "/leader", "/leader?index=0", "/cluster", "/history", "/eligibility"]) {
-      expect((await holder.ask("GET", path)).status).toBe(200);
+      expect((await holder.request("GET", path)).status).toBe(200);
     }
     for (const path of ["/metrics", "/healthz", "/readyz"]) expect((await holder.ops(path)).status).toBe(200);
-    expect((await holder.ask("POST", "/resign")).status).toBe(200);
+    expect((await holder.request("POST", "/resign")).status).toBe(200);
     holder.kill("SIGTERM");
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
     expect(holder.stderr).toBe("");

@@ -23,7 +23,7 @@ describe("certificates created with openssl", () => {
     expect(made.status, made.stderr).toBe(0);
 
     const group = await startGroup({ size: 3, secure: true, env: { TENURE_TLS_DIR: directory.path } });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     expect((await holder.leader()).token).toBeGreaterThan(0);
     expect(await holder.faults("peer_certificate")).toBe(0);
   });

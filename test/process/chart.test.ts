@@ -93,7 +93,7 @@ async function groupOf(rendering: Rendering, opsPort: number): Promise<LocalGrou
     }),
   });
   await Promise.all(group.names.map((name) => group.startMember(name)));
-  await group.whole();
+  await group.untilFormed();
   return group;
 }
 
@@ -110,7 +110,7 @@ describe("the rendered chart", () => {
   it("forms a group with one leader whose worker acts, and passes `helm test`", async () => {
     const opsPort = await freePort();
     const group = await groupOf(render({ values: NAMES }), opsPort);
-    const first = await group.agreed();
+    const first = await group.untilAgreed();
     const workers = new Map(
       group.members.map((member) => [
         member.name,
@@ -151,7 +151,7 @@ describe("the rendered chart", () => {
 
     const [token = 0] = acted(first.name);
     first.child.kill("SIGKILL");
-    const next = await group.agreed(first.name);
+    const next = await group.untilAgreed(first.name);
     await group.until("the new leader's worker to act", () => (acted(next.name).length > 0 ? true : null));
     expect(Math.min(...acted(next.name))).toBeGreaterThan(token);
   });

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { runMain } from "./support/command.ts";
 import type { LocalGroup } from "../support/local-group.ts";
-import { portOfNobody } from "../support/nobody.ts";
+import { reserveDeadPort } from "../support/dead-port.ts";
 import { journalOf, startGroup } from "../support/process-test.ts";
 import { type Leader, MAIN, type Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
@@ -23,8 +23,8 @@ function addressOf(sidecar: Sidecar): Record<string, string> {
 
 /** `other` is not the default successor: among equal candidates, a handover prefers the smaller incarnation ID. */
 async function holderAndOther(group: LocalGroup): Promise<{ holder: Sidecar; other: Sidecar; last: Leader }> {
-  const holder = await group.whole();
-  const { members } = JSON.parse((await holder.ask("GET", "/cluster")).text) as {
+  const holder = await group.untilFormed();
+  const { members } = JSON.parse((await holder.request("GET", "/cluster")).text) as {
     members: { name: string; id: string }[];
   };
   const others = members.filter(({ name }) => name !== holder.name).toSorted((a, b) => (a.id < b.id ? 1 : -1));
@@ -51,7 +51,7 @@ describe("status", () => {
     const { holder: received } = JSON.parse(stdout) as { holder: { name: string; token: number; forMs: number } };
     expect(received).toMatchObject({ name: holder.name, token: last.token });
     await group.until("the reported age of the tenure to increase", async () => {
-      const later = JSON.parse((await holder.ask("GET", "/cluster")).text) as { holderForMs: number };
+      const later = JSON.parse((await holder.request("GET", "/cluster")).text) as { holderForMs: number };
       return later.holderForMs > received.forMs ? true : null;
     });
   });
@@ -74,7 +74,7 @@ describe("status", () => {
 describe("a command", () => {
   it("names the required Node version when Node is too old", async () => {
     const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
-    const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await portOfNobody()) });
+    const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await reserveDeadPort()) });
     expect(stderr).toBe(
       `tenure: sidecar_unreachable: commands require Node.js 22 or later; found ${process.versions.node}\n`,
     );
@@ -98,7 +98,7 @@ describe("transfer", () => {
     // The application takes longer than a lease to stop, and no other pod may lead meanwhile.
     const before = await holder.metric("tenure_lease_renewals_total");
     await group.until("repeated lease renewals", async () => {
-      for (const response of await group.answers())
+      for (const response of await group.leaderResponses())
         expect(response).toMatchObject({ isLeader: false, name: holder.name });
       return ((await holder.metric("tenure_lease_renewals_total")) ?? 0) > (before ?? 0) + 15 ? true : null;
     });
@@ -106,14 +106,14 @@ describe("transfer", () => {
     expect((await runMain(["status"], addressOf(holder))).stdout).toContain("this pod is draining");
 
     // The application names no successor, so the command's target applies.
-    expect((await holder.ask("POST", "/resign")).status).toBe(200);
+    expect((await holder.request("POST", "/resign")).status).toBe(200);
     const { status, stdout } = await command;
-    const next = await (await group.agreed(holder.name)).leader();
+    const next = await (await group.untilAgreed(holder.name)).leader();
     expect(next.self).toBe(other.name);
     expect(stdout).toBe(`${holder.name} released the lock; ${other.name} holds it now\n`);
     expect(status).toBe(0);
     expect(next.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(JSON.parse((await holder.ask("GET", "/eligibility")).text)).toEqual({ eligible: true });
+    expect(JSON.parse((await holder.request("GET", "/eligibility")).text)).toEqual({ eligible: true });
     await journal.tenure(next.token);
     expectNoViolation(journal.violations());
 
@@ -121,7 +121,7 @@ describe("transfer", () => {
     const back = runMain(["transfer", "--to", holder.name], addressOf(other));
     await other.logged(({ event }) => event === "draining");
     journal.confirmed(next.token);
-    expect((await other.ask("POST", "/resign")).status).toBe(200);
+    expect((await other.request("POST", "/resign")).status).toBe(200);
     expect((await back).stdout).toContain(`; ${holder.name} holds it now\n`);
   });
 
@@ -131,7 +131,7 @@ describe("transfer", () => {
     const { holder } = await holderAndOther(group);
     const { status, stdout } = await runMain(["transfer"], addressOf(holder));
     expect([status, stdout]).toEqual([0, expect.stringContaining(`${holder.name} released the lock; `)]);
-    const next = await group.agreed(holder.name);
+    const next = await group.untilAgreed(holder.name);
     const { token } = await next.leader();
     await journal.tenure(token);
     expectNoViolation(journal.violations());
@@ -150,7 +150,7 @@ describe("transfer", () => {
 
   it("is rejected if no pod can take over, and the leader continues", async () => {
     const group = await startGroup({ size: 1 });
-    const alone = await group.agreed();
+    const alone = await group.untilAgreed();
     const { token } = await alone.leader();
     for (const to of [[], ["--to", "app-0"], ["--to", "app-7"]]) {
       const { status, stderr } = await runMain(["transfer", ...to], addressOf(alone));
@@ -171,16 +171,16 @@ describe("transfer", () => {
     await holder.logged(({ event }) => event === "draining");
     await other.crash();
     await group.until("the loss to be noticed", async () => {
-      const { status } = await holder.ask("POST", "/transfer", { body: { to: "app-9" } });
+      const { status } = await holder.request("POST", "/transfer", { body: { to: "app-9" } });
       expect(status).toBe(409);
-      const cluster = JSON.parse((await holder.ask("GET", "/cluster")).text) as {
+      const cluster = JSON.parse((await holder.request("GET", "/cluster")).text) as {
         members: { name: string; lastContactMs: number | null }[];
       };
       const contactMs = cluster.members.find(({ name }) => name === other.name)?.lastContactMs ?? 0;
       return contactMs > 1_000 ? true : null;
     });
     journal.confirmed(token);
-    expect((await holder.ask("POST", "/resign")).status).toBe(200);
+    expect((await holder.request("POST", "/resign")).status).toBe(200);
     expect((await command).stdout).toContain(`; ${third?.name} holds it now\n`);
     // The successor must have seen a release, which distinguishes a handover from an election.
     const seen = await third?.logged((line) => line.event === "tenureSeen" && line["holder"] === third.name);
@@ -195,7 +195,7 @@ describe("resign", () => {
     const { status, stdout } = await runMain(["resign", "--to", other.name], addressOf(holder));
     expect(stdout).toBe(`${holder.name} released the lock; ${other.name} holds it now\n`);
     expect(status).toBe(0);
-    expect((await group.agreed()).name).toBe(other.name);
+    expect((await group.untilAgreed()).name).toBe(other.name);
     expect(holder.log.some(({ event }) => event === "draining")).toBe(false);
   });
 

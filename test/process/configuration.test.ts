@@ -78,7 +78,7 @@ describe("an invalid configuration", () => {
 describe("a removed setting", () => {
   it("is logged with its replacement, and does not prevent startup", async () => {
     const group = await startGroup({ size: 1, env: { TENURE_REPLICAS: "3", TENURE_STORAGE: "persistent" } });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const gone = holder.log.filter(({ event }) => event === "settingIgnored");
     expect(gone.map(({ setting }) => setting)).toStrictEqual(["TENURE_REPLICAS", "TENURE_STORAGE"]);
     for (const { instead } of gone) expect(instead).toMatch(/\w+ \w+/u);
@@ -121,7 +121,7 @@ describe("an unusable data directory", () => {
 
   it("causes storage_in_use and exit status 1 if it belongs to another pod", async () => {
     const group = await startGroup({ size: 1 });
-    await group.agreed();
+    await group.untilAgreed();
     await group.member("app-0").crash();
     const other = runSidecar({ ...group.environment("app-0"), TENURE_NAME: "app-1" });
     const line = await fatalLineOf(other);
@@ -131,7 +131,7 @@ describe("an unusable data directory", () => {
 
   it("causes storage_in_use and exit status 1 if a running sidecar uses it, which is unaffected", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "3s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const line = await fatalLineOf(runSidecar(group.environment("app-0")));
     expect(line["code"]).toBe("storage_in_use");
@@ -154,16 +154,16 @@ describe("a corrupt data directory", () => {
     expect(await digestOf(group.dataDir("app-0"))).toStrictEqual(before);
     await writeFile(wal, whole);
     await group.startMember("app-0");
-    await group.agreed();
+    await group.untilAgreed();
   });
 
   /** Runs a single-pod group twice, so that its WAL has a sealed part followed by further records. */
   async function stoppedMember(): Promise<LocalGroup> {
     const group = await startGroup({ size: 1, leaseDuration: "300ms", heartbeatInterval: "50ms" });
-    await group.agreed();
+    await group.untilAgreed();
     await group.member("app-0").crash();
     await group.startMember("app-0");
-    await group.agreed();
+    await group.untilAgreed();
     await group.member("app-0").crash();
     return group;
   }

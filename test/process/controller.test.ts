@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { portOfNobody } from "../support/nobody.ts";
+import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
-import { overlapsOf, Singleton, spansOf } from "../support/singletons.ts";
+import { overlapsOf, Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
@@ -34,7 +34,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     { timeout: TIMEOUT_MS },
     async () => {
       const fixture = await startFailoverFixture();
-      const apiServer = `http://127.0.0.1:${await portOfNobody()}`;
+      const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;
       const running = new Map<string, Singleton>();
       let output = "";
       // Restart exited managers as the kubelet would. A manager exits when it loses the lock.
@@ -42,7 +42,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
         const singleton = new Singleton([program], url, { JOURNAL: fixture.journal, API_SERVER: apiServer });
         running.set(url, singleton);
         void singleton.exited.then((status) => {
-          output += `--- exited with ${status}\n${singleton.said}`;
+          output += `--- exited with ${status}\n${singleton.output}`;
           if (running.has(url)) start(url);
         });
       };
@@ -70,19 +70,19 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     const journal = join(group.directory, "journal");
     const names = ["jobs", "nodes", "pods", "volumes"];
     checkSafetyAtEnd(() => names.flatMap((name) => overlapsOf(`${journal}-${name}`)));
-    const apiServer = `http://127.0.0.1:${await portOfNobody()}`;
+    const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;
     const env = { JOURNAL: journal, CONTROLLERS: names.join(" "), API_SERVER: apiServer };
     const pods = group.members.map((sidecar) => ({
       sidecar,
       manager: new Singleton([program], `http://127.0.0.1:${sidecar.ports.api}`, env),
     }));
     onTestFinished(async () => void (await Promise.all(pods.map(({ manager }) => manager.stop()))));
-    onTestFailed(() => console.error(pods.map(({ manager }) => manager.said).join("\n---\n")));
+    onTestFailed(() => console.error(pods.map(({ manager }) => manager.output).join("\n---\n")));
 
     /** Waits until every controller runs in one of these pods, and returns the pod of each. */
     const placesIn = (alive: typeof pods): Promise<typeof pods> =>
       group.until("every controller to run", () => {
-        const pids = names.map((name) => [...(spansOf(`${journal}-${name}`).at(-1)?.pids ?? [])]);
+        const pids = names.map((name) => [...(workIntervalsOf(`${journal}-${name}`).at(-1)?.pids ?? [])]);
         const places = pids.map(([pid]) => alive.find(({ manager }) => manager.pid === pid));
         return places.every((place) => place !== undefined) ? places : null;
       });

@@ -16,7 +16,7 @@ function startApplication(beside: Sidecar): () => Leader | null {
   const polling = (async () => {
     while (!stop.signal.aborted) {
       const query = last === null ? "" : `?index=${last.index}&wait=500ms`;
-      const { text } = await beside.ask("GET", `/leader${query}`);
+      const { text } = await beside.request("GET", `/leader${query}`);
       last = JSON.parse(text) as Leader;
     }
   })();
@@ -31,7 +31,7 @@ function startApplication(beside: Sidecar): () => Leader | null {
 async function clusterOf(
   member: Sidecar,
 ): Promise<{ readonly holder: string | null; readonly trouble: string | null }> {
-  const { text } = await member.ask("GET", "/cluster");
+  const { text } = await member.request("GET", "/cluster");
   return JSON.parse(text) as { holder: string | null; trouble: string | null };
 }
 

@@ -14,7 +14,7 @@ describe("a DNS server", () => {
       const group = await createGroup({ size: 3 });
       group.dns.setMode(mode);
       await Promise.all(group.names.map((name) => group.startMember(name)));
-      await group.whole();
+      await group.untilFormed();
       const clusters = await Promise.all(group.members.map((member) => member.cluster()));
       expect(new Set(clusters.map(({ groupId }) => groupId)).size).toBe(1);
     },
@@ -22,7 +22,7 @@ describe("a DNS server", () => {
 
   it("that stops responding does not disrupt a group or the restart of a member", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     group.dns.setMode("silent");
     const [follower] = group.othersThan(holder);
@@ -51,10 +51,10 @@ describe("a DNS server", () => {
       { type: "A", name: "foreign.test", data: "127.0.0.1" },
     ]);
     const first = await group.startMember("app-0");
-    await group.agreed();
+    await group.untilAgreed();
     await first.logged(({ event, where }) => event === "fault" && where === `127.0.0.1:${port}`);
     await group.startMember("app-1");
     await group.startMember("app-2");
-    await group.whole();
+    await group.untilFormed();
   });
 });

@@ -35,11 +35,11 @@ function missingStrace(): string | null {
 /** Forces handovers until the victim exits. Each new tenure causes a disk write on every member. */
 async function handOverUntilGone(group: LocalGroup, victim: Sidecar): Promise<void> {
   await group.until(`${victim.name} to exit`, async () => {
-    for (const { isLeader, self } of await group.answers()) {
+    for (const { isLeader, self } of await group.leaderResponses()) {
       if (!isLeader) continue;
       await group
         .member(self)
-        .ask("POST", "/resign")
+        .request("POST", "/resign")
         .catch(() => null);
     }
     return victim.running ? null : true;
@@ -60,7 +60,7 @@ describe("a failed sync", () => {
       command: (name) => (faulty.has(name) ? straced(`${call}:error=EIO:when=${nth}`) : []),
     });
     await Promise.all(group.names.map((name) => group.startMember(name)));
-    const holder = await group.whole();
+    const holder = await group.untilFormed();
     const { token } = await holder.leader();
     await holder.crash();
     faulty.add(holder.name);
@@ -72,7 +72,7 @@ describe("a failed sync", () => {
     const last = victim.log.at(-1);
     expect(last).toMatchObject({ event: "fatal", level: "fatal", code: "storage_sync_failed", stack: null });
     expect(last?.["message"]).toMatch(/^cannot sync .*EIO/u);
-    const next = await group.agreed();
+    const next = await group.untilAgreed();
     expect((await next.leader()).token).toBeGreaterThan(token ?? Number.NaN);
 
     faulty.clear();
@@ -92,7 +92,7 @@ describe("a full disk", () => {
     context.skip(mounted.status !== 0, "needs root to mount a tmpfs");
     onTestFinished(() => void spawnSync("umount", ["--lazy", directory]));
     await Promise.all(group.names.map((name) => group.startMember(name)));
-    await group.whole();
+    await group.untilFormed();
     const { bavail, bsize } = await statfs(directory);
     // Use a hidden file, because the sidecar rejects other unknown files in its data directory.
     await writeFile(join(directory, ".ballast"), Buffer.alloc(bavail * bsize));
@@ -101,7 +101,7 @@ describe("a full disk", () => {
     expect((await victim.exited).code).toBe(1);
     expect(victim.log.at(-1)).toMatchObject({ event: "fatal", code: "storage_unreadable", stack: null });
     expect(victim.log.at(-1)?.["message"]).toMatch(/the disk is full \(ENOSPC/u);
-    expect((await group.agreed()).name).not.toBe("app-1");
+    expect((await group.untilAgreed()).name).not.toBe("app-1");
   });
 });
 
@@ -114,9 +114,9 @@ describe("slow syncs", () => {
     const [member] = group.members;
     if (member === undefined) throw new Error("expected one member");
     const latency = new Latency(member);
-    const first = await (await group.agreed()).leader();
-    expect((await member.ask("POST", "/resign")).status).toBe(200);
-    const second = await (await group.agreed()).leader();
+    const first = await (await group.untilAgreed()).leader();
+    expect((await member.request("POST", "/resign")).status).toBe(200);
+    const second = await (await group.untilAgreed()).leader();
     expect(second.token).toBeGreaterThan(first.token ?? Number.NaN);
     expect(await member.metric("tenure_storage_sync_duration_seconds_sum")).toBeGreaterThan(2.4);
     expect(await member.metric("tenure_lease_lapses_total")).toBe(0);
@@ -132,7 +132,7 @@ describe("slow syncs", () => {
       command: () => straced(`fdatasync:delay_exit=${delayMs}ms`),
     });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const renewals = (): Promise<number | null> => holder.metric("tenure_lease_renewals_total");
     const before = (await renewals()) ?? 0;

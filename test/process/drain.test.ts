@@ -3,7 +3,7 @@
  * release, no other pod may lead, and the sidecar reports to its application that it is not the leader.
  */
 import { describe, expect, it } from "vitest";
-import { answeredAtMs, deadlineMs } from "../support/holder-journal.ts";
+import { respondedAtMs, deadlineMs } from "../support/holder-journal.ts";
 import { HEARTBEAT_MS, journalOf, monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Leader, LogLine, Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
@@ -25,9 +25,9 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
 
   it("returns 503, keeps the lease until the application confirms, then hands over and exits with 0", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s", env: LONG_DRAIN });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const last = await drain(holder);
-    const draining = await holder.ask("GET", "/leader");
+    const draining = await holder.request("GET", "/leader");
     expect(draining.status).toBe(503);
     expect(draining.headers["fencing-token"]).toBeUndefined();
     expect(JSON.parse(draining.text)).toMatchObject({ isLeader: false, token: null, reason: "draining" });
@@ -36,43 +36,43 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
     const before = (await renewals()) ?? 0;
     const longerThanALease = 2_500 / HEARTBEAT_MS;
     await group.until("renewals beyond the original lease", async () => {
-      for (const response of await group.answers())
+      for (const response of await group.leaderResponses())
         expect(response).toMatchObject({ isLeader: false, name: holder.name });
       return ((await renewals()) ?? 0) > before + longerThanALease ? true : null;
     });
     expect(await holder.metric("tenure_draining")).toBe(1);
 
-    const confirmed = await holder.ask("POST", "/resign");
+    const confirmed = await holder.request("POST", "/resign");
     expect(confirmed.status).toBe(200);
     expect(JSON.parse(confirmed.text)).toStrictEqual({ released: true });
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
-    const next = await group.agreed(holder.name);
+    const next = await group.untilAgreed(holder.name);
     expect((await next.leader()).token).toBeGreaterThan(last.token ?? Number.NaN);
     expect(holder.stderr).toBe("");
   });
 
   it("hands over to the pod that the confirmation names", async () => {
     const group = await startGroup({ size: 3, env: LONG_DRAIN });
-    await group.whole();
-    const holder = await group.agreed();
+    await group.untilFormed();
+    const holder = await group.untilAgreed();
     const [, successor] = group.othersThan(holder);
     await drain(holder, "SIGINT");
-    const refused = await holder.ask("POST", "/resign", { body: { to: "app-9" } });
+    const refused = await holder.request("POST", "/resign", { body: { to: "app-9" } });
     expect(refused.status).toBe(409);
-    const confirmed = await holder.ask("POST", "/resign", { body: { to: successor?.name } });
+    const confirmed = await holder.request("POST", "/resign", { body: { to: successor?.name } });
     expect(confirmed.status).toBe(200);
     expect((await holder.exited).code).toBe(0);
-    expect((await group.agreed()).name).toBe(successor?.name);
+    expect((await group.untilAgreed()).name).toBe(successor?.name);
   });
 
   it("exits immediately on a second signal, leaving the lease to expire", async () => {
     const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     await drain(holder);
     holder.kill("SIGTERM");
     expect(await holder.exited).toStrictEqual({ code: 1, signal: null });
-    const next = await group.agreed();
+    const next = await group.untilAgreed();
     await journal.tenure((await next.leader()).token);
     expectNoViolation(journal.violations());
   });
@@ -84,11 +84,11 @@ describe("SIGTERM to the leader, without a confirmation", () => {
     async (timeout) => {
       const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: timeout } });
       const journal = journalOf(group);
-      const holder = await group.agreed();
+      const holder = await group.untilAgreed();
       const last = await drain(holder);
       expect((await holder.exited).code).toBe(0);
-      const next = await (await group.agreed()).leader();
-      expect(answeredAtMs(next)).toBeGreaterThan(deadlineMs(last));
+      const next = await (await group.untilAgreed()).leader();
+      expect(respondedAtMs(next)).toBeGreaterThan(deadlineMs(last));
       await journal.tenure(next.token);
       expectNoViolation(journal.violations());
       // This must be a handover, not a failover: the successor was chosen and did not wait for the lease to expire.
@@ -99,11 +99,11 @@ describe("SIGTERM to the leader, without a confirmation", () => {
 
   it("keeps the lease for the drain timeout when that is longer than the lease", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "2500ms" } });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const signalledAtMs = monotonicMs();
     await drain(holder);
     expect((await holder.exited).code).toBe(0);
-    expect(answeredAtMs(await (await group.agreed()).leader())).toBeGreaterThan(signalledAtMs + 2_500);
+    expect(respondedAtMs(await (await group.untilAgreed()).leader())).toBeGreaterThan(signalledAtMs + 2_500);
   });
 });
 
@@ -112,23 +112,23 @@ describe("SIGTERM to the leader with TENURE_SIGTERM=handover", () => {
 
   it("hands over once the application confirms, long before the lease would expire", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "20s", heartbeatInterval: "500ms", env: HANDOVER });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const last = await drain(holder);
-    expect((await holder.ask("POST", "/resign", { body: { token: last.token } })).status).toBe(200);
+    expect((await holder.request("POST", "/resign", { body: { token: last.token } })).status).toBe(200);
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
-    const next = await (await group.agreed(holder.name)).leader();
+    const next = await (await group.untilAgreed(holder.name)).leader();
     expect(next.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(answeredAtMs(next)).toBeLessThan(deadlineMs(last));
+    expect(respondedAtMs(next)).toBeLessThan(deadlineMs(last));
   });
 
   it("waits for the last issued deadline, because the signal does not prove that the application stopped", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s", env: HANDOVER });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const last = await drain(holder);
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
-    const next = await (await group.agreed(holder.name)).leader();
-    expect(answeredAtMs(next)).toBeGreaterThan(deadlineMs(last));
+    const next = await (await group.untilAgreed(holder.name)).leader();
+    expect(respondedAtMs(next)).toBeGreaterThan(deadlineMs(last));
     await journal.tenure(next.token);
     expectNoViolation(journal.violations());
   });
@@ -139,7 +139,7 @@ describe("a signal to a sidecar that is not the leader", () => {
     "makes a follower exit with 0 on %s, without affecting the tenure",
     async (signal) => {
       const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "60s" } });
-      const holder = await group.agreed();
+      const holder = await group.untilAgreed();
       const { token, index } = await holder.leader();
       const [follower] = group.othersThan(holder);
       follower?.kill(signal);

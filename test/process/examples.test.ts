@@ -29,7 +29,7 @@ async function startFixture(language: Language): Promise<ExampleFixture> {
   const command = language.command(directory);
   const fixture = await ExampleFixture.start(await startGroup({ size: 3, leaseDuration: `${LEASE_MS}ms` }), command);
   onTestFinished(() => fixture.close());
-  checkSafetyAtEnd(() => fixture.record.faults(SLACK_MS));
+  checkSafetyAtEnd(() => fixture.record.violations(SLACK_MS));
   onTestFailed(() => console.error(fixture.logs()));
   return fixture;
 }
@@ -43,18 +43,18 @@ describe("the example worker", () => {
     const fixture = await startFixture(language);
     const { group, record } = fixture;
     const resignations = (name: string): number =>
-      record.resigned.filter(({ worker, status }) => worker === name && status === 200).length;
+      record.resignations.filter(({ worker, status }) => worker === name && status === 200).length;
     const first = await fixture.acting(0);
 
     // Drain in the middle of a step. The worker ends the step and confirms, so the drain does not time out.
     await fixture.stallWrite(first.holder.name);
     const drainedMs = monotonicMs();
-    await first.holder.ask("PUT", "/eligibility", { body: { eligible: false } });
+    await first.holder.request("PUT", "/eligibility", { body: { eligible: false } });
     const second = await fixture.acting(first.token);
     fixture.unstall();
     expectWithin("the confirmed drain", monotonicMs() - drainedMs, CONFIRMED_WITHIN_MS);
     expect.soft(resignations(first.holder.name)).toBe(1);
-    await first.holder.ask("PUT", "/eligibility", { body: { eligible: true } });
+    await first.holder.request("PUT", "/eligibility", { body: { eligible: true } });
 
     // Terminate the worker, which resigns and exits.
     expect.soft(await fixture.worker(second.holder.name).terminate()).toBe(0);
@@ -66,7 +66,7 @@ describe("the example worker", () => {
     await third.holder.crash();
     const fourth = await fixture.acting(third.token);
     await group.startMember(third.holder.name);
-    await group.agreed();
+    await group.untilAgreed();
 
     // Let a step outlast its deadline while the sidecar is unresponsive.
     const hanging = await fixture.stallWrite(fourth.holder.name);
@@ -75,6 +75,6 @@ describe("the example worker", () => {
     fixture.unstall();
     await fixture.acting(fourth.token);
     fourth.holder.resume();
-    await group.agreed();
+    await group.untilAgreed();
   });
 });

@@ -3,7 +3,7 @@
  * responses verifies that no two tenures overlap in real time.
  */
 import { describe, expect, it } from "vitest";
-import { answeredAtMs, deadlineMs, type HolderJournal } from "../support/holder-journal.ts";
+import { respondedAtMs, deadlineMs, type HolderJournal } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { journalOf, LEASE_MS, monotonicMs, startGroup, USABLE_MS } from "../support/process-test.ts";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
@@ -26,8 +26,11 @@ function parse(text: string): Leader {
 describe("three sidecars", () => {
   it("elect one leader, whose token is above 2^47", async () => {
     const group = await startGroup({ size: 3 });
-    const holder = await group.agreed();
-    const [answers, { headers, status }] = await Promise.all([group.answers(), holder.ask("GET", "/leader")]);
+    const holder = await group.untilAgreed();
+    const [answers, { headers, status }] = await Promise.all([
+      group.leaderResponses(),
+      holder.request("GET", "/leader"),
+    ]);
     expect(status).toBe(200);
     const own = answers.find(({ isLeader }) => isLeader);
     expect(answers.filter(({ isLeader }) => isLeader)).toHaveLength(1);
@@ -38,23 +41,23 @@ describe("three sidecars", () => {
     for (const response of answers.filter(({ isLeader }) => !isLeader)) {
       expect(response).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, reason: "follower" });
     }
-    const old = await Promise.all(group.members.map((member) => member.ask("GET", "/")));
+    const old = await Promise.all(group.members.map((member) => member.request("GET", "/")));
     for (const { text } of old) expect(JSON.parse(text)).toStrictEqual({ name: holder.name });
   });
 
   it("replace a killed leader only after its deadline, and with a higher token", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
-    const first = await group.agreed();
+    const first = await group.untilAgreed();
     const last = await journaled(journal, first);
     await first.crash();
     const second = await group.holder(first.name);
     const response = await journaled(journal, second);
     expect(response.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(answeredAtMs(response)).toBeGreaterThan(deadlineMs(last));
+    expect(respondedAtMs(response)).toBeGreaterThan(deadlineMs(last));
 
     await group.startMember(first.name);
-    await group.agreed();
+    await group.untilAgreed();
     await second.crash();
     const third = await group.holder(second.name);
     expect((await journaled(journal, third)).token).toBeGreaterThan(response.token ?? Number.NaN);
@@ -64,11 +67,15 @@ describe("three sidecars", () => {
   it("replace a paused leader, which then returns 503 even to requests sent during the pause", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
-    const paused = await group.agreed();
+    const paused = await group.untilAgreed();
     const last = await journaled(journal, paused);
     await paused.pause();
     const pausedAtMs = monotonicMs();
-    const pendingRequests = [paused.ask("GET", "/leader"), paused.ask("GET", "/leader"), paused.ask("GET", "/")];
+    const pendingRequests = [
+      paused.request("GET", "/leader"),
+      paused.request("GET", "/leader"),
+      paused.request("GET", "/"),
+    ];
     const next = await group.holder(paused.name);
     const endMs = pausedAtMs + 2 * LEASE_MS;
     await group.until("the pause to last for two leases", () => (monotonicMs() > endMs ? true : null));
@@ -81,14 +88,14 @@ describe("three sidecars", () => {
       expect(parse(response?.text ?? "")).toMatchObject({ isLeader: false, token: null, remainingMs: 0 });
     }
     expect(JSON.parse(old?.text ?? "")).not.toStrictEqual({ name: paused.name });
-    await group.agreed();
+    await group.untilAgreed();
     expectNoViolation(journal.violations());
   });
 
   it("have no leader while two are paused, and elect one when they resume", async () => {
     const group = await startGroup({ size: 3 });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await journaled(journal, holder);
     const others = group.othersThan(holder);
     await Promise.all(others.map((other) => other.pause()));
@@ -103,12 +110,12 @@ describe("three sidecars", () => {
     expect((await journal.tenure(token)).lastDeadlineMs).toBeLessThan(stoppedAtMs + USABLE_MS);
     expect(alone).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, name: null });
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
-    const { text } = await holder.ask("GET", "/cluster");
+    const { text } = await holder.request("GET", "/cluster");
     const trouble = expect.stringMatching(/majority|no leader/) as string;
     expect(JSON.parse(text)).toMatchObject({ holder: null, trouble });
 
     for (const other of others) other.resume();
-    const back = await group.agreed();
+    const back = await group.untilAgreed();
     expect((await journaled(journal, back)).token).toBeGreaterThan(token ?? Number.NaN);
     expectNoViolation(journal.violations());
   });
@@ -141,14 +148,14 @@ describe("members with different lease durations", () => {
   /** Retries the handover, because a short lease may expire on a busy machine. */
   async function handOverTo(group: LocalGroup, name: string, journal: HolderJournal): Promise<Sidecar> {
     return group.until(`${name} to lead`, async () => {
-      const holder = await group.agreed();
+      const holder = await group.untilAgreed();
       const { isLeader, token } = await holder.leader();
       if (holder.name === name && isLeader) {
         await journal.tenure(token);
         return holder;
       }
       journal.confirmed(token);
-      await holder.ask("POST", "/resign", { body: { to: name } });
+      await holder.request("POST", "/resign", { body: { to: name } });
       return null;
     });
   }

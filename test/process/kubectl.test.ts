@@ -45,7 +45,7 @@ if (args.includes("pods")) {
 
 it("status queries the leader, transfer moves the lock, and errors name their cause", async () => {
   const group = await startGroup({ size: 3 });
-  const holder = await group.whole();
+  const holder = await group.untilFormed();
   const { directory } = group;
   writeFileSync(join(directory, "kubectl"), KUBECTL, { mode: 0o755 });
   const [others, gone] = [group.othersThan(holder), { name: "app-9" }];

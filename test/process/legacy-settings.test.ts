@@ -16,7 +16,7 @@ it("three local sidecars form a group once all have started, and log the ignored
   for (const name of ["app-0", "app-1"]) expect(await group.member(name).leader()).toMatchObject({ name: null });
 
   await group.startMember("app-2");
-  const holder = await group.whole();
+  const holder = await group.untilFormed();
   expect(
     (await readdir(join(group.directory, "app-peers.group-lease"))).filter((name) => name.endsWith(".pod")),
   ).toEqual(["app-0.pod", "app-1.pod", "app-2.pod"]);

@@ -20,7 +20,7 @@ import {
   MAX_WAITERS,
 } from "../../src/base/limits.ts";
 import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
-import { ask, json, type Wire, wire } from "../support/http.ts";
+import { sendRequest, json, type RawConnection, openRawConnection } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
@@ -43,7 +43,7 @@ interface Body {
 
 async function call(pod: Sidecar, method: string, path: string, body: object | string = ""): Promise<Body> {
   const text = typeof body === "string" ? body : JSON.stringify(body);
-  return json(await ask({ port: pod.ports.api, method, path, body: text })) as Body;
+  return json(await sendRequest({ port: pod.ports.api, method, path, body: text })) as Body;
 }
 
 /** The error code, else the reason, else "ok". */
@@ -52,14 +52,18 @@ async function outcome(...request: Parameters<typeof call>): Promise<string> {
   return error?.code ?? reason ?? "ok";
 }
 
-async function openConnections(pod: Sidecar, count: number, request: (at: number) => string): Promise<readonly Wire[]> {
-  const connections: Wire[] = [];
+async function openConnections(
+  pod: Sidecar,
+  count: number,
+  request: (at: number) => string,
+): Promise<readonly RawConnection[]> {
+  const connections: RawConnection[] = [];
   onTestFinished(() => close(connections));
-  for (let at = 0; at < count; at += 1) connections.push(await wire(pod.ports.api, request(at)));
+  for (let at = 0; at < count; at += 1) connections.push(await openRawConnection(pod.ports.api, request(at)));
   return connections;
 }
 
-function close(connections: readonly Wire[]): void {
+function close(connections: readonly RawConnection[]): void {
   for (const { socket } of connections) socket.destroy();
 }
 
@@ -70,7 +74,7 @@ async function acrossLeaderChanges(
 ): Promise<void> {
   // The long lease keeps a busy machine from causing lapses.
   const group = await startGroup({ size: 3, leaseDuration: "4s", env: { TENURE_APPLICATION_TIMEOUT: "0" } });
-  const first = await group.whole();
+  const first = await group.untilFormed();
   const [second, follower] = group.othersThan(first);
   if (second === undefined || follower === undefined) throw new Error("the group has three pods");
   const survivors = new Set([first, second, follower]);
@@ -87,7 +91,7 @@ async function acrossLeaderChanges(
   survivors.delete(second);
   await second.crash();
   await check(follower, group);
-  await group.agreed(second.name);
+  await group.untilAgreed(second.name);
 }
 
 async function failuresOf(pod: Sidecar): Promise<readonly string[]> {
@@ -98,7 +102,7 @@ async function failuresOf(pod: Sidecar): Promise<readonly string[]> {
 
 /** The requests must not cost the group its leader. An overloaded machine can also make a renewal time out. */
 async function expectLeader(group: LocalGroup, expected: Sidecar): Promise<void> {
-  const { name } = await group.agreed();
+  const { name } = await group.untilAgreed();
   if (name !== expected.name) throw new Timeout(`${expected.name} did not keep the leadership; ${name} leads`);
 }
 
@@ -131,9 +135,9 @@ describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
       expect(firstLock, "the first lock").toBe("kept");
 
       const headers = { "X-Padding": "x".repeat(MAX_HTTP_HEADER_BYTES) };
-      expect((await ask({ port: pod.ports.api, path: "/locks", headers })).status).toBe(431);
+      expect((await sendRequest({ port: pod.ports.api, path: "/locks", headers })).status).toBe(431);
       const poll = rawRequest("GET", `/leader?index=${Number.MAX_SAFE_INTEGER}&wait=${MAX_WAIT_MS}ms`);
-      const pipelined = await wire(pod.ports.api, poll.repeat(MAX_PIPELINED_REQUESTS + 1));
+      const pipelined = await openRawConnection(pod.ports.api, poll.repeat(MAX_PIPELINED_REQUESTS + 1));
       await pipelined.ended();
     });
   });

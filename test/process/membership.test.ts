@@ -88,11 +88,11 @@ describe("scaling", () => {
   it("from 1 to 7 to 1 to 3 keeps up to five voters, promotes learners and removes departed pods", async () => {
     const group = await createGroup({ size: 7, ...HANDOVER });
     await group.startMember("app-0");
-    const { token } = await (await group.agreed()).leader();
+    const { token } = await (await group.untilAgreed()).leader();
     const journal = journalOf(group);
     for (const name of group.names.slice(1)) await group.startMember(name);
     const seven = await members(group, 5, 2);
-    expect((await (await group.agreed()).leader()).token, "the first leader keeps its tenure").toBe(token);
+    expect((await (await group.untilAgreed()).leader()).token, "the first leader keeps its tenure").toBe(token);
 
     await terminate(group, "app-2");
     await members(group, 5, 1);
@@ -118,10 +118,10 @@ describe("scaling", () => {
   it("to zero and back bootstraps a new group immediately, with higher tokens", async () => {
     const group = await startGroup({ size: 3, ...HANDOVER });
     const journal = journalOf(group);
-    const { token } = await (await group.agreed()).leader();
+    const { token } = await (await group.untilAgreed()).leader();
     for (const name of group.names) await terminate(group, name);
     await startReplacement(group, "app-0");
-    expect((await (await group.agreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
+    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
     await journal.stop();
     expectNoViolation(journal.violations());
   });
@@ -130,7 +130,7 @@ describe("scaling", () => {
 describe("a removed incarnation", () => {
   it("that restarts with its old data learns of its removal, and joins as a new member", async () => {
     const group = await startGroup({ size: 3, ...HANDOVER });
-    const [follower] = group.othersThan(await group.agreed());
+    const [follower] = group.othersThan(await group.untilAgreed());
     if (follower === undefined) throw new Error("expected three members");
     const old = await incarnationOf(follower);
     follower.kill("SIGTERM");
@@ -150,7 +150,7 @@ describe("losing", () => {
   ])("%s makes the new pods bootstrap a group automatically, with higher tokens", async (_whom, lost) => {
     const group = await startGroup({ size: 3, ...QUICK });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     await journal.tenure(token);
     const { groupId } = await holder.cluster();
@@ -161,7 +161,7 @@ describe("losing", () => {
     if (lost === 3) await pod?.logged(({ event, why }) => event === "waitingForGroup" && String(why).includes("3 s"));
     const after = await members(group, 3);
     expect(after.groupId).not.toBe(groupId);
-    expect((await (await group.agreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
+    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
     await journal.stop();
     expectNoViolation(journal.violations());
   });
@@ -169,7 +169,7 @@ describe("losing", () => {
   it("the group lease store ends leadership only when that lease expires, until the store returns", async () => {
     const group = await startGroup({ size: 3, ...QUICK });
     const journal = journalOf(group);
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const path = join(group.directory, "group");
     // Retry, because a pod may be writing to the directory.
@@ -182,14 +182,14 @@ describe("losing", () => {
     expect(trouble).toContain(path);
     expect((await holder.leader()).token).toBe(token);
     await group.until("the group lease to expire", async () => {
-      const answers = await group.answers();
+      const answers = await group.leaderResponses();
       return answers.some(({ isLeader }) => isLeader)
         ? null
         : answers.some(({ reason }) => reason === "no-group-lease");
     });
     expect(await holder.metric("tenure_group_lease_remaining_seconds")).toBe(0);
     await rm(path);
-    expect((await (await group.agreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
+    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
     await journal.stop();
     expectNoViolation(journal.violations());
   });

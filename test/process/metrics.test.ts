@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { ask } from "../support/http.ts";
+import { sendRequest } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { RawPeer } from "../support/raw-peer.ts";
@@ -64,7 +64,7 @@ async function connectedGroup(settings: { readonly leaseDuration?: string } = {}
 describe("metrics", () => {
   it("are all exported with their types, and agree with /leader", async () => {
     const group = await connectedGroup({ leaseDuration: "2s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { text, headers } = await holder.ops("/metrics");
     expect(headers["content-type"]).toMatch(/^text\/plain; version=0\.0\.4/u);
     for (const [name, type] of Object.entries(DOCUMENTED)) expect(text).toContain(`# TYPE ${name} ${type}\n`);
@@ -102,9 +102,9 @@ describe("metrics", () => {
 
   it("distinguish a failover from a handover, and record the duration of each", async () => {
     const group = await connectedGroup({ leaseDuration: "2s" });
-    const first = await group.agreed();
+    const first = await group.untilAgreed();
     await first.crash();
-    const second = await group.agreed();
+    const second = await group.untilAgreed();
     const [witness] = group.othersThan(second);
     if (witness === undefined) throw new Error("expected two remaining members");
     const afterCrash = await scrape(witness);
@@ -115,8 +115,8 @@ describe("metrics", () => {
     expect(get(afterCrash, "tenure_handover_duration_seconds_count")).toBe(0);
     expect(get(afterCrash, `tenure_peer_connected{peer="${first.name}"}`)).toBe(0);
 
-    expect((await second.ask("POST", "/resign", { body: { to: witness.name } })).status).toBe(200);
-    await group.agreed(second.name);
+    expect((await second.request("POST", "/resign", { body: { to: witness.name } })).status).toBe(200);
+    await group.untilAgreed(second.name);
     const afterHandover = await scrape(witness);
     expect(get(afterHandover, "tenure_handover_duration_seconds_count")).toBe(1);
     expect(get(afterHandover, "tenure_failover_duration_seconds_count")).toBe(1);
@@ -131,7 +131,7 @@ describe("metrics", () => {
 
   it("export the inputs of the alerts: settings, connected voters, timestamps and clocks", async () => {
     const group = await startGroup({ size: 3, secure: true, leaseDuration: "2s", env: { TENURE_CLOCK_DRIFT: "0.2" } });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const [standby, other] = group.othersThan(holder);
     if (standby === undefined || other === undefined) throw new Error("expected three members");
     await group.until("all voters to be connected", async () =>
@@ -163,7 +163,7 @@ describe("metrics", () => {
 
   it("report a pause even if it caused a scrape to time out", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "10s", heartbeatInterval: "1s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     await group.until("the event loop monitor to start", async () =>
       ((await holder.metric("tenure_event_loop_delay_max_seconds")) ?? 0) > 0 ? true : null,
     );
@@ -184,13 +184,13 @@ describe("probes", () => {
     // The group lease of the lost group remains valid for a while.
     const first = await group.startMember("app-0");
     expect([(await first.ops("/readyz")).status, (await first.ops("/healthz")).status]).toStrictEqual([503, 200]);
-    await group.agreed();
+    await group.untilAgreed();
     expect([(await first.ops("/readyz")).status, (await first.ops("/healthz")).status]).toStrictEqual([200, 200]);
   });
 
   it("stay ready without a quorum", async () => {
     const group = await startGroup({ size: 3 });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     await Promise.all(group.othersThan(holder).map((other) => other.crash()));
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
     expect([(await holder.ops("/readyz")).status, (await holder.ops("/healthz")).status]).toStrictEqual([200, 200]);
@@ -214,11 +214,11 @@ describe("the log", () => {
 
   it("consists of JSON lines that trace a tenure with its term and token", async () => {
     const group = await startGroup({ size: 1 });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token, term } = await holder.leader();
     holder.kill("SIGTERM");
     await holder.logged(({ event }) => event === "draining");
-    await holder.ask("POST", "/resign");
+    await holder.request("POST", "/resign");
     expect((await holder.exited).code).toBe(0);
     expect(holder.stderr).toBe("");
     for (const line of holder.log) {
@@ -236,7 +236,7 @@ describe("the log", () => {
 
   it("collapses repeated faults into a few lines", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const isFault = ({ event }: LogLine): boolean => event === "fault";
     const before = holder.log.filter(isFault).length;
     // The leader repeatedly redials a crashed peer, and receives a hundred invalid connections.
@@ -244,7 +244,7 @@ describe("the log", () => {
     await gone?.crash();
     for (let round = 0; round < 100; round += 1) {
       await RawPeer.dial(holder.ports.peers).bytes(`${round % 10}: GET / HTTP/1.1\r\n\r\n`).closed;
-      await ask({ port: holder.ports.api, path: "/leader", headers: { host: "evil.example" } });
+      await sendRequest({ port: holder.ports.api, path: "/leader", headers: { host: "evil.example" } });
     }
     await holder.logged(({ event, where }) => event === "fault" && where === gone?.name);
     await group.until("many failed connection attempts", async () =>

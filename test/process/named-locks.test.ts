@@ -1,7 +1,7 @@
 /** Tests named locks with real sidecars: queueing across three pods, a leader crash, and mixed versions. */
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { LockResponse, LockListResponse } from "../../src/ports/named-locks.ts";
-import { ask, json } from "../support/http.ts";
+import { sendRequest, json } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
@@ -13,10 +13,10 @@ retryTimeouts();
 
 const put = async ({ ports }: Sidecar, name: string, query = ""): Promise<LockResponse> =>
   // The lock API guarantees this shape.
-  json(await ask({ port: ports.api, method: "PUT", path: `/locks/${name}/leader?${query}` })) as LockResponse;
+  json(await sendRequest({ port: ports.api, method: "PUT", path: `/locks/${name}/leader?${query}` })) as LockResponse;
 
 const resign = async ({ ports }: Sidecar, name: string, client: string): Promise<number> =>
-  (await ask({ port: ports.api, method: "POST", path: `/locks/${name}/resign?client=${client}` })).status;
+  (await sendRequest({ port: ports.api, method: "POST", path: `/locks/${name}/resign?client=${client}` })).status;
 
 /** Polls until the lock is acquired. */
 const hold = (group: LocalGroup, sidecar: Sidecar, name: string, client: string): Promise<LockResponse> =>
@@ -29,7 +29,7 @@ describe("a named lock in a group of three", () => {
   it("passes to the next waiter, and survives a crash of the Raft leader", async () => {
     // With a long lease, the holder keeps its lock even if a busy machine delays its polls by seconds.
     const group = await startGroup({ size: 3, leaseDuration: "3s" });
-    const leader = await group.agreed();
+    const leader = await group.untilAgreed();
     const [one, other] = group.othersThan(leader);
     if (one === undefined || other === undefined) throw new Error("expected three members");
     const first = await hold(group, one, "report", "a");
@@ -42,7 +42,7 @@ describe("a named lock in a group of three", () => {
     const second = await waiting;
     expect(second.isLeader).toBe(true);
     expect(second.token).toBeGreaterThan(first.token ?? 0);
-    const all = json(await ask({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
+    const all = json(await sendRequest({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
     expect(all.locks).toEqual([expect.objectContaining({ name: "report", holder: other.name, token: second.token })]);
     expect(await leader.metric('tenure_locks{state="held"}')).toBe(1);
 
@@ -62,7 +62,7 @@ describe("a group with pods of version 0.2.0", () => {
     const versions = new Map([["app-0", MAIN]]);
     const group = await createGroup({ size: 3, main: (name) => versions.get(name) ?? old });
     await Promise.all(group.names.map((name) => group.startMember(name)));
-    await group.whole();
+    await group.untilFormed();
     const target = group.member("app-0");
     await group.until("the reason old-version", async () => {
       const { reason } = await put(target, "report", "client=a");
@@ -74,7 +74,7 @@ describe("a group with pods of version 0.2.0", () => {
       member.kill("SIGTERM");
       expect(await member.exited).toMatchObject({ code: 0 });
       await group.startMember(name);
-      await group.whole();
+      await group.untilFormed();
     }
     await hold(group, target, "report", "a");
   });

@@ -12,10 +12,10 @@ import type { HolderJournal } from "../support/holder-journal.ts";
 import { issue, makeCa, writeTlsDir } from "../support/ca.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { createGroup, incarnationOf, journalOf } from "../support/process-test.ts";
-import { NOBODY } from "../support/memory-storage.ts";
+import { NO_OBSERVER } from "../support/memory-storage.ts";
 import { copyDirectory, type Released, unpackProgram } from "../support/released.ts";
 import { MAIN } from "../support/sidecar.ts";
-import { hardState, IDENTITY, snapshotAt } from "../support/storage-lives.ts";
+import { hardState, IDENTITY, snapshotAt } from "../support/storage-sequences.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
@@ -139,7 +139,7 @@ describe("pods of dfe0d0e", () => {
     const pods = await Pods.create(false, 2);
     await pods.start("app-0", "current");
     await pods.start("app-1", SECOND);
-    await pods.group.agreed();
+    await pods.group.untilAgreed();
     for (const [name, version] of [
       ["app-1", "current"],
       ["app-0", SECOND],
@@ -149,7 +149,7 @@ describe("pods of dfe0d0e", () => {
       const token = await pods.token();
       await pods.group.member(name).crash();
       await pods.start(name, version);
-      await pods.group.agreed();
+      await pods.group.untilAgreed();
       expect(await pods.token()).toBeGreaterThanOrEqual(token);
     }
     await pods.check();
@@ -164,7 +164,7 @@ describe("pods of dfe0d0e", () => {
         await pods.group.member(name).crash();
         await pods.start(name, version);
         expect(await incarnationOf(pods.group.member(name))).toBe(before);
-        await pods.group.agreed();
+        await pods.group.untilAgreed();
       }
     }
     await pods.check();
@@ -174,7 +174,7 @@ describe("pods of dfe0d0e", () => {
 describe.each(LATER)("a pod of %s", (version) => {
   it("opens a data directory of the current version, even after the lease duration was reduced", async () => {
     const pods = await Pods.create(false, 1);
-    const storage = await openDiskStorage({ directory: pods.group.dataDir("app-0"), observer: NOBODY });
+    const storage = await openDiskStorage({ directory: pods.group.dataDir("app-0"), observer: NO_OBSERVER });
     await storage.load();
     await storage.saveIdentity({ ...IDENTITY, podUid: null });
     await storage.saveSnapshot(snapshotAt(0, 0));

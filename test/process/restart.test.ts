@@ -7,7 +7,7 @@ import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
 import { logIndex, term } from "../../src/base/types.ts";
 import { openDiskStorage } from "../../src/storage/disk-storage.ts";
-import { answeredAtMs } from "../support/holder-journal.ts";
+import { respondedAtMs } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { incarnationOf, LEASE_MS, monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
@@ -33,7 +33,7 @@ async function tokenOf(holder: Sidecar): Promise<number> {
 describe("a group whose pods are all killed", () => {
   it("restarts as the same group, waits for earlier promises to expire, and issues a higher token", async () => {
     const group = await startGroup({ size: 3 });
-    const first = await group.agreed();
+    const first = await group.untilAgreed();
     const token = await tokenOf(first);
     const before = await first.cluster();
     await Promise.all(group.members.map((member) => member.crash()));
@@ -48,7 +48,7 @@ describe("a group whose pods are all killed", () => {
     // A quorum of two waited out its promises, and the later of any two starts is no earlier than the second of three.
     const starts = (await Promise.all(group.members.map(startedAtMs))).toSorted((a, b) => a - b);
     const CLOCK_STEP_MS = 2;
-    expect(answeredAtMs(response)).toBeGreaterThan((starts[1] ?? Infinity) + LEASE_MS - CLOCK_STEP_MS);
+    expect(respondedAtMs(response)).toBeGreaterThan((starts[1] ?? Infinity) + LEASE_MS - CLOCK_STEP_MS);
   });
 });
 
@@ -59,7 +59,7 @@ describe("a group that has exhausted the fixed token range of versions before 0.
     const token = await tokenOf(member);
     await member.crash();
 
-    const observer = { synced: () => {}, tailCut: () => {} };
+    const observer = { synced: () => {}, tornWriteTruncated: () => {} };
     const storage = await openDiskStorage({ directory: group.dataDir(member.name), observer });
     const snapshot = present((await storage.load()).snapshot, "a member has a snapshot");
     await storage.saveSnapshot({ ...snapshot, index: logIndex(LEGACY_TOKEN_RANGE), term: term(1) });
@@ -75,7 +75,7 @@ describe("a group that has exhausted the fixed token range of versions before 0.
 describe("a member that restarts with its data directory", () => {
   it("keeps its incarnation, and the leader keeps its tenure", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const token = await tokenOf(holder);
     const [follower] = group.othersThan(holder);
     if (follower === undefined) throw new Error("expected three members");
@@ -96,7 +96,7 @@ describe("a member that restarts with its data directory", () => {
 describe("a member that restarts with an empty data directory", () => {
   it("is admitted as a new incarnation, and the leader keeps its tenure", async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const token = await tokenOf(holder);
     const [follower] = group.othersThan(holder);
     if (follower === undefined) throw new Error("expected three members");
@@ -118,7 +118,7 @@ describe("a member that restarts with an empty data directory", () => {
 
   it("cannot vote as its old incarnation, so a second failure leaves no leader until that pod returns", async () => {
     const group = await startGroup({ size: 3 });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const token = await tokenOf(holder);
     const [follower, survivor] = group.othersThan(holder);
     if (follower === undefined || survivor === undefined) throw new Error("expected three members");
@@ -127,7 +127,7 @@ describe("a member that restarts with an empty data directory", () => {
     const refusals = (): Promise<number | null> => survivor.metric('tenure_elections_total{outcome="refused"}');
     const alone = (await refusals()) ?? 0;
     await group.until("several elections without a majority", async () => {
-      const answers = await group.answers();
+      const answers = await group.leaderResponses();
       expect(answers.filter(({ isLeader }) => isLeader)).toStrictEqual([]);
       return ((await refusals()) ?? 0) > alone + 5 ? true : null;
     });

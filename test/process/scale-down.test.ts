@@ -8,7 +8,7 @@ it.each([1, 2, 3])(
   "the remaining pod leads after scaling from five pods to one simultaneously (round %i)",
   async () => {
     const group = await startGroup({ size: 5, env: { TENURE_SIGTERM: "handover" } });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const [first = holder, ...others] = group.members;
     for (const member of others) member.kill("SIGTERM");
     expect(await Promise.all(others.map(({ exited }) => exited))).toEqual(

@@ -21,7 +21,7 @@ const START_MS = 90_000;
 const EARLY_MS = 100;
 const RUN = /(?<at>\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d[.,\d]*Z?).*(?:writes the report|Sending due task report)/gu;
 
-const runsOf = ({ said }: Singleton): readonly number[] =>
+const runsOf = ({ output: said }: Singleton): readonly number[] =>
   [...said.matchAll(RUN)].map(({ groups }) => Date.parse(groups?.["at"]?.replace(",", ".") ?? ""));
 
 describe("a job that is scheduled in three pods runs in only one, and continues when that pod is killed", () => {
@@ -40,7 +40,7 @@ describe("a job that is scheduled in three pods runs in only one, and continues 
     const command = example.command(directory.path);
     const schedulers = group.members.map(({ ports }) => new Singleton(command, `http://127.0.0.1:${ports.api}`));
     onTestFinished(async () => void (await Promise.all(schedulers.map((each) => each.stop()))));
-    onTestFailed(() => console.error(schedulers.map(({ said }) => said).join("\n---\n")));
+    onTestFailed(() => console.error(schedulers.map(({ output: said }) => said).join("\n---\n")));
 
     checkSafetyAtEnd(() => {
       const planned = schedulers.flatMap(runsOf).map((at) => Math.floor((at + EARLY_MS) / INTERVAL_MS));

@@ -3,7 +3,7 @@
  */
 import { expect, it, onTestFinished } from "vitest";
 import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
-import { ask, json } from "../support/http.ts";
+import { sendRequest, json } from "../support/http.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
@@ -18,13 +18,13 @@ const share = async ({ ports }: Sidecar, query = "client=a"): Promise<ShareRespo
   const body = '{"of":64}';
   // The lock API guarantees this shape.
   return json(
-    await ask({ port: ports.api, method: "PUT", path: `/shares/orders?${query}`, headers, body }),
+    await sendRequest({ port: ports.api, method: "PUT", path: `/shares/orders?${query}`, headers, body }),
   ) as ShareResponse;
 };
 
 it("64 partitions are rebalanced across three pods as their holders release the revoked ones", async () => {
   const group = await startGroup({ size: 3, leaseDuration: "3s" });
-  const leader = await group.agreed();
+  const leader = await group.untilAgreed();
   const [one, other] = group.othersThan(leader);
   if (one === undefined || other === undefined) throw new Error("expected three members");
   const countsOf = async (pods: readonly Sidecar[]): Promise<readonly number[]> =>
@@ -38,13 +38,13 @@ it("64 partitions are rebalanced across three pods as their holders release the 
       for (const { name, token } of locks.filter(({ wanted }) => wanted)) {
         const path = `/locks/${name}/resign?client=a`;
         const body = JSON.stringify({ token });
-        expect((await ask({ port: pod.ports.api, method: "POST", path, headers, body })).status).toBe(200);
+        expect((await sendRequest({ port: pod.ports.api, method: "POST", path, headers, body })).status).toBe(200);
       }
     }
     return (await share(other)).locks.length === 21 || null;
   });
   expect((await waiting).index, "the rebalance ends a long poll").toBeGreaterThan(index);
-  const { locks } = json(await ask({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
+  const { locks } = json(await sendRequest({ port: leader.ports.api, path: "/locks" })) as LockListResponse;
   expect(locks?.filter(({ holder }) => holder === other.name)).toHaveLength(21);
   expect(locks).toHaveLength(64);
 });
@@ -56,13 +56,13 @@ it("under a 0.3.0 leader, an existing process keeps its share and a new process 
   const group = await createGroup({ size: 3, leaseDuration: "3s", main: (name) => (name === "app-0" ? MAIN : old) });
   const target = await group.startMember("app-0");
   await Promise.all(["app-1", "app-2"].map((name) => group.startMember(name)));
-  await group.whole();
+  await group.untilFormed();
   const lead = async (name: string): Promise<void> => {
     await group.until(`${name} to lead`, async () => {
-      const leader = await group.agreed();
+      const leader = await group.untilAgreed();
       if (leader.name === name) return true;
       const body = JSON.stringify({ to: name });
-      await ask({ port: leader.ports.api, method: "POST", path: "/resign", headers, body });
+      await sendRequest({ port: leader.ports.api, method: "POST", path: "/resign", headers, body });
       return null;
     });
   };

@@ -18,14 +18,14 @@ describe.each([
 ])("a group of $size", ({ size, tolerated }) => {
   it(`has one holder, and survives ${tolerated} crash(es)`, async () => {
     const group = await startGroup({ size });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const journal = journalOf(group);
     await journal.tenure(token);
     const lost = [holder, ...group.othersThan(holder)].slice(0, Math.max(tolerated, 1));
     await Promise.all(lost.map((member) => member.crash()));
     if (tolerated === 0) await group.startMember(holder.name);
-    const next = await group.agreed();
+    const next = await group.untilAgreed();
     expect((await next.leader()).token).toBeGreaterThan(token ?? Number.NaN);
     await journal.stop();
     expectNoViolation(journal.violations());
@@ -42,7 +42,7 @@ describe("a group with mixed settings, as in a rollout", () => {
     const group = await startGroup({ size: 3, env: (name) => settings[name] ?? {} });
     const journal = journalOf(group);
     for (let turn = 0; turn < 4; turn += 1) {
-      const holder = await group.agreed();
+      const holder = await group.untilAgreed();
       const { token } = await holder.leader();
       await journal.tenure(token);
       await holder.crash();
@@ -58,7 +58,7 @@ describe("a group with mixed settings, as in a rollout", () => {
 describe("a long Raft log", () => {
   it("is compacted, reaches a lagging follower as a snapshot, and survives a restart of all pods", async () => {
     const group = await startGroup({ size: 3, env: { TENURE_LOG_LEVEL: "debug" } });
-    const [absent] = group.othersThan(await group.agreed());
+    const [absent] = group.othersThan(await group.untilAgreed());
     if (absent === undefined) throw new Error("expected a follower");
     await absent.crash();
     let token = 0;
@@ -70,19 +70,19 @@ describe("a long Raft log", () => {
       const response = await holder.leader();
       // There is no token during a handover, so keep the previous one.
       token = response.token ?? token;
-      await holder.ask("POST", "/resign", { body: {} });
+      await holder.request("POST", "/resign", { body: {} });
     }
     expect(areCompacted()).toBe(true);
     await group.startMember(absent.name);
     await group.until("the snapshot to arrive", () => (group.members.some(hasSnapshot("leader")) ? true : null));
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const before = await historyOf(holder);
     expect(before.length).toBeGreaterThan(70);
     token = (await holder.leader()).token ?? token;
 
     await Promise.all(group.members.map((member) => member.crash()));
     await Promise.all(group.names.map((name) => group.startMember(name)));
-    const next = await group.agreed();
+    const next = await group.untilAgreed();
     expect((await next.leader()).token).toBeGreaterThan(token);
     const after = await historyOf(next);
     const addedCount = after.indexOf(before[0] ?? 0);
@@ -92,7 +92,7 @@ describe("a long Raft log", () => {
 });
 
 async function historyOf(member: Sidecar): Promise<readonly number[]> {
-  const { tenures } = JSON.parse((await member.ask("GET", "/history")).text) as {
+  const { tenures } = JSON.parse((await member.request("GET", "/history")).text) as {
     readonly tenures: readonly { readonly token: number }[];
   };
   return tenures.map((tenure) => tenure.token);

@@ -11,10 +11,10 @@ import type { Readable, Writable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openDiskStorage } from "../../src/storage/disk-storage.ts";
 import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
-import { entryOfLength, FOUNDED, hardState } from "../support/storage-lives.ts";
-import { carryOut } from "../support/storage-model.ts";
+import { entryOfLength, BOOTSTRAPPED, hardState } from "../support/storage-sequences.ts";
+import { applyCall } from "../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { NOBODY } from "../support/memory-storage.ts";
+import { NO_OBSERVER } from "../support/memory-storage.ts";
 
 const CHILD = join(import.meta.dirname, "support", "storage-child.ts");
 interface Line {
@@ -33,7 +33,7 @@ beforeEach(async () => {
 });
 afterEach(async () => temporary.remove());
 
-async function load(observer: StorageObserver = NOBODY): Promise<StoredState> {
+async function load(observer: StorageObserver = NO_OBSERVER): Promise<StoredState> {
   const storage = await openDiskStorage({ directory, observer });
   try {
     return await storage.load();
@@ -150,7 +150,7 @@ describe("a full disk", () => {
       await expect(load()).rejects.toMatchObject({ code: "storage_unreadable", message: FULL });
       execFileSync("mount", ["-o", "remount,size=1m", directory]);
       const cuts: number[] = [];
-      const state = await load({ ...NOBODY, tailCut: (bytes) => cuts.push(bytes) });
+      const state = await load({ ...NO_OBSERVER, tornWriteTruncated: (bytes) => cuts.push(bytes) });
       expect(state.entries).toHaveLength(acknowledged);
       expect(cuts).toHaveLength(1);
       expect(length % 4096).toBe(0);
@@ -163,7 +163,7 @@ describe("a full disk", () => {
 
   /** Appends until the disk is full; returns how many appends were acknowledged. */
   async function fillDisk(): Promise<number> {
-    const storage = await openDiskStorage({ directory, observer: NOBODY });
+    const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
     let acknowledged = 0;
     const fill = async (): Promise<never> => {
       for (;;) {
@@ -175,7 +175,7 @@ describe("a full disk", () => {
     };
     try {
       await storage.load();
-      for (const call of FOUNDED) await carryOut(storage, call);
+      for (const call of BOOTSTRAPPED) await applyCall(storage, call);
       await expect(fill()).rejects.toMatchObject({ code: "storage_unreadable", message: FULL });
       await expect(fill()).rejects.toMatchObject({ code: "storage_unreadable", message: FULL });
       expect(acknowledged).toBeGreaterThan(2);

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { portOfNobody } from "../support/nobody.ts";
+import { reserveDeadPort } from "../support/dead-port.ts";
 import { MAIN } from "../support/sidecar.ts";
-import { Singleton, type Span, spansOf } from "../support/singletons.ts";
+import { Singleton, type WorkInterval, workIntervalsOf } from "../support/singletons.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -28,7 +28,7 @@ function started(
 ): Singleton {
   const singleton = new Singleton([...within, TENURE_RUN, ...args], url, env);
   onTestFinished(() => singleton.stop());
-  onTestFailed(() => console.error(singleton.said));
+  onTestFailed(() => console.error(singleton.output));
   return singleton;
 }
 
@@ -49,8 +49,8 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     await fixture.next();
     await fixture.breakSidecars();
 
-    const isActive = ({ pids }: Span): boolean => [...pids].some(isAlive);
-    await group.until("all programs to exit", () => (spansOf(journal).some(isActive) ? null : true));
+    const isActive = ({ pids }: WorkInterval): boolean => [...pids].some(isAlive);
+    await group.until("all programs to exit", () => (workIntervalsOf(journal).some(isActive) ? null : true));
     for (const singleton of singletons) singleton.kill("SIGTERM");
     await Promise.all(singletons.map(({ exited }) => exited));
   });
@@ -64,12 +64,12 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     const run = (args: readonly string[], env?: Environment, within?: readonly string[]): Singleton =>
       started(`http://127.0.0.1:${group.member("app-0").ports.api}`, args, env, within);
     const waitForOutput = (singleton: Singleton, text: string): Promise<true> =>
-      group.until(`"${text}"`, () => (singleton.said.includes(text) ? true : null));
+      group.until(`"${text}"`, () => (singleton.output.includes(text) ? true : null));
 
     it("exits with the program's status, and kills its remaining children", async () => {
       const singleton = run(["--", "sh", "-c", "sleep 1000 & echo child $!; exit 7"]);
       expect(await singleton.exited).toBe(7);
-      const pid = Number(/child (\d+)/u.exec(singleton.said)?.[1]);
+      const pid = Number(/child (\d+)/u.exec(singleton.output)?.[1]);
       expect(isAlive(pid)).toBe(false);
       // tenure-run has resigned, so the lock is available immediately.
       expect(await run(["sh", "-c", "kill -KILL $$"]).exited).toBe(137);
@@ -86,7 +86,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       await waitForOutput(singleton, "hup\n");
       singleton.kill("SIGTERM");
       expect(await singleton.exited).toBe(3);
-      expect(singleton.said).toContain("term\n");
+      expect(singleton.output).toContain("term\n");
     });
 
     it.each([
@@ -101,21 +101,21 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       await waitForOutput(singleton, "up\n");
       singleton.kill("SIGTERM");
       expect(await singleton.exited).toBe(143);
-      expect(singleton.said).toContain("stops\n");
-      expect(singleton.said).toContain("saved\n");
-      expect(singleton.said).not.toContain("unreachable");
+      expect(singleton.output).toContain("stops\n");
+      expect(singleton.output).toContain("saved\n");
+      expect(singleton.output).not.toContain("unreachable");
     });
 
     it("lets a program read its terminal", async () => {
       const singleton = run(["sh", "-c", "read line; echo the program read $line"], {}, ["python3", TERMINAL, "hello"]);
       expect(await singleton.exited).toBe(0);
-      expect(singleton.said).toContain("the program read hello");
+      expect(singleton.output).toContain("the program read hello");
     });
 
     it("explains why a program that daemonizes is killed", async () => {
       const singleton = run(["sh", "-c", "setsid sleep 1000 &"]);
       expect(await singleton.exited).toBe(0);
-      expect(singleton.said).toMatch(/what it has left behind is killed: \w+\. If it goes into the background/u);
+      expect(singleton.output).toMatch(/what it has left behind is killed: \w+\. If it goes into the background/u);
     });
 
     it("lets a terminating program take its time while the lock is renewed", async () => {
@@ -128,24 +128,24 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     it("stops a shell and its children, and restarts them with a higher token", async () => {
       const singleton = run(["sh", "-c", "echo token $TENURE_TOKEN; sleep 1000; echo survived"]);
       await waitForOutput(singleton, "token ");
-      await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: false } });
+      await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: false } });
       await waitForOutput(singleton, "stops ");
-      await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: true } });
+      await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: true } });
       const tokens = await group.until("a second start", () => {
-        const found = [...singleton.said.matchAll(/^token (\d+)$/gmu)].map(([, token]) => Number(token));
+        const found = [...singleton.output.matchAll(/^token (\d+)$/gmu)].map(([, token]) => Number(token));
         return found.length === 2 ? found : null;
       });
       expect(tokens[1]).toBeGreaterThan(tokens[0] ?? Infinity);
-      expect(singleton.said).not.toContain("survived");
-      expect(singleton.said).not.toContain("kills");
+      expect(singleton.output).not.toContain("survived");
+      expect(singleton.output).not.toContain("kills");
     });
 
     it("exits after losing the lock with --then exit", async () => {
       const singleton = run(["--then", "exit", "--", "sh", "-c", "echo up; exec sleep 1000"]);
       await waitForOutput(singleton, "up\n");
-      await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: false } });
+      await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: false } });
       expect(await singleton.exited).toBe(143);
-      await group.member("app-0").ask("PUT", "/eligibility", { body: { eligible: true } });
+      await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: true } });
     });
 
     it("runs programs with different locks concurrently", async () => {
@@ -160,7 +160,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(job).exited).toBe(3);
       const late = run(job);
       expect(await late.exited).toBe(0);
-      expect(late.said).toBe("tenure-run: skips /usr/bin/sh, because the lock nightly report is taken\n");
+      expect(late.output).toBe("tenure-run: skips /usr/bin/sh, because the lock nightly report is taken\n");
       expect(await run(["--keep", "0s", "--lock", "other", "--try", "true"]).exited).toBe(0);
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
@@ -168,17 +168,17 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     it("does not start a program whose stop time is too long for the lease", async () => {
       const singleton = run(["--stop-time", "5s", "echo", "started"]);
       expect(await singleton.exited).toBe(125);
-      expect(singleton.said).toContain("--stop-time 5s needs a lease of 25s or more");
-      expect(singleton.said).not.toContain("started");
+      expect(singleton.output).toContain("--stop-time 5s needs a lease of 25s or more");
+      expect(singleton.output).not.toContain("started");
     });
   });
 
   it("exits on a signal while it waits, without starting the program", async () => {
-    const singleton = started(`http://127.0.0.1:${await portOfNobody()}`, ["echo", "started"]);
-    await waitFor(() => expect(singleton.said).toContain("waits"), 20_000);
+    const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, ["echo", "started"]);
+    await waitFor(() => expect(singleton.output).toContain("waits"), 20_000);
     singleton.kill("SIGTERM");
     expect(await singleton.exited).toBe(143);
-    expect(singleton.said).not.toContain("started");
+    expect(singleton.output).not.toContain("started");
   });
 
   it.each([
@@ -190,8 +190,8 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     [["--lock", "x".repeat(129), "true"], 125, "the name of a lock has up to 128 bytes, not 129"],
     [[], 125, "TENURE_TOKEN"],
   ])("rejects %j before it requests the lock", async (args, status, message) => {
-    const singleton = started(`http://127.0.0.1:${await portOfNobody()}`, args);
+    const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, args);
     expect(await singleton.exited).toBe(status);
-    expect(singleton.said).toContain(message);
+    expect(singleton.output).toContain(message);
   });
 });

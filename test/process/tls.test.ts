@@ -56,13 +56,13 @@ function connected(from: Sidecar, to: Sidecar): Promise<number | null> {
 describe("a group with mutual TLS", () => {
   it("forms, and replaces a killed leader", async () => {
     const { group } = await securedGroup();
-    const first = await group.agreed();
+    const first = await group.untilAgreed();
     const { token } = await first.leader();
     await first.crash();
-    const second = await group.agreed();
+    const second = await group.untilAgreed();
     expect((await second.leader()).token).toBeGreaterThan(token ?? Number.NaN);
     const back = await group.startMember(first.name);
-    await group.agreed();
+    await group.untilAgreed();
     expect(await second.faults("peer_certificate")).toBe(0);
     expect((await back.leader()).reason).toBe("follower");
   });

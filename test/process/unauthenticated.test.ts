@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { costlyChain } from "../support/costly-chain.ts";
 import { LocalGroup, SERVICE } from "../support/local-group.ts";
-import { ask } from "../support/http.ts";
+import { sendRequest } from "../support/http.ts";
 import { startFlood } from "./support/flood.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
@@ -59,7 +59,7 @@ describe("a certificate chain that is expensive to validate does not cost the le
     const [follower] = group.othersThan(guard.holder);
     await follower?.crash();
     await group.startMember(follower?.name ?? "");
-    await group.agreed();
+    await group.untilAgreed();
     await delay(ATTACK_MS);
     done.abort();
     await Promise.all(intruders);
@@ -83,7 +83,7 @@ describe("a certificate chain that is expensive to validate does not cost the le
     await delay(ATTACK_MS);
     expect(calls).toBeGreaterThan(5);
     await group.startMember(follower.name);
-    await group.agreed();
+    await group.untilAgreed();
     expect(await guard.problems()).toStrictEqual([]);
   });
 });
@@ -107,7 +107,7 @@ describe("a combined attack by unauthenticated clients and a malicious DNS serve
       while (performance.now() < endMs) {
         for (const path of ["/healthz", "/readyz", "/metrics"]) {
           const startMs = performance.now();
-          expect((await ask({ port: holder.ports.ops, path })).status).toBe(200);
+          expect((await sendRequest({ port: holder.ports.ops, path })).status).toBe(200);
           worst.probeMs = Math.max(worst.probeMs, performance.now() - startMs);
         }
         worst.mib = Math.max(worst.mib, (await holder.residentBytes()) / MIB);

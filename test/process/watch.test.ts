@@ -58,7 +58,7 @@ function polling(sidecar: Sidecar): { readonly seen: readonly Leader[]; readonly
 describe("a watcher on a follower that another client polls", () => {
   it("receives every change that the poller sees, including the loss of the leader and the quorum", async () => {
     const group = await startGroup({ size: 3 });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const [standby, other] = group.othersThan(holder);
     if (standby === undefined || other === undefined) throw new Error("expected three members");
     const received = watching(standby);
@@ -76,11 +76,11 @@ describe("a watcher on a follower that another client polls", () => {
 
   it("has its long poll completed promptly by a change that only a timer causes", async () => {
     const group = await startGroup({ size: 3 });
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const [standby, other] = group.othersThan(holder);
     if (standby === undefined || other === undefined) throw new Error("expected three members");
     const { index } = await standby.leader();
-    const responded = standby.ask("GET", `/leader?index=${index}&wait=5m`);
+    const responded = standby.request("GET", `/leader?index=${index}&wait=5m`);
     const poller = polling(standby);
     await Promise.all([holder.crash(), other.crash()]);
     const { text } = await responded;

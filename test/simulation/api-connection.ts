@@ -4,7 +4,7 @@
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Callers, createCallers, type LockQuery, type LongPollQuery } from "../../src/api/request.ts";
+import { type ClientTracker, createClientTracker, type LockQuery, type LongPollQuery } from "../../src/api/request.ts";
 import { handleLockRequest, handleShareRequest } from "../../src/api/long-poll.ts";
 import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
@@ -12,7 +12,7 @@ import { MAX_WAITERS } from "../../src/base/limits.ts";
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { LockResponse, ShareResponse } from "../../src/ports/named-locks.ts";
 import { runAs } from "./api-timers.ts";
-import type { Life } from "./node-process.ts";
+import type { NodeProcess } from "./node-process.ts";
 
 const NS_PER_MS = 1e6;
 
@@ -28,20 +28,20 @@ export type Response<Body> =
 export type OnResponse<Body> = (response: Response<Body>) => void;
 
 interface Server {
-  readonly callers: Callers;
+  readonly callers: ClientTracker;
   readonly waiters: Waiters;
   /** Fails each request that is in flight. */
   readonly resets: Set<() => void>;
 }
 
-const servers = new WeakMap<Life, Server>();
+const servers = new WeakMap<NodeProcess, Server>();
 
-function serverOf(sidecar: Life): Server {
+function serverOf(sidecar: NodeProcess): Server {
   const known = servers.get(sidecar);
   if (known !== undefined) return known;
   const resets = new Set<() => void>();
   const server = {
-    callers: createCallers(sidecar.locks),
+    callers: createClientTracker(sidecar.locks),
     waiters: createWaiters(sidecar.application, MAX_WAITERS),
     resets,
   };
@@ -71,13 +71,13 @@ class SimulatedResponse extends EventEmitter {
 }
 
 export class ApiConnection {
-  readonly sidecar: Life;
+  readonly sidecar: NodeProcess;
   readonly #client: string;
   readonly #query: URLSearchParams;
   readonly #socket = new SimulatedSocket();
   #isClosed = false;
 
-  constructor(sidecar: Life, client: string) {
+  constructor(sidecar: NodeProcess, client: string) {
     this.sidecar = sidecar;
     this.#client = client;
     this.#query = new URLSearchParams({ client });
@@ -119,7 +119,7 @@ export class ApiConnection {
 
   #identify(): void {
     const req = { socket: this.#socket } as unknown as IncomingMessage;
-    serverOf(this.sidecar).callers.nameOf(req, this.#query);
+    serverOf(this.sidecar).callers.clientIdOf(req, this.#query);
   }
 
   #request<Body extends LockResponse | ShareResponse>(

@@ -4,7 +4,7 @@
  * observes the replacement.
  */
 import { present } from "../../src/base/assert.ts";
-import type { Life } from "./node-process.ts";
+import type { NodeProcess } from "./node-process.ts";
 import type { Environment } from "./environment.ts";
 
 /** Far more than one event causes. An endless chain would block a real sidecar, and the simulator with it. */
@@ -15,9 +15,9 @@ interface Timer {
 }
 
 /** The process whose handler is running, and which therefore owns new timers. */
-let current: Life | null = null;
+let current: NodeProcess | null = null;
 
-export function runAs(sidecar: Life, handler: () => void): void {
+export function runAs(sidecar: NodeProcess, handler: () => void): void {
   const previous = current;
   current = sidecar;
   try {

@@ -70,6 +70,6 @@ export class Application {
   connect(node: NodeApplication): void {
     if (this.name === null || this.#node === node) return;
     this.#node = node;
-    this.#disconnect = node.connects(this.name);
+    this.#disconnect = node.trackConnection(this.name);
   }
 }

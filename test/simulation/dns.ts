@@ -2,7 +2,7 @@
 import { TenureError } from "../../src/base/errors.ts";
 import { hostPort } from "../../src/base/host-port.ts";
 import type { PeerAddress } from "../../src/ports/discovery.ts";
-import type { Chance } from "./prng.ts";
+import type { Prng } from "./prng.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 
 const PORT = 7_400;
@@ -30,17 +30,17 @@ export class SimulatedDns {
   /** The number of the pod that currently runs on a machine. */
   podAt: (position: number) => number = () => 1;
   readonly #machines: number;
-  readonly #prng: Chance;
+  readonly #prng: Prng;
   readonly #swarm: Swarm;
   readonly #counters: Counters;
   /** The number of lookups so far. */
-  questions = 0;
+  lookups = 0;
   /** Set by tests to make every lookup return no addresses. */
   isEmpty = false;
   /** Whether lookups may fail. False in the liveness phase. */
   faulty = true;
 
-  constructor(machines: number, prng: Chance, swarm: Swarm, counters: Counters) {
+  constructor(machines: number, prng: Prng, swarm: Swarm, counters: Counters) {
     this.#machines = machines;
     this.size = swarm.replicas;
     this.#prng = prng;
@@ -49,7 +49,7 @@ export class SimulatedDns {
   }
 
   addresses(): Promise<readonly PeerAddress[]> {
-    this.questions += 1;
+    this.lookups += 1;
     if (this.isEmpty) return Promise.resolve([]);
     const prng = this.#prng;
     const all = Array.from({ length: this.#machines }, (_, position) => peerAddressOf(position, this.podAt(position)));

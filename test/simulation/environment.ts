@@ -1,7 +1,7 @@
 /** The state and services of a `World` that are shared by its machines, ports and fault injectors. */
 import type { MemoryGroupLease } from "./ports/memory-group-lease.ts";
-import type { Agenda } from "./scheduler.ts";
-import type { Chance } from "./prng.ts";
+import type { Scheduler } from "./scheduler.ts";
+import type { Prng } from "./prng.ts";
 import type { InvariantChecker } from "./invariants/checks.ts";
 import type { SimulatedDns } from "./dns.ts";
 import type { Machine } from "./machine.ts";
@@ -13,8 +13,8 @@ import type { Spectator } from "./spectator.ts";
 import type { SimulatedTransport } from "./ports/transport-port.ts";
 
 export interface Environment {
-  readonly scheduler: Agenda;
-  readonly prng: Chance;
+  readonly scheduler: Scheduler;
+  readonly prng: Prng;
   readonly swarm: Swarm;
   readonly counters: Counters;
   readonly transcript: Transcript;
@@ -30,7 +30,7 @@ export interface Environment {
   readonly listeners: (SimulatedTransport | null)[];
   readonly spectator: Spectator;
   /** Whether faults may be injected now. */
-  stormy: boolean;
+  isFaultPhase: boolean;
   /** Reports that a sidecar has exited on its own, so that the world schedules a restart. */
   readonly onExit: (machine: Machine) => void;
   /** Reports that a node was elected or became the holder, which may trigger a follow-up fault. */

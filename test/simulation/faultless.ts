@@ -7,7 +7,7 @@ import type { NodeSettings, Swarm } from "./swarm.ts";
  */
 export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyMs: number): Swarm {
   const numbers = Object.entries(drawn).filter(([, value]) => typeof value === "number");
-  const link = { ...drawn.calmLink, latencyMs, jitterMs: 0, ordered: true };
+  const link = { ...drawn.healthyLink, latencyMs, jitterMs: 0, ordered: true };
   const timings = nodes.map(({ timing }) => timing);
   return {
     ...drawn,
@@ -20,7 +20,7 @@ export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyM
     rates: "exact",
     every: {},
     link,
-    calmLink: link,
+    healthyLink: link,
     unitMs: Math.max(...timings.map(({ leaseDurationMs }) => leaseDurationMs)),
   };
 }

@@ -67,10 +67,10 @@ export class FaultInjector {
 
   /** May inject a fault shortly after an election or a new tenure, when the protocol is most vulnerable. */
   onPromotion(machine: Machine): void {
-    const { scheduler, prng, swarm, stormy: isFaultPhase, counters, machines } = this.#env;
+    const { scheduler, prng, swarm, isFaultPhase, counters, machines } = this.#env;
     if (!isFaultPhase || !prng.happens(swarm.followUpFault)) return;
     scheduler.after(prng.exponential(swarm.followUpFaultMs), () => {
-      if (!this.#env.stormy) return;
+      if (!this.#env.isFaultPhase) return;
       const target = prng.happens(0.7) ? machine : prng.pick(machines);
       // A resignation during or just after the new leader's wait is the hardest test of handovers.
       const drawn = prng.happens(0.3) ? "resign" : prng.pick(FAULT_KINDS);
@@ -81,7 +81,7 @@ export class FaultInjector {
 
   /** May inject a few random faults shortly after the moment, aimed at the machine involved or at any other. */
   onRiskyMoment(moment: RiskyMoment, machine: Machine): void {
-    const { scheduler, prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    const { scheduler, prng, swarm, isFaultPhase, counters } = this.#env;
     if (!isFaultPhase || !swarm.riskyMoments.includes(moment)) return;
     if (scheduler.nowMs < (this.#nextBurstMs.get(moment) ?? 0)) return;
     const { stages, pausePaces } = BURSTS[moment];
@@ -91,7 +91,7 @@ export class FaultInjector {
     for (const faults of stages.filter(() => prng.happens(0.8))) {
       delayMs += prng.exponential(swarm.unitMs * prng.pick([0.02, 0.5, 1, 2]));
       scheduler.after(delayMs, () => {
-        if (!this.#env.stormy) return;
+        if (!this.#env.isFaultPhase) return;
         const fault = prng.pick(faults);
         if (this.#inject(fault, this.#burstTarget(fault, machine))) counters[fault] += 1;
       });
@@ -115,7 +115,7 @@ export class FaultInjector {
     const everyMs = swarm.every[fault];
     if (everyMs === undefined) return;
     scheduler.after(prng.exponential(everyMs), () => {
-      if (!this.#env.stormy) return;
+      if (!this.#env.isFaultPhase) return;
       const isSkipped = prng.happens(swarm.awaitRecovery) && !this.#hasRecovered();
       if (!isSkipped && this.#inject(fault, this.#target())) this.#env.counters[fault] += 1;
       this.#schedule(fault);
@@ -259,11 +259,11 @@ export class FaultInjector {
   /** Sends SIGTERM, and deletes the pod if it is still running when the grace period ends. */
   #terminate(target: Machine): boolean {
     const { prng } = this.#env;
-    if (!target.running || target.life?.leaving === true) return false;
-    const { life: sidecar } = target;
+    if (!target.running || target.sidecar?.leaving === true) return false;
+    const { sidecar } = target;
     target.terminate(prng.happens(0.5) ? 0 : this.#env.swarm.drainTimeoutMs);
     return this.undoLater(() => {
-      if (sidecar === null || target.life !== sidecar) return;
+      if (sidecar === null || target.sidecar !== sidecar) return;
       this.#operators.forceDelete([target]);
     }, 3);
   }
@@ -290,7 +290,8 @@ export class FaultInjector {
   }
 
   #resign(target: Machine, to: number | null): boolean {
-    if (target.paused || target.life?.seen?.held === null || target.life?.seen === null || !target.leads) return false;
+    if (target.paused || target.sidecar?.lastView?.held === null || target.sidecar?.lastView === null || !target.leads)
+      return false;
     const { machines } = this.#env;
     target.requests.resign(to === null ? null : (machines[to]?.name ?? null));
     return true;
@@ -298,27 +299,27 @@ export class FaultInjector {
 
   /** An operator transfers the lock without the application's involvement. */
   #transfer(target: Machine, to: number | null): boolean {
-    if (target.paused || !target.leads || target.life?.seen?.held === null) return false;
+    if (target.paused || !target.leads || target.sidecar?.lastView?.held === null) return false;
     target.requests.transfer(to === null ? null : (this.#env.machines[to]?.name ?? null));
     return true;
   }
 
   /** A leader that is not yet the holder resigns, as on SIGTERM. It must not hand over before its wait ends. */
   #resignWaiting(target: Machine): boolean {
-    if (target.paused || !target.leads || target.life?.seen?.held !== null) return false;
-    return target.life.node.replica?.offer({ kind: "resign", to: null, stopped: false }) ?? false;
+    if (target.paused || !target.leads || target.sidecar?.lastView?.held !== null) return false;
+    return target.sidecar.node.replica?.offer({ kind: "resign", to: null, stopped: false }) ?? false;
   }
 
   #makeIneligible(target: Machine): boolean {
     const { prng } = this.#env;
     if (target.paused) return false;
-    const { life: sidecar } = target;
-    const held = sidecar?.seen?.held !== null;
+    const { sidecar } = target;
+    const held = sidecar?.lastView?.held !== null;
     target.requests.setEligible(false);
     // The draining application may finish its work and resign, or may never confirm.
     if (held && prng.happens(0.5)) {
       this.undoLater(() => {
-        if (target.life === sidecar && !target.paused && sidecar?.node.replica?.lock.draining === true)
+        if (target.sidecar === sidecar && !target.paused && sidecar?.node.replica?.lock.draining === true)
           target.requests.resign(null);
       }, 0.3);
     }

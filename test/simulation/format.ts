@@ -25,7 +25,7 @@ export function formatInput(input: Input): string {
     case "setAsking":
       if (input.named) return "an identified client is active";
       return input.asking ? "application active" : "application idle";
-    case "namedAlone":
+    case "tiebreaker":
       return `tiebreaker: ${input.leadership ?? "none"}`;
     case "leave":
       return "leave";

@@ -30,14 +30,16 @@ export interface LivenessResult {
  * at most once after the last write that extended the wait.
  */
 export function checkRecovery(world: World, { groupLease }: Environment): void {
-  const { agenda: scheduler, swarm, network } = world;
+  const { scheduler, swarm, network } = world;
   world.runUntil(Math.max(scheduler.nowMs, network.lastArrivalMs));
   const fromMs = scheduler.nowMs;
   const boundMs = (2.5 * longestGroupLeaseMs(swarm) + 20 * longestLeaseMs(world)) / (1 - swarm.driftBound) + REJOIN_MS;
   const isRecovered = (): boolean => {
     const groupId = groupLease.object?.record?.groupId;
-    const isMember = ({ life: sidecar }: Machine): boolean =>
-      sidecar?.node.groupId === groupId && sidecar?.core?.isMember === true && (sidecar.seen?.leader ?? null) !== null;
+    const isMember = ({ sidecar }: Machine): boolean =>
+      sidecar?.node.groupId === groupId &&
+      sidecar?.core?.isMember === true &&
+      (sidecar.lastView?.leader ?? null) !== null;
     return groupId !== undefined && world.machines.every(isMember) && holderOf(world) !== null;
   };
   const stepMs = Math.max(swarm.unitMs, swarm.paceMs) / 10;
@@ -55,7 +57,7 @@ export function checkRecovery(world: World, { groupLease }: Environment): void {
  * (docs/concepts/failure-modes.md). Then a holder must appear.
  */
 function checkGroupEnds(world: World, groupLease: MemoryGroupLease, untilMs: number): void {
-  const { agenda: scheduler, swarm } = world;
+  const { scheduler, swarm } = world;
   let [version, sinceMs] = [groupLease.object?.version, scheduler.nowMs];
   // The caller's longer bound catches a group that keeps renewing without ever having a holder.
   while (holderOf(world) === null && scheduler.nowMs <= untilMs) {
@@ -75,7 +77,7 @@ function checkGroupEnds(world: World, groupLease: MemoryGroupLease, untilMs: num
 }
 
 export function checkLiveness(world: World): LivenessResult {
-  const { agenda: scheduler, network } = world;
+  const { scheduler, network } = world;
   world.runUntil(Math.max(scheduler.nowMs, network.lastArrivalMs));
   connect(world);
   const fromMs = scheduler.nowMs;
@@ -93,7 +95,7 @@ export function checkLiveness(world: World): LivenessResult {
   // A node that was partitioned and has a newer term may force the leader to step down once.
   world.runUntil(scheduler.nowMs + longestMs);
   // A late two-voter failover can end the first holder's group while its application still has a deadline.
-  const isStillHeld = (): boolean => (holderOf(world)?.life?.node.groupId ?? null) !== null;
+  const isStillHeld = (): boolean => (holderOf(world)?.sidecar?.node.groupId ?? null) !== null;
   waitUntil(world, isStillHeld, {
     untilMs: fromMs + 2 * boundMs,
     stepMs,
@@ -107,8 +109,8 @@ export function checkLiveness(world: World): LivenessResult {
 }
 
 function connect(world: World): void {
-  const { agenda: scheduler, machines, swarm } = world;
-  const isSettled = (): boolean => machines.every(({ life: sidecar }) => sidecar === null || sidecar.transport.settled);
+  const { scheduler, machines, swarm } = world;
+  const isSettled = (): boolean => machines.every(({ sidecar }) => sidecar === null || sidecar.transport.settled);
   const [untilMs, stepMs] = [scheduler.nowMs + CONNECT_MS, swarm.unitMs / 20];
   waitUntil(world, isSettled, { untilMs, stepMs, rule: "connections", missing: "full connectivity" });
 }
@@ -122,7 +124,7 @@ interface Wait {
 
 /** Runs until the condition holds. On timeout it violates `rule`, or returns if that rule is not being checked. */
 export function waitUntil(world: World, condition: () => boolean, { untilMs, stepMs, rule, missing }: Wait): void {
-  const { agenda: scheduler } = world;
+  const { scheduler } = world;
   while (!condition()) {
     if (scheduler.nowMs > untilMs) {
       check(false, rule, () => `timed out waiting for ${missing} after the fault phase; ${describeNodes(world)}`);
@@ -146,7 +148,7 @@ function holderBoundMs(longestMs: number, { machines, swarm }: World): number {
 }
 
 function checkStable(world: World, holder: Machine | null): void {
-  const { agenda: scheduler, swarm } = world;
+  const { scheduler, swarm } = world;
   if (holder === null) return;
   const { token } = holder.application;
   const { leaseDurationMs } = holder.settings.timing;
@@ -166,7 +168,7 @@ function checkStable(world: World, holder: Machine | null): void {
 /** Every running node that is connected to all others must be a member by now. */
 function checkJoined({ machines, network }: World): void {
   const reaches = (from: number, to: number): boolean => from === to || network.isOpen(from, to);
-  for (const { position, life: sidecar } of machines) {
+  for (const { position, sidecar } of machines) {
     const isFullyConnected = [...machines.keys()].every(
       (other) => reaches(position, other) && reaches(other, position),
     );
@@ -189,16 +191,16 @@ function holderOf(world: World): Machine | null {
   let holder: Machine | null = null;
   for (const machine of world.machines) {
     machine.poll();
-    if (machine.life?.seen?.held && machine.holds) holder ??= machine;
+    if (machine.sidecar?.lastView?.held && machine.holds) holder ??= machine;
   }
   world.throwIfFailed();
   return holder;
 }
 
 export function describeNodes({ machines }: World): string {
-  const describeNode = ({ position, life: sidecar }: Machine): string => {
+  const describeNode = ({ position, sidecar }: Machine): string => {
     if (sidecar === null) return `n${position} down`;
-    const { seen: lastView } = sidecar;
+    const { lastView } = sidecar;
     if (lastView === null) return `n${position} without a group`;
     return `n${position} ${lastView.role} t${lastView.term}${lastView.eligible ? "" : " ineligible"}`;
   };

@@ -26,7 +26,7 @@ const OBSERVED_PACES = 12;
 
 /** @param stableSinceMs since when the current leader has been in office, in true time */
 export function checkLockLiveness(world: World, clients: Clients, stableSinceMs: number): void {
-  const { agenda: scheduler, checks, swarm } = world;
+  const { scheduler, checks, swarm } = world;
   if (swarm.namedLocks === 0) return;
   world.runUntil(Math.max(scheduler.nowMs, stableSinceMs + recoveryMs(world)));
   checks.namedLocks.keepsFromMs = scheduler.nowMs;
@@ -59,7 +59,7 @@ function responseMs({ machines, swarm }: World): number {
 }
 
 /** Whether the clients of this pod can be served. A minority may remain broken after the fault phase. */
-function isServed({ machines, network }: World, { life: sidecar, position }: Machine): boolean {
+function isServed({ machines, network }: World, { sidecar, position }: Machine): boolean {
   if (sidecar?.core?.isMember !== true || !sidecar.application.eligible()) return false;
   return machines.some(({ leads, position: leader }) => {
     return leads && (leader === position || (network.isOpen(position, leader) && network.isOpen(leader, position)));
@@ -71,7 +71,7 @@ function isServed({ machines, network }: World, { life: sidecar, position }: Mac
  * by every other client at most once, or twice if clock drift distorts the reported waiting times.
  */
 function checkWaiters(world: World, users: readonly LockUser[]): void {
-  const { agenda: scheduler, checks, swarm } = world;
+  const { scheduler, checks, swarm } = world;
   const [fromMs, idleBoundMs] = [scheduler.nowMs, responseMs(world)];
   const turnMs = ((LIVENESS_WORK_PACES + KEEP_PACES) * swarm.paceMs) / (1 - swarm.driftBound) + idleBoundMs;
   const waitBoundMs = 2 * users.length * turnMs;
@@ -101,7 +101,7 @@ function checkWaiters(world: World, users: readonly LockUser[]): void {
 }
 
 function checkShares(world: World, users: readonly ShareUser[]): void {
-  const { agenda: scheduler, swarm } = world;
+  const { scheduler, swarm } = world;
   const mayBeRefused = swarm.maxLocks > 0 && swarm.maxLocks < PARTITIONS + swarm.namedLocks;
   if (mayBeRefused) return;
   const counts = (): readonly number[] =>
@@ -122,13 +122,13 @@ function checkShares(world: World, users: readonly ShareUser[]): void {
  * of request. Every request must be granted or refused promptly, and exactly `maxLocks` must be granted.
  */
 function checkLimit(world: World): void {
-  const { agenda: scheduler, machines, swarm } = world;
+  const { scheduler, machines, swarm } = world;
   const boundMs = responseMs(world);
   world.runUntil(scheduler.nowMs + (KEEP_PACES * swarm.paceMs + WAITER_TIMEOUT_MS) / (1 - swarm.driftBound) + boundMs);
   const served = machines.filter((machine) => isServed(world, machine));
   // The leader retains the requests of members that it cannot reach or that are ineligible, and those count as well.
   // That includes a pod that has been replaced, until the leader evicts it.
-  const members = machines.find(({ leads }) => leads)?.life?.core?.members.length;
+  const members = machines.find(({ leads }) => leads)?.sidecar?.core?.members.length;
   const isExact = served.length === machines.length && served.length === members;
   let [requests, granted] = [0, 0];
   const request = (machine: Machine, kind: ProbeKind): boolean => {
@@ -160,12 +160,12 @@ type ProbeKind = (typeof PROBE_KINDS)[number];
 /** Requests a new lock or set. A granted lock stays held, because its connection stays open. */
 function probe(
   world: World,
-  { life: sidecar }: Machine,
+  { sidecar }: Machine,
   kind: ProbeKind,
   name: string,
   boundMs: number,
 ): "granted" | "refused" | null {
-  const { agenda: scheduler } = world;
+  const { scheduler } = world;
   if (sidecar === null) return null;
   const connection = new ApiConnection(sidecar, name);
   const result: { outcome: "granted" | "refused" | null } = { outcome: null };

@@ -67,7 +67,7 @@ export abstract class LockProgram<S extends Session> {
 
   /** Sends a request once the sidecar is reachable. Abandons the session if its pod has been deleted. */
   protected send(session: S, request: (connection: ApiConnection) => void): void {
-    const { life: sidecar, paused, pods } = this.machine;
+    const { sidecar, paused, pods } = this.machine;
     if (pods !== session.pod) return this.end();
     if (sidecar === null || paused) {
       return this.later(session, this.env.swarm.paceMs / 4, () => this.send(session, request));
@@ -79,7 +79,7 @@ export abstract class LockProgram<S extends Session> {
   /** Stops working under a lock, and releases it over a separate connection if the sidecar is reachable. */
   protected release({ client, lock, token }: Hold, keepMs: number): void {
     const { checks, counters } = this.env;
-    const { life: sidecar, paused } = this.machine;
+    const { sidecar, paused } = this.machine;
     checks.namedLocks.onStop(lock, token);
     if (sidecar === null || paused) return;
     const connection = new ApiConnection(sidecar, client);

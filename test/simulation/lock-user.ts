@@ -37,19 +37,19 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   protected begin(session: Session): void {
-    const { scheduler, prng, stormy: isFaultPhase, swarm, counters } = this.env;
+    const { scheduler, prng, isFaultPhase, swarm, counters } = this.env;
     const style = prng.pick(["longPoll", "longPoll", "longPoll", "try", isFaultPhase ? "poll" : "longPoll"] as const);
     const lock = `lock-${prng.below(swarm.namedLocks)}`;
     const attempt: Attempt = { ...session, lock, style, sinceMs: scheduler.nowMs, hold: null, isHung: false };
     this.session = attempt;
     if (prng.happens(0.5)) {
-      this.later(attempt, swarm.paceMs * prng.magnitude(0.01, 3), () => {
+      this.later(attempt, swarm.paceMs * prng.logUniform(0.01, 3), () => {
         if (attempt.hold !== null) return;
         counters.waiterCancelled += 1;
         this.end();
       });
     }
-    this.#acquire(attempt, { tryMs: style === "try" ? prng.magnitude(1, 10_000) : null, poll: null });
+    this.#acquire(attempt, { tryMs: style === "try" ? prng.logUniform(1, 10_000) : null, poll: null });
   }
 
   #acquire(attempt: Attempt, query: LockQuery): void {
@@ -90,14 +90,14 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   #work(attempt: Attempt): void {
-    const { prng, stormy: isFaultPhase, swarm, counters } = this.env;
+    const { prng, isFaultPhase, swarm, counters } = this.env;
     const { paceMs } = swarm;
     counters.lockGranted += 1;
     if (attempt.style === "try") counters.tryLockGranted += 1;
     this.env.onRiskyMoment("lockGrant", this.machine);
     const paces = isFaultPhase
       ? prng.exponential(prng.pick([0.02, 0.1, 1, 5]))
-      : prng.magnitude(0.02, LIVENESS_WORK_PACES);
+      : prng.logUniform(0.02, LIVENESS_WORK_PACES);
     this.later(attempt, paceMs * paces, () => {
       if (!isFaultPhase || prng.happens(0.9)) {
         return this.finish(prng.happens(0.1) ? prng.between(0, KEEP_PACES * paceMs) : 0);

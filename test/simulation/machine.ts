@@ -8,9 +8,9 @@ import { type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
 import { addressAt } from "./dns.ts";
-import { Life } from "./node-process.ts";
+import { NodeProcess } from "./node-process.ts";
 import { ApplicationProcesses } from "./processes.ts";
-import type { Journey } from "./ports/memory-group-lease.ts";
+import type { RequestTiming } from "./ports/memory-group-lease.ts";
 import { drainMicrotasks } from "./microtasks.ts";
 import { Requests } from "./requests.ts";
 import { Disk } from "./ports/storage-port.ts";
@@ -33,10 +33,10 @@ export class Machine {
   nextSettings: NodeSettings | null = null;
   /** The longest lease duration with which it has ever run. */
   longestLeaseMs = 0;
-  life: Life | null = null;
+  sidecar: NodeProcess | null = null;
   /** Test overrides for the disk's sync time and the timing of API server requests. Null means random. */
   syncMs: (() => number) | null = null;
-  apiTiming: Journey | null = null;
+  apiTiming: RequestTiming | null = null;
   /** Whether the current replica count includes this pod. */
   present: boolean;
   /** Whether this incarnation has ever received SIGTERM, after which it may request its own removal. */
@@ -49,7 +49,7 @@ export class Machine {
   #pausedSinceMs: number | null = null;
   #pauses = 0;
   /** Actions deferred until the pause ends. */
-  #deferred: { readonly sidecar: Life; readonly action: () => void }[] = [];
+  #deferred: { readonly sidecar: NodeProcess; readonly action: () => void }[] = [];
 
   constructor(position: number, name: string, clock: MachineClock, settings: NodeSettings, env: Environment) {
     this.position = position;
@@ -68,11 +68,11 @@ export class Machine {
   }
 
   get running(): boolean {
-    return this.life !== null;
+    return this.sidecar !== null;
   }
 
   get leads(): boolean {
-    return this.life?.seen?.role === "leader";
+    return this.sidecar?.lastView?.role === "leader";
   }
 
   get holds(): boolean {
@@ -113,25 +113,25 @@ export class Machine {
   }
 
   /** @param before called with the new process before it starts */
-  start(before?: (sidecar: Life) => void): void {
-    if (this.life !== null || !this.present) return;
+  start(before?: (sidecar: NodeProcess) => void): void {
+    if (this.sidecar !== null || !this.present) return;
     const { timing } = this.settings;
     this.#log(1, () => `starts with D ${timing.leaseDurationMs}`);
     this.#downSinceMs = null;
     this.longestLeaseMs = Math.max(this.longestLeaseMs, timing.leaseDurationMs);
     this.requests.nodeStarted();
     this.startApplication();
-    this.life = new Life(this, this.#env);
-    before?.(this.life);
-    this.life.start();
+    this.sidecar = new NodeProcess(this, this.#env);
+    before?.(this.sidecar);
+    this.sidecar.start();
   }
 
   crash(): void {
     const { scheduler, prng, counters } = this.#env;
-    if (this.life === null) return;
+    if (this.sidecar === null) return;
     this.#log(2, () => "crashes");
-    this.life.end();
-    this.life = null;
+    this.sidecar.end();
+    this.sidecar = null;
     this.#deferred = [];
     this.#downSinceMs = scheduler.nowMs;
     const { inFlight } = this.disk;
@@ -149,23 +149,23 @@ export class Machine {
 
   /** The sidecar has exited on its own. It is restarted, in a new pod if this one was terminating. */
   onExit(): void {
-    if (this.life?.leaving === true) this.die();
+    if (this.sidecar?.leaving === true) this.deletePod();
     else this.crash();
     this.#env.onExit(this);
   }
 
   /** Sends SIGTERM. The application exits before, with or after its sidecar, and may resign first. */
   terminate(drainTimeoutMs: number): void {
-    if (this.life === null || this.life.leaving) return;
-    const { life: sidecar } = this;
+    if (this.sidecar === null || this.sidecar.leaving) return;
+    const { sidecar } = this;
     const processes = this.#processes.current;
     const { scheduler, prng } = this.#env;
     this.receivedSigterm = true;
     const confirms = prng.happens(0.5);
     scheduler.after(prng.pick([0, prng.between(0, MAX_SURVIVAL_MS)]), () => {
-      if (confirms && this.life === sidecar && !this.paused) this.requests.resign(null);
+      if (confirms && this.sidecar === sidecar && !this.paused) this.requests.resign(null);
       for (const process of processes) process.end();
-      if (this.life !== sidecar) this.startApplication();
+      if (this.sidecar !== sidecar) this.startApplication();
     });
     this.whenAwake(sidecar, () => {
       // Signals that arrive during a pause are coalesced.
@@ -176,7 +176,7 @@ export class Machine {
   }
 
   /** Deletes the pod and its data directory. Its replacement has the same name but is a new incarnation. */
-  die(): void {
+  deletePod(): void {
     const { scheduler, prng } = this.#env;
     this.crash();
     this.#log(9, () => "is deleted with its disk");
@@ -219,7 +219,7 @@ export class Machine {
       counters.readAfterPause += 1;
       this.poll();
     }
-    if (prng.happens(0.5)) this.life?.clock.fireDueTimers();
+    if (prng.happens(0.5)) this.sidecar?.clock.fireDueTimers();
     const deferred = this.#deferred;
     this.#deferred = [];
     const together = prng.happens(0.5);
@@ -228,24 +228,24 @@ export class Machine {
       this.whenAwake(sidecar, action);
       if (!together) drainMicrotasks();
     }
-    this.life?.clock.reschedule();
+    this.sidecar?.clock.reschedule();
   }
 
   /** Timers are scheduled in true time, so a change of the clock rate requires rescheduling them. */
   clockChanged(): void {
-    this.life?.clock.reschedule();
+    this.sidecar?.clock.reschedule();
   }
 
   /** Checks the core's current view, then lets each application process poll its sidecar. */
   poll(): void {
-    const { life: sidecar } = this;
+    const { sidecar } = this;
     if (sidecar === null || this.paused) return;
     const { checks } = this.#env;
     try {
       if (sidecar.core !== null) {
         const view = sidecar.core.view(sidecar.clock.now());
-        checks.onView(sidecar, sidecar.seen, view);
-        sidecar.seen = view;
+        checks.onView(sidecar, sidecar.lastView, view);
+        sidecar.lastView = view;
       }
       if (this.#env.swarm.readEveryMs === 0) return;
       for (const process of this.#processes.current) if (!process.ended) this.#pollAs(sidecar, process);
@@ -256,7 +256,7 @@ export class Machine {
     }
   }
 
-  #pollAs(sidecar: Life, process: Application): void {
+  #pollAs(sidecar: NodeProcess, process: Application): void {
     const { checks } = this.#env;
     process.connect(sidecar.application);
     const { isLeader, token, deadlineMonotonicNs } = sidecar.application.leader(process.name);
@@ -266,7 +266,7 @@ export class Machine {
     checks.onGrant(sidecar, process, token, holderMs(this.holderNow() + leftMs));
   }
 
-  whenAwake(sidecar: Life, action: () => void): void {
+  whenAwake(sidecar: NodeProcess, action: () => void): void {
     if (sidecar.ended) return;
     if (this.paused) this.#deferred.push({ sidecar, action });
     else action();
@@ -274,8 +274,8 @@ export class Machine {
 
   /** A crash point between two effects. Returns true if the process has crashed. */
   maybeCrash(fault: FaultCounter): boolean {
-    const { prng, swarm, stormy: isFaultPhase, counters } = this.#env;
-    if (!isFaultPhase || this.life === null || !prng.happens(swarm.crashInStep)) return false;
+    const { prng, swarm, isFaultPhase, counters } = this.#env;
+    if (!isFaultPhase || this.sidecar === null || !prng.happens(swarm.crashInStep)) return false;
     counters[fault] += 1;
     this.#log(6, () => fault);
     this.onExit();
@@ -284,7 +284,7 @@ export class Machine {
 
   /** A fault point before each message. Returns true if the process has crashed; it may pause instead. */
   mayFailInStep(): boolean {
-    const { prng, swarm, stormy: isFaultPhase, counters, undoLater } = this.#env;
+    const { prng, swarm, isFaultPhase, counters, undoLater } = this.#env;
     if (this.maybeCrash("crashBetweenSends")) return true;
     if (!isFaultPhase || this.paused || !prng.happens(swarm.pauseInStep)) return false;
     counters.pauseInStep += 1;

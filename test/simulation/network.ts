@@ -3,8 +3,8 @@
  * cut, or clogged so that it queues messages until it is released. Messages sent before a cut still arrive.
  */
 import { assert } from "../../src/base/assert.ts";
-import type { Agenda } from "./scheduler.ts";
-import type { Chance } from "./prng.ts";
+import type { Scheduler } from "./scheduler.ts";
+import type { Prng } from "./prng.ts";
 import type { LinkSettings, Counters } from "./swarm.ts";
 
 interface Link {
@@ -23,15 +23,15 @@ interface Link {
 const MAX_STUCK = 256;
 
 export class Network {
-  readonly #scheduler: Agenda;
-  readonly #prng: Chance;
+  readonly #scheduler: Scheduler;
+  readonly #prng: Prng;
   readonly #counters: Counters;
   readonly #links: readonly Link[][];
   settings: LinkSettings;
   /** The latest scheduled arrival, excluding replays. All messages sent so far have been delivered by then. */
   lastArrivalMs = 0;
 
-  constructor(size: number, settings: LinkSettings, scheduler: Agenda, prng: Chance, counters: Counters) {
+  constructor(size: number, settings: LinkSettings, scheduler: Scheduler, prng: Prng, counters: Counters) {
     this.settings = settings;
     this.#scheduler = scheduler;
     this.#prng = prng;

@@ -40,7 +40,7 @@ const CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set([
   "snapshotTaken",
 ]);
 
-export class Life {
+export class NodeProcess {
   readonly machine: Machine;
   readonly clock: SimulatedClock;
   readonly storage: SimulatedStorage;
@@ -56,7 +56,7 @@ export class Life {
   core: Core | null = null;
   mirror: LogMirror | null = null;
   /** The most recent view of the core. */
-  seen: CoreView | null = null;
+  lastView: CoreView | null = null;
   /** Called when the process exits. */
   onEnd: (() => void) | null = null;
   /** The last end of the group lease that was counted as a lapse. */
@@ -160,13 +160,13 @@ export class Life {
     const { checks } = this.#env;
     const { machine, mirror } = this;
     this.#log(input.kind.length, () => `${formatInput(input)}${formatEffects(effects)}`);
-    const before = this.seen;
+    const before = this.lastView;
     const view = core.view(now);
     try {
       if (effects.persist !== null) mirror?.append(effects.persist);
       if (effects.snapshot !== null) mirror?.install(effects.snapshot);
       checks.onStep(this, { input, effects, before, view, now });
-      this.seen = view;
+      this.lastView = view;
       // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
       if (view.held !== null && view.held.end !== before?.held?.end) machine.poll();
     } catch (error) {
@@ -190,14 +190,14 @@ export class Life {
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
-    this.#env.spectator.told(this.machine, event);
+    this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }
 
   #track(core: Core): void {
     this.core = core;
     this.mirror = new LogMirror(this.machine.disk);
-    this.seen = core.view(this.clock.now());
+    this.lastView = core.view(this.clock.now());
     this.#env.checks.onCoreStart(this);
   }
 

@@ -13,10 +13,10 @@ import type { Configuration } from "../../src/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
 import type { SimulatedDns } from "./dns.ts";
 import { faultless } from "./faultless.ts";
-import type { Life } from "./node-process.ts";
+import type { NodeProcess } from "./node-process.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
-import { type Journey, type MemoryGroupLease, PROMPT } from "./ports/memory-group-lease.ts";
+import { type RequestTiming, type MemoryGroupLease, IMMEDIATE } from "./ports/memory-group-lease.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import type { NodeSettings } from "./swarm.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
@@ -55,10 +55,10 @@ export class NodeWorld {
     this.#world = new World(
       SEED,
       (drawn) => ({ ...faultless(drawn, nodes, LATENCY_MS), start: "empty", replicas: 0 }),
-      { ...WIRE_CHECKS, told: onNodeEvent },
+      { ...WIRE_CHECKS, onNodeEvent },
     );
-    const { around: env } = this.#world;
-    env.stormy = false;
+    const { env } = this.#world;
+    env.isFaultPhase = false;
     this.directory = env.directory;
     this.groupLease = env.groupLease;
     this.#links = new LinkFaults({ ...env, undoLater: (undo) => this.#cuts.push(undo) > 0 });
@@ -93,7 +93,7 @@ export class NodeWorld {
     const { timing = TIMING, ...overrides } = options;
     machine.settings = { timing, priority: 0, overrides: { ...DEFAULT_OPTIONS, ...overrides } };
     machine.present = true;
-    machine.apiTiming = PROMPT;
+    machine.apiTiming = IMMEDIATE;
     machine.syncMs = () => this.syncMs(ordinal);
     await this.start(ordinal, before);
   }
@@ -107,7 +107,7 @@ export class NodeWorld {
 
   /** Kills the sidecar. With "lost", the pod and its disk are deleted too. */
   async kill(ordinal: number, disk: "kept" | "lost" = "kept"): Promise<void> {
-    if (disk === "lost") this.#machine(ordinal).die();
+    if (disk === "lost") this.#machine(ordinal).deletePod();
     else this.#machine(ordinal).crash();
     await this.#advance(0);
   }
@@ -137,7 +137,7 @@ export class NodeWorld {
   }
 
   core(ordinal: number): Core | null {
-    return this.#machine(ordinal).life?.node.replica?.core ?? null;
+    return this.#machine(ordinal).sidecar?.node.replica?.core ?? null;
   }
 
   self(ordinal: number): Member {
@@ -155,13 +155,13 @@ export class NodeWorld {
   }
 
   /** The status that the pod's application would receive now. */
-  standing(ordinal: number): LeaderStatus {
+  status(ordinal: number): LeaderStatus {
     return present(this.node(ordinal).replica, "the node must be in a group").lock.status(this.clock.now());
   }
 
   /** The pods that would report leadership to their application now. */
   holders(): readonly number[] {
-    return this.ordinals().filter((ordinal) => this.node(ordinal).replica !== null && this.standing(ordinal).isLeader);
+    return this.ordinals().filter((ordinal) => this.node(ordinal).replica !== null && this.status(ordinal).isLeader);
   }
 
   leader(): number {
@@ -205,7 +205,7 @@ export class NodeWorld {
   }
 
   /** Runs for the given time and returns the maximum number of simultaneous holders, sampled at every step. */
-  async mostHolders(durationMs: number): Promise<number> {
+  async maxHolders(durationMs: number): Promise<number> {
     let max = 0;
     for (let left = durationMs; left > 0; left -= STEP_MS) {
       await this.#advance(STEP_MS);
@@ -215,7 +215,7 @@ export class NodeWorld {
   }
 
   /** Sets the timing of the pod's future requests to the API server. */
-  reachGroupLease(ordinal: number, timing: Journey): void {
+  setApiTiming(ordinal: number, timing: RequestTiming): void {
     this.#machine(ordinal).apiTiming = timing;
   }
 
@@ -227,17 +227,17 @@ export class NodeWorld {
     this.#machine(ordinal).resume();
   }
 
-  cutOff(ordinal: number): void {
+  isolate(ordinal: number): void {
     for (const { position } of this.#world.machines) if (position !== ordinal) this.cut(ordinal, position);
   }
 
   cut(a: number, b: number): void {
-    this.mute(a, b);
-    this.mute(b, a);
+    this.cutOneWay(a, b);
+    this.cutOneWay(b, a);
   }
 
   /** Drops all messages in one direction. */
-  mute(from: number, to: number): void {
+  cutOneWay(from: number, to: number): void {
     this.#links.cut([[from, to]], 0);
   }
 
@@ -267,8 +267,8 @@ export class NodeWorld {
     return present(this.#world.machines[ordinal], `${nameOf(ordinal)} must be one of the first ${MAX_PODS} pods`);
   }
 
-  #sidecarOf(ordinal: number): Life {
-    return present(this.#machine(ordinal).life, `${nameOf(ordinal)} must be running`);
+  #sidecarOf(ordinal: number): NodeProcess {
+    return present(this.#machine(ordinal).sidecar, `${nameOf(ordinal)} must be running`);
   }
 }
 

@@ -37,7 +37,7 @@ export class Operators {
   /** Force-deletes pods with their disks, and schedules their replacements. */
   forceDelete(targets: readonly Machine[]): boolean {
     for (const target of targets) {
-      target.die();
+      target.deletePod();
       this.#faults.restartLater(target);
     }
     return true;
@@ -82,19 +82,19 @@ export class Operators {
     const isCanary = prng.happens(0.2);
     const step = (): void => {
       const [next] = pending.splice(prng.below(pending.length), 1);
-      if (next === undefined || !this.#env.stormy) {
+      if (next === undefined || !this.#env.isFaultPhase) {
         this.#isRollingOut = false;
-        if (!this.#env.stormy) return;
+        if (!this.#env.isFaultPhase) return;
         counters.rolloutCompleted += 1;
         if (hasSurge) this.resize(swarm.replicas);
         return;
       }
       const { machine, pod } = next;
       if (machine.pods !== pod || !machine.present) return step();
-      const { life: sidecar } = machine;
+      const { sidecar } = machine;
       this.#replace(machine);
       const giveUpAtMs = this.#env.scheduler.nowMs + 20 * swarm.paceMs;
-      const isReady = (): boolean => machine.life !== sidecar && machine.life?.core?.isMember === true;
+      const isReady = (): boolean => machine.sidecar !== sidecar && machine.sidecar?.core?.isMember === true;
       this.#when(
         () => isReady() || this.#env.scheduler.nowMs > giveUpAtMs,
         () => {
@@ -122,7 +122,7 @@ export class Operators {
     const install = (): void => {
       this.#isReinstalling = false;
       counters.reinstallCompleted += 1;
-      if (this.#env.stormy && prng.happens(0.5)) this.#nextTemplate();
+      if (this.#env.isFaultPhase && prng.happens(0.5)) this.#nextTemplate();
       this.#reconcile();
     };
     this.#when(
@@ -147,7 +147,7 @@ export class Operators {
     if (size === this.#replicas) return false;
     this.resize(size);
     return this.#faults.undoLater(() => {
-      if (this.#env.stormy) this.resize(this.#env.swarm.replicas);
+      if (this.#env.isFaultPhase) this.resize(this.#env.swarm.replicas);
     }, meanUnits);
   }
 
@@ -199,11 +199,11 @@ export class Operators {
   /** SIGTERM, and SIGKILL when the grace period is over. */
   #delete(machine: Machine): void {
     const { prng, swarm } = this.#env;
-    const { life: sidecar } = machine;
+    const { sidecar } = machine;
     machine.terminate(prng.happens(0.5) ? 0 : swarm.drainTimeoutMs);
     const gracePeriodMs = Math.max(GRACE_PERIOD_MS, 5 * machine.settings.timing.leaseDurationMs);
     const kill = (): void => {
-      if (machine.life === sidecar) this.forceDelete([machine]);
+      if (machine.sidecar === sidecar) this.forceDelete([machine]);
     };
     if (sidecar === null) kill();
     else this.#faults.undoLater(kill, prng.happens(0.15) ? 3 : gracePeriodMs / swarm.unitMs);

@@ -7,7 +7,7 @@ import { assert } from "../../src/base/assert.ts";
 const UINT32_RANGE = 2 ** 32;
 
 /** A counter-based generator: the seed selects the starting point of a 64-bit counter, which is hashed twice. */
-export class Chance {
+export class Prng {
   #high: number;
   #low: number;
 
@@ -28,7 +28,7 @@ export class Chance {
   }
 
   /** Log-uniform: every order of magnitude is equally likely. */
-  magnitude(low: number, high: number): number {
+  logUniform(low: number, high: number): number {
     assert(low > 0 && high >= low, "a log-uniform range must be positive and ordered");
     return low * (high / low) ** this.next();
   }

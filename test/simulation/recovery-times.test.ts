@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { AWAY } from "./ports/memory-group-lease.ts";
+import { UNREACHABLE } from "./ports/memory-group-lease.ts";
 import { NodeWorld } from "./node-world.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "concepts", "failure-modes.md");
@@ -100,7 +100,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   "The API server is unavailable": async (world) => {
     const fromMs = world.clock.nowMs;
-    for (const ordinal of world.ordinals()) world.reachGroupLease(ordinal, AWAY);
+    for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, UNREACHABLE);
     await world.until("no pod holds the lock", () => world.holders().length === 0, LONGEST_MS);
     return world.clock.nowMs - fromMs;
   },

@@ -1,6 +1,6 @@
 /** The default-lock commands that applications and operators send to a sidecar's API. */
 import { TenureError } from "../../src/base/errors.ts";
-import type { Life } from "./node-process.ts";
+import type { NodeProcess } from "./node-process.ts";
 import type { Machine } from "./machine.ts";
 import type { Environment } from "./environment.ts";
 import { isChecked, Violation } from "./violation.ts";
@@ -53,20 +53,20 @@ export class Requests {
     this.#send(async (sidecar) => {
       this.#isIneligible = false;
       await sidecar.application.setEligible(eligible);
-      if (sidecar === this.#machine.life) this.#isIneligible = !sidecar.application.eligible();
+      if (sidecar === this.#machine.sidecar) this.#isIneligible = !sidecar.application.eligible();
     });
   }
 
-  #send(command: (sidecar: Life) => Promise<void>): void {
-    const { life: sidecar } = this.#machine;
+  #send(command: (sidecar: NodeProcess) => Promise<void>): void {
+    const { sidecar } = this.#machine;
     if (sidecar === null) return;
     this.#machine.whenAwake(sidecar, () => {
       command(sidecar).catch((error: unknown) => this.#onError(sidecar, error));
     });
   }
 
-  #onError(sidecar: Life, error: unknown): void {
-    if (sidecar !== this.#machine.life || (error instanceof TenureError && EXPECTED.has(error.code))) return;
+  #onError(sidecar: NodeProcess, error: unknown): void {
+    if (sidecar !== this.#machine.sidecar || (error instanceof TenureError && EXPECTED.has(error.code))) return;
     const { position } = this.#machine;
     if (isChecked("refusal"))
       this.#env.fail(new Violation("refusal", `n${position}: ${String(error)}`, { cause: error }));

@@ -5,7 +5,7 @@
  * Every feature is enabled independently (swarm testing), so a campaign covers their combinations.
  */
 import type { LeaseTiming } from "../../src/lease/timing.ts";
-import type { Chance } from "./prng.ts";
+import type { Prng } from "./prng.ts";
 import { type NodeSettings, type PodTemplate, RISKY_MOMENTS, type FaultKind, type Swarm } from "./swarm.ts";
 
 /** The longest default group lease, that of three or more voters. */
@@ -21,7 +21,7 @@ type Focus = (typeof FOCUSES)[number];
 /** Caps the cost of a seed, in units of the base lease duration. */
 const LONGEST_FAULT_PHASE_UNITS = 800;
 
-export function withScenario(base: Swarm, prng: Chance): Swarm {
+export function withScenario(base: Swarm, prng: Prng): Swarm {
   const focus = prng.happens(0.75) ? prng.pick(FOCUSES) : null;
   const swarm = focus === null ? base : withFewerFaults(base, focus, prng);
   const templates = drawTemplates(swarm, focus, prng);
@@ -29,8 +29,8 @@ export function withScenario(base: Swarm, prng: Chance): Swarm {
   const paceMs = swarm.unitMs * stretch;
   const every = Object.fromEntries(Object.entries(swarm.every).map(([fault, ms]) => [fault, ms * stretch]));
   const sometimes = (fault: FaultKind, probability: number, paces: number): void => {
-    if (fault === focus) every[fault] = paceMs * paces * prng.magnitude(0.5, 1);
-    else if (prng.happens(probability)) every[fault] = paceMs * paces * prng.magnitude(1, 4);
+    if (fault === focus) every[fault] = paceMs * paces * prng.logUniform(0.5, 1);
+    else if (prng.happens(probability)) every[fault] = paceMs * paces * prng.logUniform(1, 4);
   };
   sometimes("rollout", templates.length > 1 ? 0.8 : 0.1, 4);
   sometimes("isolate", 0.2, 6);
@@ -56,7 +56,7 @@ export function withScenario(base: Swarm, prng: Chance): Swarm {
     lockClients: hasClients ? prng.pick([1, 1, 2, 3]) : 0,
     shareClients: hasClients ? prng.pick([0, 1, 1, 1, 1, 2]) : 0,
     maxLocks: hasClients && prng.happens(0.2) ? prng.pick([1, 2, 4, 8, 9, 10]) : 0,
-    tokenHeadroom: prng.happens(0.25) ? Math.round(prng.magnitude(200, 2_000)) : 0,
+    tokenHeadroom: prng.happens(0.25) ? Math.round(prng.logUniform(200, 2_000)) : 0,
     bootstrapFault: prng.happens(0.8) ? prng.between(0.3, 0.8) : 0,
     riskyMoments: RISKY_MOMENTS.filter((moment) => prng.happens(moment === "lockGrant" ? 0.3 : 0.8)),
   };
@@ -82,9 +82,9 @@ export function longestGroupLeaseMs({ groupLeaseMs, templates }: Swarm): number 
  * A rollout or a graceful shutdown takes many steps, and rarely completes under the full set of faults. These seeds
  * keep a few of the faults, and favor small groups with room to grow, where the rules for one and two voters apply.
  */
-function withFewerFaults(swarm: Swarm, focus: Focus, prng: Chance): Swarm {
+function withFewerFaults(swarm: Swarm, focus: Focus, prng: Prng): Swarm {
   const rarely = (value: number): number => (prng.happens(0.2) ? value : 0);
-  const { link, calmLink: healthyLink, nodes } = swarm;
+  const { link, healthyLink, nodes } = swarm;
   // Only in a group of two does the isolation of one pod lead straight to a new group.
   const replicas = focus === "isolate" && prng.happens(0.7) ? 2 : prng.pick([1, 2, 2, 2, 3, 3, 3, 3, 4, 5]);
   const length = replicas + (prng.happens(replicas < 3 ? 0.8 : 0.3) ? 1 : 0);
@@ -106,7 +106,7 @@ function withFewerFaults(swarm: Swarm, focus: Focus, prng: Chance): Swarm {
   };
 }
 
-function drawTemplates({ unitMs, groupLeaseMs }: Swarm, focus: Focus | null, prng: Chance): readonly PodTemplate[] {
+function drawTemplates({ unitMs, groupLeaseMs }: Swarm, focus: Focus | null, prng: Prng): readonly PodTemplate[] {
   // Minutes of simulated time are affordable only where heartbeats are infrequent.
   const usesDefault = unitMs >= 1_000 && prng.happens(0.12);
   const isAboutSettings = focus === "rollout" || focus === "shutdown";

@@ -10,7 +10,7 @@ interface ScheduledEvent {
   readonly action: () => void;
 }
 
-export class Agenda {
+export class Scheduler {
   /** True time, which no node can observe. */
   nowMs = 0;
   /** The number of events run so far. */

@@ -37,7 +37,7 @@ export class ShareUser extends LockProgram<Membership> {
   }
 
   protected begin(session: Session): void {
-    const { prng, stormy: isFaultPhase, swarm } = this.env;
+    const { prng, isFaultPhase, swarm } = this.env;
     const of = isFaultPhase && prng.happens(0.1) ? OTHER_PARTITIONS : PARTITIONS;
     const membership: Membership = { ...session, of, holds: new Map(), releasing: new WeakSet() };
     this.session = membership;

@@ -2,7 +2,7 @@
 import { withSimulatedTimers } from "./api-timers.ts";
 import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts";
 import { injectResidualFaults } from "./residual-faults.ts";
-import { Chance } from "./prng.ts";
+import { Prng } from "./prng.ts";
 import { FaultInjector } from "./faults.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
@@ -40,7 +40,7 @@ export interface Outcome {
 
 /** Runs the fault phase and the liveness phase with the seed's lock clients. Throws the first `Violation`. */
 export function play(world: World): LivenessResult {
-  const { agenda: scheduler, around: env, machines, swarm } = world;
+  const { scheduler, env, machines, swarm } = world;
   const inEachPod = <T>(count: number, create: (machine: Machine, id: string) => T): readonly T[] =>
     machines.flatMap((machine) =>
       Array.from({ length: count }, (_, nth) => create(machine, `${machine.position}-${nth}`)),
@@ -72,9 +72,9 @@ export function play(world: World): LivenessResult {
 
 /** Undoes all faults, and checks that the group recovers. */
 function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
-  const { agenda: scheduler, around: env, checks, network, swarm } = world;
-  env.stormy = false;
-  network.settings = swarm.calmLink;
+  const { scheduler, env, checks, network, swarm } = world;
+  env.isFaultPhase = false;
+  network.settings = swarm.healthyLink;
   env.directory.faulty = false;
   scheduler.after(0, () => faults.end());
   world.runUntil(scheduler.nowMs);
@@ -90,7 +90,7 @@ function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
 /** Must be called outside of microtasks; see microtasks.ts. */
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
-  const configure = (drawn: Swarm): Swarm => alter(withScenario(drawn, new Chance(seed + SCENARIO_STREAM)));
+  const configure = (drawn: Swarm): Swarm => alter(withScenario(drawn, new Prng(seed + SCENARIO_STREAM)));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;
@@ -100,7 +100,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     if (!(error instanceof Violation)) throw error;
     violation = error;
   }
-  const { swarm, transcript, counters, agenda: scheduler, checks } = world;
+  const { swarm, transcript, counters, scheduler, checks } = world;
   return {
     seed,
     swarm,

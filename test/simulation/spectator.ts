@@ -1,22 +1,22 @@
 /** An observer of a simulation, such as the playground. A spectator must not affect the run. */
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
-import type { Journey } from "./ports/memory-group-lease.ts";
+import type { RequestTiming } from "./ports/memory-group-lease.ts";
 import type { Machine } from "./machine.ts";
 
 export interface Spectator {
   /** Called after each event and all of its microtasks. */
-  happened(): void;
+  afterEvent(): void;
   /** @param arrivalMs null if the message was dropped or is queued on a clogged link */
-  sent(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void;
+  onSend(from: number, to: number, message: PeerMessage, arrivalMs: number | null): void;
   /** A machine has sent a request to the API server. */
-  asked(from: number, request: "read" | "write", timing: Journey): void;
-  told(machine: Machine, event: NodeEvent): void;
+  onApiRequest(from: number, request: "read" | "write", timing: RequestTiming): void;
+  onNodeEvent(machine: Machine, event: NodeEvent): void;
 }
 
 export const NO_SPECTATOR: Spectator = {
-  happened: () => undefined,
-  sent: () => undefined,
-  asked: () => undefined,
-  told: () => undefined,
+  afterEvent: () => undefined,
+  onSend: () => undefined,
+  onApiRequest: () => undefined,
+  onNodeEvent: () => undefined,
 };

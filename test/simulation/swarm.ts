@@ -7,7 +7,7 @@
 import type { NodeOptions } from "../../src/node/options.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { usableLeaseMs } from "../../src/lease/timing.ts";
-import type { Chance } from "./prng.ts";
+import type { Prng } from "./prng.ts";
 
 /**
  * The faults whose rates `drawSwarm` draws. "rebirth" deletes one pod with its disk, "totalLoss" deletes all pods,
@@ -173,7 +173,7 @@ export interface Swarm {
    */
   readonly rates: "exact" | "extreme" | "random" | "dishonest";
   readonly link: LinkSettings;
-  readonly calmLink: LinkSettings;
+  readonly healthyLink: LinkSettings;
   readonly diskMs: number;
   readonly lateTimerMs: number;
   /** The number of application processes with client IDs in each pod; 0 means one anonymous process. */
@@ -255,7 +255,7 @@ export const NO_SCENARIO = {
 } as const satisfies Partial<Swarm>;
 
 /** Draws the group and the infrastructure faults. `withScenario` adds clients and operations. */
-export function drawSwarm(prng: Chance): Swarm {
+export function drawSwarm(prng: Prng): Swarm {
   const voters = prng.pick([1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5]);
   const learners = prng.happens(voters === 1 ? 0.6 : 0.2) ? 1 + prng.below(2) : 0;
   const driftBound = prng.pick([0.02, 0.1, 0.1, 0.1, 0.2, 0.28]);
@@ -263,8 +263,8 @@ export function drawSwarm(prng: Chance): Swarm {
   const nodes = drawNodes(prng, replicas + (prng.happens(0.2) ? 1 + prng.below(3) : 0), driftBound);
   const unitMs = Math.max(...nodes.map(({ timing }) => timing.leaseDurationMs));
   const healthyLink: LinkSettings = {
-    latencyMs: prng.magnitude(0.05, 3),
-    jitterMs: prng.magnitude(0.05, 3),
+    latencyMs: prng.logUniform(0.05, 3),
+    jitterMs: prng.logUniform(0.05, 3),
     loss: 0,
     duplicate: 0,
     replay: 0,
@@ -286,38 +286,38 @@ export function drawSwarm(prng: Chance): Swarm {
     nodes,
     rates: prng.pick(["exact", "extreme", "extreme", "random"]),
     link: {
-      latencyMs: prng.magnitude(0.05, 0.05 * unitMs),
-      jitterMs: prng.magnitude(0.05, 0.1 * unitMs),
+      latencyMs: prng.logUniform(0.05, 0.05 * unitMs),
+      jitterMs: prng.logUniform(0.05, 0.1 * unitMs),
       loss: rare(0.5, () => prng.between(0, 0.3)),
       duplicate: healthyLink.ordered ? 0 : rare(0.5, () => prng.between(0, 0.3)),
-      replay: healthyLink.ordered ? 0 : rare(0.3, () => prng.magnitude(0.001, 0.05)),
-      replayMs: unitMs * prng.magnitude(1, 20),
-      longDelay: rare(0.5, () => prng.magnitude(0.002, 0.1)),
-      longDelayMs: unitMs * prng.magnitude(0.3, 5),
+      replay: healthyLink.ordered ? 0 : rare(0.3, () => prng.logUniform(0.001, 0.05)),
+      replayMs: unitMs * prng.logUniform(1, 20),
+      longDelay: rare(0.5, () => prng.logUniform(0.002, 0.1)),
+      longDelayMs: unitMs * prng.logUniform(0.3, 5),
       ordered: healthyLink.ordered,
     },
-    calmLink: healthyLink,
-    diskMs: rare(0.7, () => prng.magnitude(0.1, 0.05 * unitMs)),
-    lateTimerMs: rare(0.7, () => prng.magnitude(0.1, 0.05 * unitMs)),
+    healthyLink,
+    diskMs: rare(0.7, () => prng.logUniform(0.1, 0.05 * unitMs)),
+    lateTimerMs: rare(0.7, () => prng.logUniform(0.1, 0.05 * unitMs)),
     ...NO_SCENARIO,
-    readEveryMs: unitMs * prng.magnitude(0.05, 2),
+    readEveryMs: unitMs * prng.logUniform(0.05, 2),
     every: drawFaultRates(prng, unitMs),
-    crashInStep: rare(0.4, () => prng.magnitude(0.0002, 0.01)),
+    crashInStep: rare(0.4, () => prng.logUniform(0.0002, 0.01)),
     reconfigure: rare(0.3, () => prng.between(0.1, 0.9)),
     residualIneligible: 0.3,
     residualDamage: 0.3,
     atHolder: prng.pick([0, 0.3, 0.7]),
     followUpFault: rare(0.5, () => prng.between(0.05, 0.6)),
-    followUpFaultMs: unitMs * prng.magnitude(0.002, 0.3),
+    followUpFaultMs: unitMs * prng.logUniform(0.002, 0.3),
     history: rare(0.35, () => prng.pick([3, 200, 250, 400])),
-    pauseInStep: rare(0.3, () => prng.magnitude(0.0005, 0.01)),
-    diskFault: rare(0.3, () => prng.magnitude(0.0005, 0.01)),
+    pauseInStep: rare(0.3, () => prng.logUniform(0.0005, 0.01)),
+    diskFault: rare(0.3, () => prng.logUniform(0.0005, 0.01)),
     groupLeaseMs: 1_000 * Math.ceil((unitMs * prng.pick([2, 2, 4, 8, 30])) / 1_000),
     apiFault: rare(0.5, () => prng.between(0, 0.5)),
     dnsFault: rare(0.4, () => prng.between(0.1, 0.9)),
     wallErrorMs: rare(0.5, () => prng.between(0, MAX_WALL_ERROR_MS)),
     clockOffsetMs: 1e6,
-    drainTimeoutMs: rare(0.7, () => unitMs * prng.magnitude(0.1, 3)),
+    drainTimeoutMs: rare(0.7, () => unitMs * prng.logUniform(0.1, 3)),
     stableLeases: prng.pick([10, 10, 10, 10, 100]),
   };
 }
@@ -333,15 +333,15 @@ const RARITY: Readonly<Partial<Record<FaultKind, number>>> = {
   apiCut: 3,
 };
 
-function drawFaultRates(prng: Chance, unitMs: number): Swarm["every"] {
+function drawFaultRates(prng: Prng, unitMs: number): Swarm["every"] {
   const every: Partial<Record<FaultKind, number>> = {};
   for (const fault of BASE_FAULT_KINDS) {
-    if (prng.happens(0.45)) every[fault] = unitMs * (RARITY[fault] ?? 1) * prng.magnitude(1, 20);
+    if (prng.happens(0.45)) every[fault] = unitMs * (RARITY[fault] ?? 1) * prng.logUniform(1, 20);
   }
   return every;
 }
 
-function drawNodes(prng: Chance, count: number, driftBound: number): readonly NodeSettings[] {
+function drawNodes(prng: Prng, count: number, driftBound: number): readonly NodeSettings[] {
   const [first, mixed, ranked] = [drawTiming(prng, driftBound), prng.happens(0.4), prng.happens(0.4)];
   return Array.from({ length: count }, () => ({
     timing: mixed ? drawTiming(prng, driftBound) : first,
@@ -359,13 +359,13 @@ const MAX_DRIFT_SETTING = 1 / 3;
  * Draws a valid timing whose heartbeat interval is at most a third of the shortest usable lease, so that the liveness
  * phase can require an uninterrupted lease.
  */
-export function drawTiming(prng: Chance, driftBound: number): LeaseTiming {
+export function drawTiming(prng: Prng, driftBound: number): LeaseTiming {
   const leaseDurationMs = prng.pick([300, 500, 500, 1_000, 2_000]);
   const widest = Math.min(MAX_DRIFT_SETTING, 1.5 * driftBound);
   const shortest = usableLeaseMs(leaseDurationMs, widest);
   return {
     leaseDurationMs,
     clockDrift: prng.happens(0.6) ? driftBound : prng.between(driftBound, widest),
-    heartbeatIntervalMs: prng.magnitude(shortest / prng.pick([4, 4, 12]), shortest / 3),
+    heartbeatIntervalMs: prng.logUniform(shortest / prng.pick([4, 4, 12]), shortest / 3),
   };
 }

@@ -68,7 +68,7 @@ export class Violation extends Error {
 let only: Rule | null = null;
 
 /** Enables only this rule, to exercise a check that others would preempt. Null enables all rules. */
-export function lookOnlyFor(rule: Rule | null): void {
+export function checkOnly(rule: Rule | null): void {
   only = rule;
 }
 

@@ -7,8 +7,8 @@ import { present } from "../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../src/base/types.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 import { MemoryGroupLease } from "./ports/memory-group-lease.ts";
-import { Agenda } from "./scheduler.ts";
-import { Chance } from "./prng.ts";
+import { Scheduler } from "./scheduler.ts";
+import { Prng } from "./prng.ts";
 import { InvariantChecker } from "./invariants/checks.ts";
 import { MachineClock } from "./clocks.ts";
 import { addressAt, SimulatedDns } from "./dns.ts";
@@ -33,15 +33,15 @@ const BUSY_MS = 2_000;
 const TOKEN_BASE = 1_000_000;
 
 export class World {
-  readonly agenda: Agenda;
+  readonly scheduler: Scheduler;
   readonly transcript = new Transcript();
   readonly counters: Counters = newCounters();
   readonly swarm: Swarm;
   readonly network: Network;
   readonly checks: InvariantChecker;
   readonly machines: readonly Machine[];
-  readonly around: Environment;
-  readonly #prng: Chance;
+  readonly env: Environment;
+  readonly #prng: Prng;
   /** Null where faults come only from a test or from the playground. */
   faults: FaultInjector | null = null;
   #progressCheckedAtMs = 0;
@@ -49,9 +49,9 @@ export class World {
 
   /** @param alter transforms the configuration that the seed has drawn */
   constructor(seed: number, alter: (swarm: Swarm) => Swarm, spectator: Spectator = NO_SPECTATOR) {
-    const prng = new Chance(seed);
+    const prng = new Prng(seed);
     const swarm = alter(drawSwarm(prng));
-    const scheduler = new Agenda(() => this.#afterEvent());
+    const scheduler = new Scheduler(() => this.#afterEvent());
     const { transcript, counters } = this;
     const machines: Machine[] = [];
     const names = swarm.nodes.map((_, position) => `app-${position}`);
@@ -70,7 +70,7 @@ export class World {
       driftBound,
       clocksInBound,
     });
-    this.around = {
+    this.env = {
       scheduler,
       prng,
       swarm,
@@ -84,7 +84,7 @@ export class World {
       groupLease: new MemoryGroupLease((delayMs, action) => scheduler.after(delayMs, action)),
       api: { isAway: false, cutOff: new Set() },
       listeners: names.map(() => null),
-      stormy: true,
+      isFaultPhase: true,
       spectator,
       onExit: (machine) => this.faults?.onExit(machine),
       onPromotion: (machine) => this.faults?.onPromotion(machine),
@@ -98,32 +98,32 @@ export class World {
     const [template] = swarm.templates;
     for (const [position, node] of swarm.nodes.entries()) {
       const settings = template === undefined ? node : settingsFrom(node, template);
-      const clock = new MachineClock(0, prng.between(0, swarm.clockOffsetMs), drawRate(this.around));
+      const clock = new MachineClock(0, prng.between(0, swarm.clockOffsetMs), drawRate(this.env));
       clock.wallErrorMs = prng.between(-swarm.wallErrorMs, swarm.wallErrorMs);
-      machines.push(new Machine(position, names[position] ?? "", clock, settings, this.around));
+      machines.push(new Machine(position, names[position] ?? "", clock, settings, this.env));
     }
     if (swarm.start === "formed") this.#writeGroup(machines);
     this.#prng = prng;
     this.swarm = swarm;
-    this.agenda = scheduler;
+    this.scheduler = scheduler;
     this.network = network;
     this.checks = checks;
     this.machines = machines;
-    this.around.directory.isTerminating = (position) => machines[position]?.running ?? false;
-    this.around.directory.podAt = (position) => machines[position]?.pods ?? 1;
+    this.env.directory.isTerminating = (position) => machines[position]?.running ?? false;
+    this.env.directory.podAt = (position) => machines[position]?.pods ?? 1;
   }
 
   /** Schedules the initial events without running them. */
   begin(): void {
     for (const machine of this.machines) {
-      this.agenda.after(this.#prng.exponential(this.swarm.unitMs / 10), () => machine.start());
+      this.scheduler.after(this.#prng.exponential(this.swarm.unitMs / 10), () => machine.start());
       this.#schedulePoll(machine);
     }
     this.faults?.begin();
   }
 
   runUntil(untilMs: number): void {
-    this.agenda.runUntil(untilMs);
+    this.scheduler.runUntil(untilMs);
   }
 
   throwIfFailed(): void {
@@ -132,9 +132,9 @@ export class World {
 
   #afterEvent(): void {
     drainMicrotasks();
-    const { agenda: scheduler } = this;
-    this.checks.onGroupLease(this.around.groupLease.object?.record ?? null);
-    this.around.spectator.happened();
+    const { scheduler } = this;
+    this.checks.onGroupLease(this.env.groupLease.object?.record ?? null);
+    this.env.spectator.afterEvent();
     if (scheduler.events % BUSY_EVENTS === 0) {
       const passedMs = scheduler.nowMs - this.#progressCheckedAtMs;
       check(
@@ -148,7 +148,7 @@ export class World {
   }
 
   #schedulePoll(machine: Machine): void {
-    this.agenda.after(this.#prng.exponential(this.swarm.readEveryMs), () => {
+    this.scheduler.after(this.#prng.exponential(this.swarm.readEveryMs), () => {
       machine.poll();
       this.checks.history.observe();
       this.#schedulePoll(machine);
@@ -160,7 +160,7 @@ export class World {
    * other node has a prefix. Entries on a majority may or may not have been committed.
    */
   #writeGroup(machines: readonly Machine[]): void {
-    const { prng, checks, groupLease, swarm, members } = this.around;
+    const { prng, checks, groupLease, swarm, members } = this.env;
     const initial = machines.slice(0, swarm.replicas);
     const all = initial.map(({ name, position }): Member => ({
       name,

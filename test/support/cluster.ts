@@ -8,7 +8,7 @@ import { Core } from "../../src/raft/core.ts";
 import type { CoreEvent, Effects, HardState, Input } from "../../src/raft/effect.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 import type { Message } from "../../src/raft/message.ts";
-import { type Disk, written } from "./disk.ts";
+import { type Disk, applyWrites } from "./disk.ts";
 import { FOREVER } from "./timing.ts";
 
 export interface ClusterOptions {
@@ -145,7 +145,7 @@ export class Cluster {
     const member = memberAt(position);
     this.onStep?.(member, input, effects);
     for (const event of effects.events) this.events.push({ member, event, atMs: this.nowMs });
-    this.#disks[position] = written(this.disk(position), effects);
+    this.#disks[position] = applyWrites(this.disk(position), effects);
     for (const { to, message } of effects.send) {
       if (!this.#cut.has(`${member.name}>${to.name}`)) this.inFlight.push({ from: member, to, message });
     }

@@ -7,7 +7,7 @@ export interface CapturedOutput<T> {
   readonly err: string;
 }
 
-export async function printedBy<T>(work: () => Promise<T>): Promise<CapturedOutput<T>> {
+export async function captureConsole<T>(work: () => Promise<T>): Promise<CapturedOutput<T>> {
   const { log, error } = console;
   let [out, err] = ["", ""];
   console.log = (text: string) => void (out += `${text}\n`);

@@ -11,13 +11,13 @@ import type { Files, OpenFile } from "../../src/storage/files.ts";
 const SECTOR_BYTES = 512;
 
 /** Picks an integer from 0 to `max`, which determines how much unsynced data reached the disk. */
-export type Luck = (max: number) => number;
+export type SurvivalPicker = (max: number) => number;
 
-export const NOTHING_SURVIVES: Luck = () => 0;
-export const EVERYTHING_SURVIVES: Luck = (max) => max;
+export const NOTHING_SURVIVES: SurvivalPicker = () => 0;
+export const EVERYTHING_SURVIVES: SurvivalPicker = (max) => max;
 
 /** Cycles through `picks`. */
-export function luckOf(picks: readonly number[]): Luck {
+export function pickerOf(picks: readonly number[]): SurvivalPicker {
   let at = 0;
   return (max) => (picks[at++ % picks.length] ?? 0) % (max + 1);
 }
@@ -61,7 +61,7 @@ export class CrashDisk {
   }
 
   /** Returns a copy of this disk as it would be after a power loss. */
-  afterPowerLoss(pick: Luck, order: "journal" | "none" = "journal"): CrashDisk {
+  afterPowerLoss(pick: SurvivalPicker, order: "journal" | "none" = "journal"): CrashDisk {
     const names = new Map(this.#durableNames);
     const changes = this.#unsyncedNames;
     const kept =
@@ -147,7 +147,7 @@ export class CrashDisk {
   }
 }
 
-function survivor(node: Node, pick: Luck): Buffer {
+function survivor(node: Node, pick: SurvivalPicker): Buffer {
   const whole = pick(node.unsynced.length);
   let bytes = node.durable;
   for (const write of node.unsynced.slice(0, whole)) bytes = written(bytes, write);
@@ -156,7 +156,7 @@ function survivor(node: Node, pick: Luck): Buffer {
 }
 
 /** Tears a write: either truncates it at any byte, or keeps its length and zeroes it from a sector boundary. */
-function tear({ position, bytes }: Write, pick: Luck): Write {
+function tear({ position, bytes }: Write, pick: SurvivalPicker): Write {
   const kept = pick(bytes.length);
   if (pick(1) === 0) return { position, bytes: bytes.subarray(0, kept) };
   const boundary = Math.floor((position + kept) / SECTOR_BYTES) * SECTOR_BYTES;

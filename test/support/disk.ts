@@ -14,7 +14,7 @@ export interface Disk {
 }
 
 /** The disk after the writes of one step. */
-export function written(disk: Disk, { persist, snapshot }: Pick<Effects, "persist" | "snapshot">): Disk {
+export function applyWrites(disk: Disk, { persist, snapshot }: Pick<Effects, "persist" | "snapshot">): Disk {
   const hardState = persist?.hardState ?? disk.hardState;
   const after = persist?.truncateAfter ?? Number.POSITIVE_INFINITY;
   const kept = disk.entries.filter((entry) => entry.index <= after);

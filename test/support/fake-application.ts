@@ -22,7 +22,7 @@ export interface FakeApplication extends Application, Overview {
   /** Extends the lease without changing the index. */
   renew(remainingMs: number): void;
   /** Makes every query and command fail with this error; null restores normal behavior. */
-  breakWith(error: Error | null): void;
+  failWith(error: Error | null): void;
   /** Notifies the listeners without a change. */
   notify(): void;
   /** Replaces the default handling of resignations. */
@@ -32,9 +32,9 @@ export interface FakeApplication extends Application, Overview {
   /** The number of subscribed listeners. */
   listeners(): number;
   /** The number of calls to `leader()`. */
-  asked(): number;
+  leaderCalls(): number;
   /** A log of the client activity that the API reported: connections, requests, waits, and their ends. */
-  readonly heard: readonly string[];
+  readonly calls: readonly string[];
 }
 
 const NAMES = ["app-0", "app-1", "app-2"];
@@ -100,11 +100,11 @@ export function createFakeApplication(): FakeApplication {
       check();
       return response();
     },
-    standing: response,
+    status: response,
     ready: () => false,
-    connects: (client) => record(client, "connects", "has left"),
-    waits: (client) => record(client, "waits", "waits no more"),
-    heard: calls,
+    trackConnection: (client) => record(client, "connects", "has left"),
+    trackWait: (client) => record(client, "waits", "waits no more"),
+    calls,
     onChange(listener) {
       listeners.add(listener);
       return () => {
@@ -156,7 +156,7 @@ export function createFakeApplication(): FakeApplication {
       deadlineMs = performance.now() + remainingMs;
     },
     notify,
-    breakWith(error) {
+    failWith(error) {
       failure = error;
     },
     onResign(handler) {
@@ -166,7 +166,7 @@ export function createFakeApplication(): FakeApplication {
       transfer = handler;
     },
     listeners: () => listeners.size,
-    asked: () => leaderCalls,
+    leaderCalls: () => leaderCalls,
   };
 }
 

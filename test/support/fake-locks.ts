@@ -13,13 +13,13 @@ import type {
 
 export interface FakeLocks extends NamedLocks {
   /** Makes every holder unknown, with this reason; null restores normal behavior. */
-  knowNothing(why: LockReason | null): void;
+  setUnknown(why: LockReason | null): void;
   /** Makes every request fail with this error; null restores normal behavior. */
-  breakWith(error: Error | null): void;
+  failWith(error: Error | null): void;
   /** Assigns the lock to another pod; null releases it. */
-  giveTo(name: string, pod: string | null): void;
+  assignTo(name: string, pod: string | null): void;
   /** A log of the client activity that the API reported. */
-  readonly heard: readonly string[];
+  readonly calls: readonly string[];
 }
 
 interface Lock {
@@ -82,8 +82,8 @@ export function createFakeLocks(): FakeLocks {
     if (failure !== null) throw failure;
   };
   return {
-    heard: calls,
-    ask({ name, client, wants }: LockRequest) {
+    calls,
+    requestLock({ name, client, wants }: LockRequest) {
       check();
       const lock = find(name);
       calls.push(`${client ?? "somebody"} ${wants === "lock" ? "asks for" : "looks at"} ${name}`);
@@ -95,7 +95,7 @@ export function createFakeLocks(): FakeLocks {
       return { response: responseFor(lock, client), isAnswered: unknown === null };
     },
     /** The first client to request a share gets one partition, and all others get none. */
-    share({ set, size, client }) {
+    requestShare({ set, size, client }) {
       check();
       const lock = find(set);
       calls.push(`${client ?? "somebody"} asks for ${set}/ of ${size}`);
@@ -106,8 +106,8 @@ export function createFakeLocks(): FakeLocks {
       const has = token === null ? [] : [{ name: `${set}/0`, token, wanted: false }];
       return { response: { locks: has, ...about }, isAnswered: unknown === null };
     },
-    connects: () => () => undefined,
-    waits(request, changed) {
+    trackConnection: () => () => undefined,
+    trackWait(request, changed) {
       const [name, { client }] = [nameOf(request), request];
       find(name).listeners.set(changed, client);
       return () => void find(name).listeners.delete(changed);
@@ -116,7 +116,7 @@ export function createFakeLocks(): FakeLocks {
       const [name, { client }] = [nameOf(request), request];
       calls.push(`${client ?? "somebody"} is suspended for ${name}`);
     },
-    leave(request) {
+    cancel(request) {
       const [name, { client }] = [nameOf(request), request];
       calls.push(`${client ?? "somebody"} leaves ${name}`);
       const { queue } = find(name);
@@ -146,13 +146,13 @@ export function createFakeLocks(): FakeLocks {
       }));
       return { group: "app", self: SELF, leader: SELF, held, waiting: [], locks: all };
     },
-    knowNothing(why) {
+    setUnknown(why) {
       unknown = why;
       for (const lock of locks.values()) notify(lock);
     },
-    breakWith(error) {
+    failWith(error) {
       failure = error;
     },
-    giveTo: (name, pod) => grant(find(name), pod),
+    assignTo: (name, pod) => grant(find(name), pod),
   };
 }

@@ -1,12 +1,17 @@
 /** The frames of test/compat/golden/wire.json, in file order, and their decoders. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
-import { decodeAcceptorFrame, decodeAnswer, decodeDiallerFrame, decodeHello } from "../../src/transport/codec.ts";
+import {
+  decodeAcceptorFrame,
+  decodeHandshakeResponse,
+  decodeDiallerFrame,
+  decodeHello,
+} from "../../src/transport/codec.ts";
 
 /** By frame class: the two halves of the handshake, and later frames from the dialing or the accepting end. */
 export const DECODERS = {
   hello: decodeHello,
-  answer: decodeAnswer,
+  answer: decodeHandshakeResponse,
   dialler: decodeDiallerFrame,
   acceptor: decodeAcceptorFrame,
 } as const;

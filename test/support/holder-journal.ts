@@ -73,7 +73,7 @@ export class HolderJournal {
     while (!signal.aborted) {
       const member = group.members.find((running) => running.name === name);
       try {
-        const response = await member?.ask("GET", "/leader", { signal });
+        const response = await member?.request("GET", "/leader", { signal });
         if (response !== undefined) this.#record(response.status, JSON.parse(response.text) as Leader);
       } catch {
         // A member that has not started or has exited does not count as a leader.
@@ -92,14 +92,14 @@ export class HolderJournal {
     this.#byToken.set(token, {
       name: self,
       token,
-      firstResponseMs: seen?.firstResponseMs ?? answeredAtMs(response),
+      firstResponseMs: seen?.firstResponseMs ?? respondedAtMs(response),
       lastDeadlineMs: Math.max(seen?.lastDeadlineMs ?? 0, deadlineMs(response)),
     });
   }
 }
 
 /** When the leader generated the response. The result may be up to 1 ms late, but never early. */
-export function answeredAtMs({ deadlineMonotonicNs, remainingMs }: Leader): number {
+export function respondedAtMs({ deadlineMonotonicNs, remainingMs }: Leader): number {
   if (deadlineMonotonicNs === null) throw new Error("expected a leader's response, which has a deadline");
   return Number(deadlineMonotonicNs) / NS_PER_MS - remainingMs;
 }

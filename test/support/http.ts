@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { request, type IncomingHttpHeaders } from "node:http";
 import { createConnection, type Socket } from "node:net";
 
-export interface Ask {
+export interface TestRequest {
   readonly port?: number;
   readonly socketPath?: string;
   readonly method?: string;
@@ -15,14 +15,21 @@ export interface Ask {
   readonly body?: string | Buffer;
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
 }
 
 /** Rejects if the connection is refused or breaks before the response is complete. */
-export function ask({ port, socketPath, method = "GET", path, headers, body }: Ask): Promise<Answer> {
+export function sendRequest({
+  port,
+  socketPath,
+  method = "GET",
+  path,
+  headers,
+  body,
+}: TestRequest): Promise<TestResponse> {
   return new Promise((resolve, reject) => {
     const where = socketPath === undefined ? { host: "127.0.0.1", port } : { socketPath };
     const req = request({ ...where, method, path, agent: false, headers: { ...headers } }, (res) => {
@@ -39,11 +46,11 @@ export function ask({ port, socketPath, method = "GET", path, headers, body }: A
 }
 
 /** Parses a response body without validating it. */
-export function json(response: Answer): unknown {
+export function json(response: TestResponse): unknown {
   return JSON.parse(response.text);
 }
 
-export interface Wire {
+export interface RawConnection {
   readonly socket: Socket;
   /** Everything received so far. */
   received(): string;
@@ -54,7 +61,7 @@ export interface Wire {
 }
 
 /** Opens a TCP connection that sends exactly the given bytes. */
-export async function wire(port: number, send = ""): Promise<Wire> {
+export async function openRawConnection(port: number, send = ""): Promise<RawConnection> {
   const socket = createConnection(port, "127.0.0.1");
   let text = "";
   let isEnded = false;

@@ -61,7 +61,7 @@ export class LocalGroup {
     const group = await LocalGroup.create(settings);
     try {
       await Promise.all(group.names.map((name) => group.startMember(name)));
-      await group.whole();
+      await group.untilFormed();
       return group;
     } catch (error) {
       await group.stop();
@@ -145,7 +145,7 @@ export class LocalGroup {
   }
 
   /** The `/leader` responses of all members that respond. */
-  async answers(): Promise<readonly Leader[]> {
+  async leaderResponses(): Promise<readonly Leader[]> {
     const settled = await Promise.allSettled(this.members.map((member) => member.leader()));
     return settled.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   }
@@ -164,9 +164,9 @@ export class LocalGroup {
   }
 
   /** Waits until every running member reports the same holder, other than `not`. */
-  async agreed(not: string | null = null): Promise<Sidecar> {
+  async untilAgreed(not: string | null = null): Promise<Sidecar> {
     return this.until("all members to report the same holder", async () => {
-      const responses = await this.answers();
+      const responses = await this.leaderResponses();
       const holder = responses.find(({ isLeader, self }) => isLeader && self !== not);
       const isAgreed = responses.length === this.members.length && responses.every(({ name }) => name === holder?.self);
       return holder !== undefined && isAgreed ? this.member(holder.self) : null;
@@ -177,7 +177,7 @@ export class LocalGroup {
    * Waits until all running sidecars form one group with a holder and the expected number of voters. It avoids
    * `/leader`, because a request there would count as application activity.
    */
-  async whole(): Promise<Sidecar> {
+  async untilFormed(): Promise<Sidecar> {
     const size = this.members.length;
     const voters = Math.min(size, size === 4 ? 3 : 5);
     return this.until(`a group of ${size} with ${voters} voters`, async () => {
@@ -220,7 +220,7 @@ export class LocalGroup {
   async #leaders(): Promise<readonly string[]> {
     const signal = AbortSignal.timeout(DIAGNOSIS_MS);
     const listening = this.members.filter(({ isListening }) => isListening);
-    const results = await Promise.allSettled(listening.map((member) => member.ask("GET", "/leader", { signal })));
+    const results = await Promise.allSettled(listening.map((member) => member.request("GET", "/leader", { signal })));
     return results.flatMap((result) => {
       if (result.status === "rejected" || result.value.status !== 200) return [];
       const { self, token } = JSON.parse(result.value.text) as Leader;

@@ -7,14 +7,14 @@ import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/se
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { createFakeApplication, type FakeApplication } from "./fake-application.ts";
 import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";
-import { ask, type Answer, type Ask } from "./http.ts";
+import { sendRequest, type TestResponse, type TestRequest } from "./http.ts";
 
-export interface Bench {
+export interface ApiFixture {
   readonly application: FakeApplication;
   readonly locks: FakeLocks;
   readonly api: LockApi;
   readonly faults: { readonly code: ErrorCode; readonly where: string; readonly message: string }[];
-  ask(what: Ask | string): Promise<Answer>;
+  request(what: TestRequest | string): Promise<TestResponse>;
 }
 
 const open = new Set<LockApi>();
@@ -24,12 +24,12 @@ afterEach(async () => {
   open.clear();
 });
 
-export async function startBench(
+export async function startApiFixture(
   limits: Partial<LockApiLimits> = {},
   socketPath: string | null = null,
-): Promise<Bench> {
+): Promise<ApiFixture> {
   const [application, locks] = [createFakeApplication(), createFakeLocks()];
-  const faults: Bench["faults"] = [];
+  const faults: ApiFixture["faults"] = [];
   const api = await startLockApi({
     application,
     overview: application,
@@ -46,6 +46,6 @@ export async function startBench(
     locks,
     api,
     faults,
-    ask: (what) => ask({ port: api.port, ...(typeof what === "string" ? { path: what } : what) }),
+    request: (what) => sendRequest({ port: api.port, ...(typeof what === "string" ? { path: what } : what) }),
   };
 }

@@ -22,7 +22,7 @@ export interface MemoryDisk {
   crash(unsynced: "lost" | "kept"): void;
 }
 
-export const NOBODY: StorageObserver = { synced: () => undefined, tailCut: () => undefined };
+export const NO_OBSERVER: StorageObserver = { synced: () => undefined, tornWriteTruncated: () => undefined };
 
 export function createMemoryDisk({ sync = async () => undefined }: MemoryDiskOptions = {}): MemoryDisk {
   let durable = EMPTY_STATE;
@@ -40,7 +40,7 @@ export function createMemoryDisk({ sync = async () => undefined }: MemoryDiskOpt
     },
   };
   return {
-    open(observer = NOBODY) {
+    open(observer = NO_OBSERVER) {
       if (current?.open === true) throw new TenureError("storage_in_use", "another storage is open on this disk");
       current = new MemoryStorage(cells, observer);
       return current;

@@ -102,16 +102,16 @@ export function appendReply(atTerm: number, fields: AppendReplyFields = {}): App
     leaving: fields.leaving ?? false,
     groupLeaseLeftMs: fields.groupLeaseLeftMs ?? 0,
     ...(fields.tokenCeiling === undefined ? {} : { tokenCeiling: fields.tokenCeiling }),
-    word: fields.word ?? wordAt(0),
+    word: fields.word ?? originAt(0),
   };
 }
 
 /** An origin timestamp. The default boot ID is that of a test core, whose seed is 1. */
-export function wordAt(ms: number, bootId = 1): OriginTimestamp {
+export function originAt(ms: number, bootId = 1): OriginTimestamp {
   return { life: bootId, at: holderMs(ms) };
 }
 
 export function handover(atTerm: number, fields: Partial<Omit<Handover, "kind" | "term">> = {}): Handover {
-  const { round = 1, lastIndex = logIndex(0), leaseLeftMs = 0, word = wordAt(0) } = fields;
+  const { round = 1, lastIndex = logIndex(0), leaseLeftMs = 0, word = originAt(0) } = fields;
   return { kind: "handover", term: term(atTerm), round, lastIndex, leaseLeftMs, word };
 }

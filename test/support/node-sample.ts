@@ -19,7 +19,7 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     leaderlessMs: 2_500,
     eligible: true,
     draining: false,
-    applicationSilentMs: 1_500,
+    applicationIdleMs: 1_500,
     locksHeld: 2,
     locks: { held: 5, kept: 1, wanted: 0 },
     ...change,

@@ -4,7 +4,7 @@
  */
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors.ts";
-import { wrapped } from "../../src/cli/format.ts";
+import { wrapText } from "../../src/cli/format.ts";
 
 const EXIT_USAGE = 2;
 const WIDTH = 120;
@@ -95,5 +95,5 @@ function helpOf({ name, about, options, exit }: CommandSpec<Table>): string {
 }
 
 function paragraph(text: string): string {
-  return wrapped(text.replaceAll("\n", " "), "", WIDTH).join("\n");
+  return wrapText(text.replaceAll("\n", " "), "", WIDTH).join("\n");
 }

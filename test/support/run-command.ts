@@ -3,8 +3,8 @@
  * status.
  */
 import { runCommand } from "../../src/cli/run-command.ts";
-import { printedBy } from "./console.ts";
-import { type Bench, startBench } from "./lock-api.ts";
+import { captureConsole } from "./console.ts";
+import { type ApiFixture, startApiFixture } from "./lock-api.ts";
 
 export const TOKEN = 251_301_442_093_057;
 
@@ -19,13 +19,13 @@ export function runAt(port: number, ...argv: readonly string[]): Promise<Outcome
 }
 
 export async function run(env: Readonly<Record<string, string>>, ...argv: readonly string[]): Promise<Outcome> {
-  const { result: status, out, err } = await printedBy(() => runCommand(argv, env, "0.1.0"));
+  const { result: status, out, err } = await captureConsole(() => runCommand(argv, env, "0.1.0"));
   return { status, out, err };
 }
 
 /** The lock API of a pod that holds the lock. */
-export async function holding(): Promise<Bench> {
-  const fixture = await startBench();
+export async function holding(): Promise<ApiFixture> {
+  const fixture = await startApiFixture();
   fixture.application.hold(TOKEN);
   return fixture;
 }

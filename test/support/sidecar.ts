@@ -41,7 +41,7 @@ export interface Ports {
   readonly peers: number;
 }
 
-export interface Answer {
+export interface SidecarResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly text: string;
@@ -147,19 +147,19 @@ export class Sidecar {
   }
 
   async leader(): Promise<Leader> {
-    const response = await this.ask("GET", "/leader");
+    const response = await this.request("GET", "/leader");
     return JSON.parse(response.text) as Leader;
   }
 
   async cluster(): Promise<ClusterResponse> {
-    return JSON.parse((await this.ask("GET", "/cluster")).text) as ClusterResponse;
+    return JSON.parse((await this.request("GET", "/cluster")).text) as ClusterResponse;
   }
 
-  ask(method: string, path: string, options: SidecarRequestOptions = {}): Promise<Answer> {
+  request(method: string, path: string, options: SidecarRequestOptions = {}): Promise<SidecarResponse> {
     return this.#http(this.ports.api, method, path, options);
   }
 
-  ops(path: string, options: SidecarRequestOptions = {}): Promise<Answer> {
+  ops(path: string, options: SidecarRequestOptions = {}): Promise<SidecarResponse> {
     return this.#http(this.ports.ops, "GET", path, options);
   }
 
@@ -245,7 +245,7 @@ export class Sidecar {
     method: string,
     path: string,
     { body, headers = {}, signal }: SidecarRequestOptions,
-  ): Promise<Answer> {
+  ): Promise<SidecarResponse> {
     const payload = body === undefined ? null : typeof body === "string" ? body : JSON.stringify(body);
     const sent = payload === null ? headers : { "content-type": "application/json", ...headers };
     return new Promise((resolve, reject) => {

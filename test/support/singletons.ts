@@ -15,7 +15,7 @@ export class Singleton {
   readonly exited: Promise<number | null>;
   readonly #child: ChildProcess;
   /** The combined standard output and standard error so far. */
-  said = "";
+  output = "";
 
   /** @param url the address of the sidecar's lock API */
   constructor([program = "", ...args]: readonly string[], url: string, env: Readonly<Record<string, string>> = {}) {
@@ -25,7 +25,7 @@ export class Singleton {
     });
     children.add(this.#child);
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream?.setEncoding("utf8").on("data", (text: string) => (this.said += text));
+      stream?.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     }
     this.exited = new Promise((resolve) => {
       this.#child.once("close", (status) => {
@@ -52,7 +52,7 @@ export class Singleton {
 }
 
 /** The interval during which processes worked under one token. */
-export interface Span {
+export interface WorkInterval {
   readonly token: number;
   readonly pids: ReadonlySet<number>;
   readonly firstMs: number;
@@ -60,7 +60,7 @@ export interface Span {
 }
 
 /** Sorted by token. */
-export function spansOf(journal: string): readonly Span[] {
+export function workIntervalsOf(journal: string): readonly WorkInterval[] {
   const intervals = new Map<number, { token: number; pids: Set<number>; firstMs: number; lastMs: number }>();
   const text = existsSync(journal) ? readFileSync(journal, "utf8") : "";
   for (const line of text.split("\n").slice(0, -1)) {
@@ -76,7 +76,7 @@ export function spansOf(journal: string): readonly Span[] {
 
 /** Describes each token whose work began before the work of the preceding token had ended. */
 export function overlapsOf(journal: string): readonly string[] {
-  const intervals = spansOf(journal);
+  const intervals = workIntervalsOf(journal);
   return intervals.flatMap(({ token, firstMs }, index) => {
     const earlier = intervals[index - 1];
     if (earlier === undefined || firstMs > earlier.lastMs) return [];

@@ -4,21 +4,21 @@ import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { DiskStorage } from "../../src/storage/disk-storage.ts";
 import { encodeRecord } from "../../src/storage/wal-format.ts";
 import { CrashDisk } from "./crash-files.ts";
-import { entryOfLength, LIFE } from "./storage-lives.ts";
-import { carryOut, statesOf, type StorageCall } from "./storage-model.ts";
+import { entryOfLength, MEMBER_LIFECYCLE } from "./storage-sequences.ts";
+import { applyCall, statesOf, type StorageCall } from "./storage-model.ts";
 
 export type Contents = ReadonlyMap<string, Buffer>;
 
 const BATCHES_FROM = 2;
 /** The calls up to and including the long batch. The resulting log has five batches. */
-const CALLS = LIFE.slice(0, 7);
+const CALLS = MEMBER_LIFECYCLE.slice(0, 7);
 
 export async function contentsAfter(calls: readonly StorageCall[]): Promise<Contents> {
   const disk = new CrashDisk();
-  const observer: StorageObserver = { synced: () => undefined, tailCut: () => undefined };
+  const observer: StorageObserver = { synced: () => undefined, tornWriteTruncated: () => undefined };
   const storage = new DiskStorage(disk.open(), observer, async () => undefined);
   await storage.load();
-  for (const call of calls) await carryOut(storage, call);
+  for (const call of calls) await applyCall(storage, call);
   return disk.contents();
 }
 
@@ -31,7 +31,7 @@ export interface Loaded {
 export async function load(contents: Contents): Promise<Loaded> {
   const disk = CrashDisk.of(contents);
   let cut = 0;
-  const observer: StorageObserver = { synced: () => undefined, tailCut: (bytes) => (cut += bytes) };
+  const observer: StorageObserver = { synced: () => undefined, tornWriteTruncated: (bytes) => (cut += bytes) };
   const state = await new DiskStorage(disk.open(), observer, async () => undefined).load();
   return { state, cut, contents: disk.contents() };
 }

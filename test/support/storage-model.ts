@@ -19,7 +19,7 @@ export const EMPTY_STATE: StoredState = {
   entries: [],
 };
 
-export async function carryOut(storage: Storage, call: StorageCall): Promise<void> {
+export async function applyCall(storage: Storage, call: StorageCall): Promise<void> {
   switch (call.kind) {
     case "saveIdentity":
       return storage.saveIdentity(call.identity);

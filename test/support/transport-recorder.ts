@@ -34,7 +34,7 @@ export class Recorder implements TransportHandlers {
     this.#add({ kind: "disconnected", name });
   }
 
-  fault(code: ErrorCode, peer: string, message: string): void {
+  error(code: ErrorCode, peer: string, message: string): void {
     this.#add({ kind: "fault", code, peer, message });
   }
 

@@ -4,7 +4,7 @@
  * The transfer is an optimization. If a chunk is lost, the successor proceeds as if it had been elected: it rebuilds
  * the table from reports and observes a full grace period.
  */
-import { MAX_TRANSFERRED_WAITERS, MAX_LOCK_PEERS, MAX_LOCK_ROWS } from "../../base/limits.ts";
+import { MAX_TRANSFERRED_WAITERS, MAX_MEMBER_SESSIONS, MAX_LOCK_ROWS } from "../../base/limits.ts";
 import { present } from "../../base/assert.ts";
 import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
 import { decodeTableRecipient, encodeTableRecipient, type LockTableChunk, type LockTableRow } from "../message.ts";
@@ -29,7 +29,7 @@ export function encodeTable(
     const chunkLocks = locks.slice(part * MAX_LOCK_ROWS, (part + 1) * MAX_LOCK_ROWS);
     return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, now) };
   });
-  return chunks.some(({ peers }) => peers.length > MAX_LOCK_PEERS) ? [] : chunks;
+  return chunks.some(({ peers }) => peers.length > MAX_MEMBER_SESSIONS) ? [] : chunks;
 }
 
 function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk, "peers" | "rows"> {

@@ -52,7 +52,7 @@ export class DefaultLock {
     this.#core = options.core;
     this.#clock = options.clock;
     this.#pod = options.pod;
-    this.#issued = new IssuedDeadline(options.pod.activity.processes);
+    this.#issued = new IssuedDeadline(options.pod.activity.sessions);
     this.#bootedAt = options.clock.monotonic();
     this.#drainer = new Drainer({
       ...options,
@@ -258,7 +258,7 @@ export class DefaultLock {
   #shouldStayInPod({ cause, target, token, mustLeavePod }: Drain, now: Now): boolean {
     if (this.#issued.owner?.token !== token || mustLeavePod || target !== null || !this.#pod.eligible) return false;
     // Anonymous requests in another pod may be only a health check, so they do not outrank an active client here.
-    const demand = this.#pod.activity.processes.hasActiveClient(now.monotonicMs) ? "identified" : "any";
+    const demand = this.#pod.activity.sessions.hasActiveClient(now.monotonicMs) ? "identified" : "any";
     return (cause === "resign" || cause === "silence") && this.activeSuccessor(now, demand) === null;
   }
 }

@@ -40,15 +40,19 @@ export class IdleHandover {
     const { node, pod, lock, offer } = this.#options;
     const { activity } = pod;
     const { monotonicMs } = now;
-    const asking = activity.wants(monotonicMs);
-    const named = activity.processes.hasActiveClient(monotonicMs);
+    const asking = activity.wantsLock(monotonicMs);
+    const named = activity.sessions.hasActiveClient(monotonicMs);
     if (asking !== this.#reported.asking || named !== this.#reported.named) {
       if (offer({ kind: "setAsking", asking, named })) this.#reported = { asking, named };
     }
-    const demand = activity.isIdle(monotonicMs) ? "any" : activity.isUncertain(monotonicMs) ? "identified" : null;
+    const demand = activity.isIdle(monotonicMs)
+      ? "any"
+      : activity.hasOnlyAnonymousRequests(monotonicMs)
+        ? "identified"
+        : null;
     // The activity of a client with an ID is known immediately, whereas anonymous activity takes a full timeout to
     // judge.
-    const isKnownImmediately = demand === "identified" || activity.processes.hasSeenClient;
+    const isKnownImmediately = demand === "identified" || activity.sessions.hasSeenClient;
     const retryDelayMs = isKnownImmediately ? node.timing.leaseDurationMs : node.applicationTimeoutMs;
     if (demand === null || monotonicMs - this.#lastAttemptAt < retryDelayMs) return;
     const successor = lock.draining || !lock.status(now).isLeader ? null : lock.activeSuccessor(now, demand);

@@ -109,8 +109,8 @@ function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
   if (view.role === "leader") {
     if (view.revoked) return "follower";
     const hasGroupLease = view.groupLeaseEnd !== null && now.holderMs < view.groupLeaseEnd;
-    if (view.leaseRuns && !hasGroupLease) return "no-group-lease";
-    return view.leaseRuns || hasRecentLeader ? "waiting" : "no-quorum";
+    if (view.isLeaseValid && !hasGroupLease) return "no-group-lease";
+    return view.isLeaseValid || hasRecentLeader ? "waiting" : "no-quorum";
   }
   if (!hasRecentLeader) return "no-quorum";
   return view.leaderSeenAt === null ? "starting" : "follower";

@@ -11,7 +11,7 @@ import { present } from "../../base/assert.ts";
 import { type ErrorCode, TenureError } from "../../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../ports/group-lease.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
 import {
   decide,
@@ -279,7 +279,7 @@ export class GroupLeaseManager {
   }
 
   /** Once the version has changed, a pending bootstrap write has either succeeded or can no longer succeed. */
-  async #settleAttempt(object: GroupObject | null): Promise<void> {
+  async #settleAttempt(object: VersionedGroupRecord | null): Promise<void> {
     const attempt = this.#attempt;
     if (attempt === null || (object?.version ?? null) === attempt.expectedVersion) return;
     this.#attempt = null;
@@ -289,7 +289,7 @@ export class GroupLeaseManager {
     await this.#options.onOutcome({ kind: "bootstrapped", record, predecessor: attempt.predecessor, validity });
   }
 
-  #reportValidity(object: GroupObject | null): void {
+  #reportValidity(object: VersionedGroupRecord | null): void {
     const groupId = object?.record?.groupId;
     if (groupId === undefined) return;
     const validity = this.#tracker.validityOf(groupId);

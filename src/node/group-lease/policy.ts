@@ -149,7 +149,7 @@ function upcomingDeadlines({ group, observed, clockDrift }: ObservedInput, now: 
 function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
   const action = desiredAction(input, now);
   const givesUpTiebreaker = action.kind === "bootstrap" || (action.kind === "renew" && action.tiebreaker === null);
-  return givesUpTiebreaker && input.group?.pair?.isNamedAlone === true ? RELEASE_TIEBREAKER : action;
+  return givesUpTiebreaker && input.group?.pair?.holdsTiebreaker === true ? RELEASE_TIEBREAKER : action;
 }
 
 function desiredAction(input: ObservedInput, now: Now): GroupLeaseAction {
@@ -266,9 +266,9 @@ export function localPairOf(
 ): LocalPair | null {
   const { pair } = core;
   if (pair === null) return null;
-  const { role, leaseRuns, leaderLeaseMs } = core.lockView(now);
-  const cannotBeLost = pair.heardAt === null || (role === "leader" && leaseRuns);
-  const lostAt = cannotBeLost ? null : monotonicMs(pair.heardAt + usableLeaseMs(leaderLeaseMs, clockDrift));
+  const { role, isLeaseValid, leaderLeaseMs } = core.lockView(now);
+  const cannotBeLost = pair.lastContactAt === null || (role === "leader" && isLeaseValid);
+  const lostAt = cannotBeLost ? null : monotonicMs(pair.lastContactAt + usableLeaseMs(leaderLeaseMs, clockDrift));
   return { ...pair, self: self.id, wantsTiebreaker, lostAt };
 }
 
@@ -293,7 +293,7 @@ function isPairDue(group: LocalGroup, record: GroupRecord): boolean {
   const { pair } = record;
   if (wanted === null) return false;
   const isRecorded = pair?.only === wanted.only && areSameVoters(pair.voters, wanted.voters);
-  return !isRecorded || (grantsTiebreaker(group, wanted) && group.pair?.isNamedAlone === false);
+  return !isRecorded || (grantsTiebreaker(group, wanted) && group.pair?.holdsTiebreaker === false);
 }
 
 /** Whether `recorded` gives the tiebreaker to this node. */

@@ -8,11 +8,11 @@
 import { type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
 import { ceilingOf } from "../../lease/token.ts";
-import type { GroupObject, GroupRecord } from "../../ports/group-lease.ts";
+import type { VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
 
 export interface ObservedLease {
   /** Null if the Lease does not exist. */
-  readonly object: GroupObject | null;
+  readonly object: VersionedGroupRecord | null;
   /** The last record of the newest group ever observed, even if the Lease has since been deleted or emptied. */
   readonly newest: GroupRecord | null;
   /** When a response first showed this version. */
@@ -54,7 +54,7 @@ export class GroupLeaseTracker {
    * @param longestGapMs The longest time from one response to the next request that does not restart the bootstrap
    *   wait.
    */
-  onRead(object: GroupObject | null, sent: Now, now: Now, longestGapMs: number): void {
+  onRead(object: VersionedGroupRecord | null, sent: Now, now: Now, longestGapMs: number): void {
     const previous = this.#observed;
     const isSame = previous !== null && previous.object?.version === object?.version;
     const record = object?.record ?? null;
@@ -85,7 +85,11 @@ export class GroupLeaseTracker {
     return { end, tokenCeiling };
   }
 
-  #observationOf(object: GroupObject | null, sent: Now, { monotonicMs, holderMs: firstSeenAt }: Now): ObservedLease {
+  #observationOf(
+    object: VersionedGroupRecord | null,
+    sent: Now,
+    { monotonicMs, holderMs: firstSeenAt }: Now,
+  ): ObservedLease {
     const record = object?.record ?? null;
     const previous = this.#observed?.newest ?? null;
     const newest = record !== null && record.tokenBase >= (previous?.tokenBase ?? 0) ? record : previous;

@@ -68,7 +68,7 @@ export class JoinRequests {
   reconcile(now: Now): MemberChange | null {
     const { core, self, timing } = this.#options;
     // Fast path: this runs after every heartbeat.
-    if (this.#pending.size === 0 && core.isSettled && now.monotonicMs < this.#settledUntilMs) return null;
+    if (this.#pending.size === 0 && core.isMembershipStable && now.monotonicMs < this.#settledUntilMs) return null;
     this.#expireRequests(now);
     for (const { member } of this.#pending.values()) {
       if (!this.#isCommitted(member.id)) continue;
@@ -83,7 +83,7 @@ export class JoinRequests {
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
     const change = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
-    const isBlocked = change !== null && core.needsToBeAlone(change);
+    const isBlocked = change !== null && core.needsTiebreaker(change);
     this.#wantsTiebreaker = isBlocked || (core.pair !== null && this.#isOtherUnresponsive(view, core.pair.other, now));
     if (isBlocked) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex)) {
@@ -105,8 +105,8 @@ export class JoinRequests {
   }
 
   #isOtherUnresponsive({ peers, leaderSeenAt }: CoreView, other: MemberId, { monotonicMs: nowMs }: Now): boolean {
-    const heardAt = peers.find(({ member }) => member.id === other)?.heardAt ?? leaderSeenAt ?? nowMs;
-    return nowMs - heardAt >= 2 * this.#options.timing.heartbeatIntervalMs;
+    const lastContactAt = peers.find(({ member }) => member.id === other)?.lastContactAt ?? leaderSeenAt ?? nowMs;
+    return nowMs - lastContactAt >= 2 * this.#options.timing.heartbeatIntervalMs;
   }
 
   /** When the number of voters last changed. A new leader counts from its election. */

@@ -57,11 +57,11 @@ export class PeerSearch {
   }
 
   /** The transport handlers that exchange information about incompatible peers. */
-  get handlers(): Pick<TransportHandlers, "met" | "outsider" | "waitMs"> {
+  get handlers(): Pick<TransportHandlers, "discovered" | "incompatiblePeer" | "waitMs"> {
     const { clock } = this.#options;
     return {
-      met: ({ name }) => this.incompatiblePeers.onCompatiblePeer(name),
-      outsider: (name) => this.incompatiblePeers.onNonMember(name, clock.monotonic()),
+      discovered: ({ name }) => this.incompatiblePeers.onCompatiblePeer(name),
+      incompatiblePeer: (name) => this.incompatiblePeers.onNonMember(name, clock.monotonic()),
       waitMs: () => this.incompatiblePeers.waitMs(clock.monotonic()),
     };
   }
@@ -105,7 +105,7 @@ export class PeerSearch {
   async #probeLeader(): Promise<ProbeResult | null> {
     const { leaderAddress, transport } = this.#options;
     const address = parseHostPort(leaderAddress() ?? "");
-    return address === null || leaderAddress() === transport.address ? null : transport.ask(address);
+    return address === null || leaderAddress() === transport.address ? null : transport.probe(address);
   }
 
   /** @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow. */
@@ -130,7 +130,7 @@ export class PeerSearch {
     }
     const results = new Map<string, ProbeResult | null>();
     const probe = async (address: PeerAddress): Promise<unknown> =>
-      results.set(hostPort(address), await transport.ask(address));
+      results.set(hostPort(address), await transport.probe(address));
     await Promise.all(listed.map(probe));
     this.#probedAllAt = clock.monotonic();
     this.incompatiblePeers.onProbeResults(results, this.#probedAllAt);

@@ -77,7 +77,7 @@ function demoteUnresponsive({ voters, timing }: Group): MemberChange | null {
  */
 function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | null {
   const [successor] = standbys;
-  if (mayHold(view) || successor?.eligible !== true || !successor.isUpToNow) return null;
+  if (mayHold(view) || successor?.eligible !== true || !successor.hasAckedLatestRound) return null;
   if (voters.some(({ isResponsive, eligible }) => isResponsive && eligible)) return null;
   if (voters.length + 1 < MAX_VOTERS) return { kind: "promote", id: successor.member.id };
   return demoteLast(voters);
@@ -104,7 +104,8 @@ function removeLost({ view, others, voters, timing }: Group): MemberChange | nul
 function promoteStandby({ voters, standbys }: Group): MemberChange | null {
   const staying = 1 + voters.filter(({ leaving }) => !leaving).length;
   const [first] = standbys;
-  const missing = staying % 2 === 0 || (staying === 1 && first?.isUpToNow === true && !first.isEarlier) ? 1 : 2;
+  const missing =
+    staying % 2 === 0 || (staying === 1 && first?.hasAckedLatestRound === true && !first.isLegacy) ? 1 : 2;
   if (first === undefined || standbys.length < missing || voters.length + 1 >= MAX_VOTERS) return null;
   return { kind: "promote", id: first.member.id };
 }
@@ -131,7 +132,7 @@ function addJoiner({ others, joiners, self, timing }: Group): MemberChange | nul
  */
 function demoteSurplus({ view, voters, votersSince, now, timing }: Group): MemberChange | null {
   const [other] = voters;
-  const isPair = voters.length === 1 && other?.isEarlier === false;
+  const isPair = voters.length === 1 && other?.isLegacy === false;
   const isOdd = (voters.length + 1) % 2 === 1;
   if (isOdd || isPair || !mayHold(view) || now.monotonicMs - votersSince <= evictionTimeoutMs(timing)) return null;
   return demoteLast(voters);
@@ -196,13 +197,13 @@ function groupOf(input: MembershipInput): Group {
 }
 
 function peerStateOf({ view, timing, now, addedAt }: MembershipInput, peer: PeerView): PeerState {
-  const { member, heardAt, answeredAt, matchIndex } = peer;
+  const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
   // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
-  const sinceContactMs = now.monotonicMs - (heardAt ?? knownSince);
+  const sinceContactMs = now.monotonicMs - (lastContactAt ?? knownSince);
   // Measured from the sending of the round, like the lease: a late reply does not renew it, so no quorum may rely on
   // one.
-  const isResponsive = answeredAt !== null && now.holderMs - answeredAt <= responseTimeoutMs(timing);
+  const isResponsive = ackedRoundSentAt !== null && now.holderMs - ackedRoundSentAt <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
   return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp: isResponsive && matchIndex >= view.commitIndex };
 }

@@ -41,30 +41,30 @@ export class NodeApplication implements Application {
   leader(client: string | null = null): LeaderResponse {
     const { pod, replica, isOutsideGroup, options } = this.#node;
     const { activity } = pod;
-    activity.asked();
-    if (client !== null) activity.processes.touch(client);
+    activity.touch();
+    if (client !== null) activity.sessions.touch(client);
     const status = this.#recordStatus(
       replica?.lock.issueStatus(options.clock.now(), client) ?? statusWithoutGroup(isOutsideGroup),
     );
     return this.#toResponse(client === null ? status : statusForClient(client, status));
   }
 
-  standing(now?: Now): LeaderResponse {
+  status(now?: Now): LeaderResponse {
     return this.#toResponse(this.#currentStatus(now));
   }
 
-  connects(client: string): () => void {
-    const untrack = this.#node.pod.activity.processes.trackConnection(client);
+  trackConnection(client: string): () => void {
+    const untrack = this.#node.pod.activity.sessions.trackConnection(client);
     return () => {
       untrack();
       this.#node.replica?.onClientDisconnected();
     };
   }
 
-  waits(client: string | null): () => void {
+  trackWait(client: string | null): () => void {
     const { activity } = this.#node.pod;
-    const endPodWait = activity.waits();
-    const endClientWait = client === null ? null : activity.processes.trackWait(client);
+    const endPodWait = activity.trackWait();
+    const endClientWait = client === null ? null : activity.sessions.trackWait(client);
     return () => {
       endPodWait();
       endClientWait?.();

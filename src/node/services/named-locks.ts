@@ -53,7 +53,7 @@ export class NodeLocks implements NamedLocks {
   readonly #node: TenureNode;
   readonly #requests: PendingRequests;
   readonly #limits: CapacityLimits;
-  readonly #application: Pick<Application, "standing">;
+  readonly #application: Pick<Application, "status">;
   readonly #subscriptions = new Map<Topic, Subscription>();
   /** A bounded cache of indexes. Invariant: iteration is in ascending order of index. */
   readonly #indexes = new Map<Topic, number>();
@@ -64,7 +64,7 @@ export class NodeLocks implements NamedLocks {
   /** The reason that was last computed for locks whose status is unknown. */
   #unknownReason: LockReason = "starting";
 
-  constructor(node: TenureNode, application: Pick<Application, "standing">) {
+  constructor(node: TenureNode, application: Pick<Application, "status">) {
     this.#node = node;
     this.#requests = node.pod.lockRequests;
     this.#limits = capacityLimits(node.options);
@@ -78,7 +78,7 @@ export class NodeLocks implements NamedLocks {
     node.onChange((now) => this.#onGroupChange(now));
   }
 
-  ask(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean } {
+  requestLock(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean } {
     const interest = lockInterestOf(request);
     // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
@@ -89,7 +89,7 @@ export class NodeLocks implements NamedLocks {
     return { response, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(response.reason) };
   }
 
-  share(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean } {
+  requestShare(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean } {
     const interest = shareInterestOf(request);
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
@@ -104,11 +104,11 @@ export class NodeLocks implements NamedLocks {
     return { response, isAnswered: isAnswered || LASTING_REASONS.has(reason) };
   }
 
-  connects(client: string): () => void {
+  trackConnection(client: string): () => void {
     return this.#requests.trackConnection(client);
   }
 
-  waits(request: LockRequest | ShareRequest, notify: Listener): () => void {
+  trackWait(request: LockRequest | ShareRequest, notify: Listener): () => void {
     const interest = interestOf(request);
     const topic = topicOf(interest);
     const endPoll = this.#requests.trackPoll(interest);
@@ -129,7 +129,7 @@ export class NodeLocks implements NamedLocks {
     this.#requests.suspend(interestOf(request));
   }
 
-  leave(request: LockRequest | ShareRequest): void {
+  cancel(request: LockRequest | ShareRequest): void {
     const interest = interestOf(request);
     if (this.#requests.hasOpenPoll(interest)) return;
     this.#requests.suspend(interest);
@@ -243,7 +243,7 @@ export class NodeLocks implements NamedLocks {
    * @param revision the protocol revision that the leader needs for the request.
    */
   #explainUnknown(now: Now, revision: number): Reason | "old-version" {
-    const { reason } = this.#application.standing(now);
+    const { reason } = this.#application.status(now);
     const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
     if (!isGroupHealthy) return reason;
     return this.#isUnsupported(revision, now) ? "old-version" : "waiting";
@@ -256,7 +256,7 @@ export class NodeLocks implements NamedLocks {
     const { voters } = replica.core.configuration;
     const { leader } = replica.core.lockView(now);
     const votersBelow = (minimum: number): readonly Member[] =>
-      voters.filter((voter) => voter.id !== self?.id && !peers.knows(minimum, voter));
+      voters.filter((voter) => voter.id !== self?.id && !peers.supportsRevision(minimum, voter));
     const withLocks = voters.length - votersBelow(MIN_REVISION_LOCKS).length;
     return withLocks < majoritySize(voters.length) || votersBelow(revision).some(({ id }) => id === leader);
   }

@@ -5,7 +5,7 @@
  */
 import { type Now, term } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
-import type { Application, ClusterResponse, HistoryResponse, Overview, PeerFault } from "../../ports/application.ts";
+import type { Application, ClusterResponse, HistoryResponse, Overview, PeerError } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
@@ -14,9 +14,9 @@ import type { TenureNode } from "../node.ts";
 
 export class NodeOverview implements Overview {
   readonly #node: TenureNode;
-  readonly #application: Pick<Application, "standing">;
+  readonly #application: Pick<Application, "status">;
   readonly #externalProblem: () => string | null;
-  readonly #faults: () => readonly PeerFault[];
+  readonly #faults: () => readonly PeerError[];
   readonly #startedAtMs: number;
 
   /**
@@ -25,9 +25,9 @@ export class NodeOverview implements Overview {
    */
   constructor(
     node: TenureNode,
-    application: Pick<Application, "standing">,
+    application: Pick<Application, "status">,
     externalProblem: () => string | null = () => null,
-    faults: () => readonly PeerFault[] = () => [],
+    faults: () => readonly PeerError[] = () => [],
   ) {
     this.#node = node;
     this.#application = application;
@@ -40,7 +40,7 @@ export class NodeOverview implements Overview {
     const { name, group, clock, timing, version } = this.#node.options;
     const { replica, groupId, tokenBase, peers, self, pod } = this.#node;
     const groupLeaseError = this.#node.groupLease.lastError;
-    const status = this.#application.standing();
+    const status = this.#application.status();
     const { leaseDurationMs, clockDrift } = timing;
     const base = { group, groupId, self: name, tokenBase, leaseDurationMs, standing: status, faults: this.#faults() };
     const now = clock.now();
@@ -84,7 +84,7 @@ export class NodeOverview implements Overview {
   sample(): NodeSample {
     const { replica, self, pod } = this.#node;
     const now = this.#node.options.clock.now();
-    const status = this.#application.standing();
+    const status = this.#application.status();
     const view = replica?.core.view(now) ?? null;
     const configuration = view?.configuration ?? { voters: [], learners: [] };
     const others = allMembers(configuration).filter((member) => member.id !== self?.id);
@@ -105,7 +105,7 @@ export class NodeOverview implements Overview {
       leaderlessMs: replica?.leaderlessMs(now) ?? now.monotonicMs - this.#startedAtMs,
       eligible: pod.eligible,
       draining: replica?.lock.draining ?? false,
-      applicationSilentMs: pod.activity.silentMs(now.monotonicMs),
+      applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
       ...sampleNamedLocks(pod.lockRequests.driver, now),
     };
   }

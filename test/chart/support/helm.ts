@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeEach } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { missing, type Needed, pathOf } from "../../../scripts/tools.ts";
+import { toolSkipReason, type Requirement, pathOf } from "../../../scripts/tools.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
 export const CHART = join(ROOT, "charts", "tenure");
@@ -34,8 +34,8 @@ export interface Ask {
 }
 
 /** Skips every test of a file, with the reason, where a tool is not installed. */
-export function needs(...tools: readonly Needed[]): void {
-  const reason = missing(...tools);
+export function needs(...tools: readonly Requirement[]): void {
+  const reason = toolSkipReason(...tools);
   beforeEach((context) => {
     context.skip(reason !== null, reason ?? undefined);
   });

@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { overlapsOf, spansOf } from "../../support/singletons.ts";
+import { overlapsOf, workIntervalsOf } from "../../support/singletons.ts";
 import { machine, type Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { expectNoViolation } from "../../support/violation.ts";
@@ -46,7 +46,7 @@ export class HeartbeatJournal {
     await waitFor(
       async () => {
         await this.#download();
-        const span = spansOf(journal).find(({ token, pids }) => token > this.#last && pids.size > 1);
+        const span = workIntervalsOf(journal).find(({ token, pids }) => token > this.#last && pids.size > 1);
         if (span === undefined) throw new Error("no program is running with a new token");
         this.#last = span.token;
       },

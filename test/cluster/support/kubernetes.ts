@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { brotliDecompressSync } from "node:zlib";
-import { missing, pathOf } from "../../../scripts/tools.ts";
+import { toolSkipReason, pathOf } from "../../../scripts/tools.ts";
 import { RELEASED } from "../../compat/released/support/versions.ts";
 import { Timeout } from "../../support/timeout.ts";
 
@@ -28,7 +28,7 @@ const MACHINE = process.env["TEST_CLUSTER_MACHINE"] ?? "";
 export function clusterSkipReason(): string | null {
   const { TEST_CLUSTER_FAULT: fault = "npm run test:cluster starts one" } = process.env;
   if (IMAGE === "") return `needs a cluster: ${fault}`;
-  const helm = missing("helm");
+  const helm = toolSkipReason("helm");
   if (helm !== null) return helm;
   const boots = ["get", "nodes", "-o", "jsonpath={range .items[*]}{.status.nodeInfo.bootID}{'\\n'}{end}"];
   const { status, stdout, stderr, error } = spawnSync("kubectl", boots, { encoding: "utf8", timeout: 60_000 });

@@ -9,8 +9,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { StoredState } from "../../../src/ports/storage.ts";
 import { DiskStorage, openDiskStorage } from "../../../src/storage/disk-storage.ts";
 import type { Files } from "../../../src/storage/files.ts";
-import { CrashDisk, EVERYTHING_SURVIVES, luckOf, NOTHING_SURVIVES } from "../../support/crash-files.ts";
-import { NOBODY } from "../../support/memory-storage.ts";
+import { CrashDisk, EVERYTHING_SURVIVES, pickerOf, NOTHING_SURVIVES } from "../../support/crash-files.ts";
+import { NO_OBSERVER } from "../../support/memory-storage.ts";
 import { copyDirectory, type Released, releasedPath } from "../../support/released.ts";
 import { EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
@@ -28,21 +28,22 @@ const IDENTITY = { id: "aa36235e3ae983709aa3a2c9e71da8f6", name: "app-0", podUid
 async function open(version: Released): Promise<StoredState> {
   const directory = join(temporary.path, "data");
   await copyDirectory(version, directory);
-  const storage = await openDiskStorage({ directory, observer: NOBODY });
+  const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
   const state = await storage.load();
   await storage.close();
   return state;
 }
 
 it("loads a dfe0d0e directory as a member with its group and log", async () => {
-  const { identity, snapshot, entries, hardState, earlier } = await open("0.1.0-dfe0d0e");
+  const { identity, snapshot, entries, hardState, legacyGroup: earlier } = await open("0.1.0-dfe0d0e");
   expect([identity?.name, snapshot?.tokenBase, earlier]).toEqual(["app-0", 261_648_559_902_818, undefined]);
   expect(entries.flatMap(({ kind, index }) => (kind === "claim" ? [index] : []))).toEqual([7, 9]);
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
 
 describe("a cf04f66 directory", () => {
-  const load = (files: Files): Promise<StoredState> => new DiskStorage(files, NOBODY, () => Promise.resolve()).load();
+  const load = (files: Files): Promise<StoredState> =>
+    new DiskStorage(files, NO_OBSERVER, () => Promise.resolve()).load();
 
   async function readAll(): Promise<Map<string, Buffer>> {
     const path = releasedPath("0.1.0-cf04f66", "directory");
@@ -58,7 +59,7 @@ describe("a cf04f66 directory", () => {
 
   it("remembers the last tokens after the member is wiped", async () => {
     const crashDisk = await disk();
-    const storage = new DiskStorage(crashDisk.open(), NOBODY, () => Promise.resolve());
+    const storage = new DiskStorage(crashDisk.open(), NO_OBSERVER, () => Promise.resolve());
     await storage.load();
     await storage.wipe();
     expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, earlier: LEGACY_GROUP });
@@ -72,7 +73,7 @@ describe("a cf04f66 directory", () => {
         () => true,
         () => false,
       );
-      for (const luck of [NOTHING_SURVIVES, EVERYTHING_SURVIVES, luckOf([1, 0, 2]), luckOf([3, 1])]) {
+      for (const luck of [NOTHING_SURVIVES, EVERYTHING_SURVIVES, pickerOf([1, 0, 2]), pickerOf([3, 1])]) {
         for (const order of ["journal", "none"] as const) {
           const after = await load(crashDisk.afterPowerLoss(luck, order).open());
           expect(after, `cut at step ${step}`).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: LEGACY_GROUP });

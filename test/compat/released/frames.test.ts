@@ -6,9 +6,9 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { outsiderOf } from "../../../src/transport/codec.ts";
+import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import { introduce, messageFor, revisionOf, welcomeTo } from "../../../src/transport/handshake.ts";
+import { createHandshake, downgradeMessage, revisionOf, createWelcome } from "../../../src/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
@@ -30,12 +30,12 @@ describe("dfe0d0e", () => {
     expect(DECODERS[by](Buffer.from(body))).toEqual(value);
   });
 
-  const isSent = ({ value }: GoldenFrame): boolean => messageFor(0, value as unknown as PeerMessage) !== null;
+  const isSent = ({ value }: GoldenFrame): boolean => downgradeMessage(0, value as unknown as PeerMessage) !== null;
 
   it("is sent no named-lock messages", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(["lockAsk", "lockTell", "lockTable"]));
-    for (const { value } of withheld) expect(messageFor(1, value as unknown as PeerMessage)).toBeNull();
+    for (const { value } of withheld) expect(downgradeMessage(1, value as unknown as PeerMessage)).toBeNull();
   });
 
   const kinds = goldenFrames()
@@ -47,7 +47,7 @@ describe("dfe0d0e", () => {
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ours = goldenFrames().filter(({ value }) => value.kind === kind);
     // A new field goes only to peers whose revision is high enough: docs/internals/peer-protocol.md#versions.
-    const sent = ours.flatMap(({ value }) => fieldsOf(messageFor(0, value as unknown as PeerMessage)));
+    const sent = ours.flatMap(({ value }) => fieldsOf(downgradeMessage(0, value as unknown as PeerMessage)));
     expect(sent.filter((field) => !known.has(field))).toEqual([]);
   });
 
@@ -55,24 +55,24 @@ describe("dfe0d0e", () => {
     const reply = appendReply(1, { named: true });
     const replies = frames.filter(({ value }) => value.kind === "appendReply");
     const known = new Set(replies.flatMap(({ value }) => fieldsOf(value)));
-    expect(fieldsOf(messageFor(0, reply)).filter((field) => !known.has(field))).toEqual([]);
-    expect(messageFor(1, reply)).toEqual(reply);
+    expect(fieldsOf(downgradeMessage(0, reply)).filter((field) => !known.has(field))).toEqual([]);
+    expect(downgradeMessage(1, reply)).toEqual(reply);
   });
 
   it("is not sent the `ineligible` field, and neither are 0.2.0 and 0.3.0", () => {
     const request = appendRequest(1);
-    for (const revision of [0, 1, 2]) expect(messageFor(revision, request)).not.toHaveProperty("ineligible");
-    expect(messageFor(3, request)).toEqual(request);
+    for (const revision of [0, 1, 2]) expect(downgradeMessage(revision, request)).not.toHaveProperty("ineligible");
+    expect(downgradeMessage(3, request)).toEqual(request);
   });
 
   it("is sent no unknown handshake fields, while later versions receive the new ones", () => {
     const hello = frames.find(({ value }) => value.kind === "hello")?.value as unknown as Hello;
     const local = { group: "app", groupId: null, self: peerAt("app-1", 2), version: "0.2.0", waitMs: 5_000 };
-    const ours = introduce("hello", local, "app-0");
+    const ours = createHandshake("hello", local, "app-0");
     expect([revisionOf(hello.version), revisionOf(ours.version)]).toEqual([0, 4]);
     expect(fieldsOf(ours)).toEqual(fieldsOf(hello));
-    expect(Object.keys(welcomeTo(hello, local))).toEqual(Object.keys(hello));
-    expect(welcomeTo(ours, local)).toMatchObject({ waitMs: 5_000, version: "0.2.0 r4" });
+    expect(Object.keys(createWelcome(hello, local))).toEqual(Object.keys(hello));
+    expect(createWelcome(ours, local)).toMatchObject({ waitMs: 5_000, version: "0.2.0 r4" });
   });
 });
 
@@ -86,7 +86,7 @@ describe.each([
   it(`is sent the fields for ${what}`, () => {
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
-    const sent = ofLocks.flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)));
+    const sent = ofLocks.flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage)));
     expect(sent.filter((field) => !known.has(field))).toEqual([]);
     expect(sent.some((field) => field.includes("share"))).toBe(revision === 3);
   });
@@ -101,7 +101,7 @@ describe("0.5.0", () => {
   const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
   const unknownFieldsSentTo = (revision: number): readonly string[] =>
     goldenFrames()
-      .flatMap(({ value }) => fieldsOf(messageFor(revision, value as unknown as PeerMessage)))
+      .flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage)))
       .filter((field) => !known.has(field));
 
   it("is sent none of the fields that revision 4 added", () => {
@@ -126,7 +126,7 @@ describe("cf04f66", () => {
         decode(frame);
         return [];
       } catch (error) {
-        return error instanceof TenureError ? [[frame.what, outsiderOf(error)]] : [];
+        return error instanceof TenureError ? [[frame.what, ungroupedLegacyPeerOf(error)]] : [];
       }
     });
     expect(outsiders.filter(([, name]) => name !== null)).toEqual([["a dialler before there is a group", "app-0"]]);

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { brokenFacts, type Surface, surfaceOf } from "../../../scripts/surface.ts";
+import { brokenFacts, type Surface, surfaceOf } from "../../../scripts/release/surface.ts";
 import { legacyMetrics } from "../../../src/compat/metrics.ts";
 import { EVENTS } from "../../../src/compat/deprecations.ts";
 import { createMetrics } from "../../../src/ops/metrics.ts";
@@ -26,8 +26,8 @@ function currentSurface(): Surface {
     sample: nodeSample,
     ready: () => true,
     version: "",
-    watch: watchOptions(),
-    more: legacyMetrics(null),
+    alerting: watchOptions(),
+    extra: legacyMetrics(null),
   });
   return new Map([
     ...surfaceOf(readTree()),

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { checksumOf, checksums, RELEASED } from "../../../scripts/release.ts";
+import { checksumOf, checksums, RELEASED } from "../../../scripts/release/record.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 describe("the fixtures of a released version", () => {

@@ -24,7 +24,7 @@ import {
   preVoteRequest,
   voteReply,
   voteRequest,
-  wordAt,
+  originAt,
 } from "../../support/messages.ts";
 import { FOREVER } from "../../support/timing.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
@@ -173,7 +173,7 @@ export function open(): Target {
       ),
       seed(
         4,
-        [1, 5, handover(4, { lastIndex: logIndex(6), leaseLeftMs: 500, word: wordAt(1_900, SEED) })],
+        [1, 5, handover(4, { lastIndex: logIndex(6), leaseLeftMs: 500, word: originAt(1_900, SEED) })],
         [0, 5, appendReply(4, { round: 2, matchIndex: 7 })],
       ),
       seed(4, [

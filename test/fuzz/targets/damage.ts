@@ -11,7 +11,7 @@ import { join } from "node:path";
 import * as v from "valibot";
 import type { StoredState } from "../../../src/ports/storage.ts";
 import { contentsAfter, type Contents, load } from "../../support/storage-contents.ts";
-import { LIFE } from "../../support/storage-lives.ts";
+import { MEMBER_LIFECYCLE } from "../../support/storage-sequences.ts";
 import { EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-model.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
@@ -68,7 +68,11 @@ async function knownDirectories(): Promise<readonly Directory[]> {
     (name) => [name, readFileSync(join(GOLDEN, "disk", name))] as const,
   );
   const golden = await directoryAfter(calls);
-  return [{ ...golden, contents: new Map(files) }, await directoryAfter(LIFE.slice(0, 7)), await directoryAfter(LIFE)];
+  return [
+    { ...golden, contents: new Map(files) },
+    await directoryAfter(MEMBER_LIFECYCLE.slice(0, 7)),
+    await directoryAfter(MEMBER_LIFECYCLE),
+  ];
 }
 
 function edited(contents: Contents, { op, at, length, text }: Edit): Contents {

@@ -58,7 +58,7 @@ function inChunks({ cuts, stream }: Parts): readonly string[] {
       for (let frame = reader.next(); frame !== null; frame = reader.next()) frames.push(frame.toString("latin1"));
       from = edge;
     }
-    return [...frames, reader.isInside ? "inside" : "between"];
+    return [...frames, reader.hasPartialFrame ? "inside" : "between"];
   } catch (error) {
     expectedError(error, ["frame_malformed", "frame_too_large"]);
     return [...frames, error instanceof TenureError ? error.code : ""];

@@ -6,7 +6,7 @@
  */
 import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
 import { memberId } from "../../../src/base/types.ts";
-import { decodeAnswer, decodeHello, encode } from "../../../src/transport/codec.ts";
+import { decodeHandshakeResponse, decodeHello, encode } from "../../../src/transport/codec.ts";
 import * as handshake from "../../../src/transport/handshake.ts";
 import type { Hello, Refusal, Welcome } from "../../../src/transport/wire.ts";
 import { mutateJson } from "../engine/json.ts";
@@ -17,7 +17,7 @@ const HEADER_BYTES = 4;
 const CODES = ["peer_protocol", "frame_malformed"] as const;
 
 /** A node without a group and one with a group, under the name that the golden frames address. */
-const LOCALS: readonly handshake.Introduced[] = [null, "5".repeat(32)].map((groupId) => ({
+const LOCALS: readonly handshake.LocalIdentity[] = [null, "5".repeat(32)].map((groupId) => ({
   group: "app",
   groupId,
   self: { id: memberId("e".repeat(32)), name: "app-1", address: "10.0.0.1:7400" },
@@ -30,37 +30,37 @@ function read<T>(decode: (body: Buffer) => T, frame: Buffer): T {
   return decode(frame.subarray(HEADER_BYTES));
 }
 
-function checkHello(local: handshake.Introduced, hello: Hello): string {
+function checkHello(local: handshake.LocalIdentity, hello: Hello): string {
   const rejection = handshake.validateHandshake(local, hello, null);
   if (rejection !== null) {
-    const response = read(decodeAnswer, encode(handshake.refusalOf(rejection)));
+    const response = read(decodeHandshakeResponse, encode(handshake.createRefusal(rejection)));
     require(response.kind === "refusal" && response.code === rejection.code, "a refusal must carry the error code");
     return rejection.code;
   }
-  const sender: handshake.Introduced = {
+  const sender: handshake.LocalIdentity = {
     group: hello.group,
     groupId: hello.groupId,
     self: hello.from,
     version: hello.version,
   };
-  const welcome = read(decodeAnswer, encode(handshake.introduce("welcome", local, hello.from.name)));
+  const welcome = read(decodeHandshakeResponse, encode(handshake.createHandshake("welcome", local, hello.from.name)));
   require(welcome.kind === "welcome", "a valid hello must get a welcome");
   require(handshake.validateHandshake(sender, welcome, hello.to) === null, "both ends must accept, or neither");
   require(handshake.agreedGroupId(local, hello) ===
     handshake.agreedGroupId(sender, welcome), "both ends must compute the same group ID");
   const { version } = hello;
-  const again = read(decodeHello, encode(handshake.introduce("hello", sender, hello.to)));
+  const again = read(decodeHello, encode(handshake.createHandshake("hello", sender, hello.to)));
   require(same({ ...again, version }, hello), "a hello must round-trip, except for the revision");
   return handshake.isSelf(local, hello.from)
     ? "itself"
     : `welcome ${handshake.agreedGroupId(local, hello) === null ? "" : "agreed"}`;
 }
 
-function checkResponse(local: handshake.Introduced, response: Welcome | Refusal): string {
+function checkResponse(local: handshake.LocalIdentity, response: Welcome | Refusal): string {
   if (response.kind === "refusal") return `refused ${response.code}`;
   const rejection = handshake.validateHandshake(local, response, "app-1");
   if (rejection === null) return "welcomed";
-  read(decodeAnswer, encode(handshake.refusalOf(rejection)));
+  read(decodeHandshakeResponse, encode(handshake.createRefusal(rejection)));
   return `declined ${rejection.code}`;
 }
 
@@ -71,7 +71,7 @@ function attempt(body: Buffer): string {
       return LOCALS.map((local) => checkHello(local, hello)).join(", ");
     },
     (): string => {
-      const response = decodeAnswer(body);
+      const response = decodeHandshakeResponse(body);
       return LOCALS.map((local) => checkResponse(local, response)).join(", ");
     },
   ].map((check) => {

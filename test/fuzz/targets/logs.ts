@@ -8,7 +8,7 @@ import { crc32 } from "node:zlib";
 import type { StoredState } from "../../../src/ports/storage.ts";
 import { encodeRecord, FORMAT_VERSION } from "../../../src/storage/wal-format.ts";
 import { load } from "../../support/storage-contents.ts";
-import { hardState, IDENTITY, noop, oneOfEach, snapshotAt } from "../../support/storage-lives.ts";
+import { hardState, IDENTITY, noop, oneOfEach, snapshotAt } from "../../support/storage-sequences.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 

@@ -4,7 +4,7 @@
  * Invariants: accepted settings round-trip when written out explicitly, and every error message is printable.
  */
 import { printable } from "../../../src/cli/format.ts";
-import { renderFaults } from "../../../src/cli/faults.ts";
+import { renderConfigErrors } from "../../../src/cli/config-errors.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { type Key, KEYS, type Settings, VARIABLES } from "../../../src/config/variables.ts";
 import { bytesMutator } from "../engine/bytes.ts";
@@ -71,7 +71,7 @@ export function open(): Target {
           .map(([key]) => key)
           .join();
       }
-      const lines = renderFaults(reading.faults).split("\n");
+      const lines = renderConfigErrors(reading.faults).split("\n");
       require(lines.every((line) => printable(line) === line), "the output must not contain control characters");
       return [...new Set(reading.faults.map(({ name, problem }) => (name in env ? "?" : name) + problem))]
         .sort()

@@ -7,7 +7,7 @@
 import { createServer, type Socket } from "node:net";
 import { EXIT, runCommand } from "../../../src/cli/run-command.ts";
 import { printable } from "../../../src/cli/format.ts";
-import { printedBy } from "../../support/console.ts";
+import { captureConsole } from "../../support/console.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { mutateBody, END } from "../engine/http.ts";
@@ -60,7 +60,7 @@ export async function open(): Promise<Target> {
     async run(input) {
       response = input;
       const env = { TENURE_HTTP_PORT: port };
-      const { result: status, out, err } = await printedBy(() => runCommand(["status"], env, "0.1.0"));
+      const { result: status, out, err } = await captureConsole(() => runCommand(["status"], env, "0.1.0"));
       require(Object.values<number>(EXIT).includes(status), "the exit status must be a documented one");
       const lines = [...out.split("\n"), ...err.split("\n")];
       require(lines.every((line) => printable(line) === line), "the output must not contain control characters");

@@ -19,11 +19,11 @@ function locksOf(world: NodeWorld, pod: number): NodeLocks {
 /** Returns a function that polls for one named lock. */
 export function lockClient(world: NodeWorld, pod: number, name = "report"): () => LockResponse {
   const locks = locksOf(world, pod);
-  return () => locks.ask({ name, client: "worker", wants: "lock" }).response;
+  return () => locks.requestLock({ name, client: "worker", wants: "lock" }).response;
 }
 
 /** Returns a function that polls for a share of `size` partitions, and lists the names of those that it holds. */
 export function shareClient(world: NodeWorld, pod: number, size: number): () => readonly string[] {
   const locks = locksOf(world, pod);
-  return () => locks.share(shareRequestFor(size, "worker")).response.locks.map((lock) => lock.name);
+  return () => locks.requestShare(shareRequestFor(size, "worker")).response.locks.map((lock) => lock.name);
 }

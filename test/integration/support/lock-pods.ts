@@ -47,7 +47,7 @@ export class LockPods {
   }
 
   request(pod: number, name: string, client: string | null): LockResponse {
-    return this.locks(pod).ask(requestFor(name, client)).response;
+    return this.locks(pod).requestLock(requestFor(name, client)).response;
   }
 
   /** Polls until the client holds the lock, and returns how long that took in ms. */
@@ -59,7 +59,7 @@ export class LockPods {
 
   /** Acquires the locks for a connected client, which keeps them without polling. */
   async holdAll(pod: number, names: readonly string[], client = "holder"): Promise<void> {
-    this.locks(pod).connects(client);
+    this.locks(pod).trackConnection(client);
     const holdsAll = (): boolean => names.map((name) => this.request(pod, name, client).isLeader).every(Boolean);
     await this.world.until(`${client} holds ${names.length} locks`, holdsAll, 20 * D);
   }

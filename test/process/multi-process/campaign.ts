@@ -1,7 +1,7 @@
 /** Injects seeded rounds of faults into the application processes of several pods. */
 import { setTimeout as delay } from "node:timers/promises";
 import { present } from "../../../src/base/assert.ts";
-import { Chance } from "../../simulation/prng.ts";
+import { Prng } from "../../simulation/prng.ts";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Kind } from "./kinds.ts";
@@ -24,7 +24,7 @@ export class Campaign {
   readonly #group: LocalGroup;
   readonly #pods: readonly Pod[];
   readonly #store: Store;
-  readonly #prng: Chance;
+  readonly #prng: Prng;
   readonly #leaseMs: number;
   readonly #paused = new Set<number>();
   /** The time without an active process after each SIGKILL. */
@@ -34,7 +34,7 @@ export class Campaign {
     this.#group = group;
     this.#pods = pods;
     this.#store = store;
-    this.#prng = new Chance(seed);
+    this.#prng = new Prng(seed);
     this.#leaseMs = leaseMs;
   }
 
@@ -77,7 +77,8 @@ export class Campaign {
       if (pod.has(this.#store.last.pid)) return this.#store.last;
       const answers = await Promise.all(this.#group.members.map((member) => member.leader()));
       const holder = answers.find(({ isLeader }) => isLeader)?.self ?? pod.name;
-      if (holder !== pod.name) await this.#group.member(holder).ask("POST", "/transfer", { body: { to: pod.name } });
+      if (holder !== pod.name)
+        await this.#group.member(holder).request("POST", "/transfer", { body: { to: pod.name } });
       return null;
     });
   }

@@ -9,7 +9,7 @@ import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { monotonicMs, startGroup } from "../../support/process-test.ts";
 import { MAIN } from "../../support/sidecar.ts";
-import { overlapsOf, spansOf } from "../../support/singletons.ts";
+import { overlapsOf, workIntervalsOf } from "../../support/singletons.ts";
 import { Campaign } from "./campaign.ts";
 import { INSTALL_TIMEOUT_MS, installPython } from "../support/python-packages.ts";
 import { KINDS, PACKAGES } from "./kinds.ts";
@@ -46,7 +46,7 @@ describe("multi-process applications", () => {
       const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
       const journal = join(group.directory, "journal");
       checkSafetyAtEnd(() => {
-        const shared = spansOf(journal).filter(({ pids }) => pids.size > 1);
+        const shared = workIntervalsOf(journal).filter(({ pids }) => pids.size > 1);
         const sharers = shared.map(({ token, pids }) => `processes ${[...pids].join(", ")} all used token ${token}`);
         return [...overlapsOf(journal), ...sharers, ...store.faults];
       });
@@ -73,7 +73,7 @@ describe("multi-process applications", () => {
       await campaign.works(({ atMs }) => atMs > endMs);
       await Promise.all(pods.map((pod) => pod.stop()));
 
-      const spans = spansOf(journal);
+      const spans = workIntervalsOf(journal);
       console.log(
         `${spans.length} tenures, ${store.refused} writes rejected; takeovers in ms: ${campaign.gapsMs.join(" ")}`,
       );

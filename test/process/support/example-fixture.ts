@@ -6,7 +6,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { FencedFile } from "../../../examples/store/fenced-file.ts";
 import { createStore } from "../../../examples/store/http-store.ts";
-import { ActingRecord, type Wrote } from "../../support/acting-record.ts";
+import { WorkerJournal, type RecordedWrite } from "../../support/worker-journal.ts";
 import { ExampleWorker } from "../../support/example-worker.ts";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { LockRelay } from "./lock-relay.ts";
@@ -19,7 +19,7 @@ const WRITES = 3;
 const DRIP_MS = 50;
 
 export class ExampleFixture {
-  readonly record = new ActingRecord();
+  readonly record = new WorkerJournal();
   readonly group: LocalGroup;
   readonly #command: readonly string[];
   readonly #file: FencedFile;
@@ -76,18 +76,18 @@ export class ExampleFixture {
   /** Waits until a worker is active with a token above `token`. */
   async acting(token: number): Promise<{ readonly holder: Sidecar; readonly token: number }> {
     const last = await this.group.until(`an active worker with a token above ${token}`, () => {
-      const newer = this.record.wrote.filter((write) => write.token > token);
+      const newer = this.record.writes.filter((write) => write.token > token);
       return newer.length >= WRITES ? (newer.at(-1) ?? null) : null;
     });
     return { holder: this.group.member(last.worker), token: last.token };
   }
 
   /** Makes this worker's next write hang, and waits for that write. */
-  stallWrite(worker: string): Promise<Wrote> {
+  stallWrite(worker: string): Promise<RecordedWrite> {
     this.#stalled = worker;
-    const known = this.record.wrote.length;
+    const known = this.record.writes.length;
     return this.group.until(`a stalled write from ${worker}`, () => {
-      const fresh = this.record.wrote.slice(known);
+      const fresh = this.record.writes.slice(known);
       return fresh.find((write) => write.worker === worker && write.endedMs === null) ?? null;
     });
   }
@@ -110,7 +110,7 @@ export class ExampleFixture {
 
   #write(token: number, value: string): boolean | Promise<boolean> {
     const [worker = ""] = value.split(" ");
-    this.record.wrote.push({ worker, token, atMs: monotonicMs(), endedMs: null });
+    this.record.writes.push({ worker, token, atMs: monotonicMs(), endedMs: null });
     if (worker !== this.#stalled) return this.#file.write(token, value);
     drip(this.#responses.get(worker));
     // The request ends only when the worker aborts it.
@@ -119,7 +119,7 @@ export class ExampleFixture {
 
   /** A worker has at most one write in flight. */
   #ended(worker: string): void {
-    const open = this.record.wrote.findLast((write) => write.worker === worker);
+    const open = this.record.writes.findLast((write) => write.worker === worker);
     if (open !== undefined) open.endedMs ??= monotonicMs();
   }
 }

@@ -2,10 +2,10 @@
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { Links } from "../../../demo/cut.ts";
+import { ProxyNetwork } from "../../../demo/network.ts";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { createGroup } from "../../support/process-test.ts";
-import { overlapsOf, type Span, spansOf } from "../../support/singletons.ts";
+import { overlapsOf, type WorkInterval, workIntervalsOf } from "../../support/singletons.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 
@@ -18,7 +18,7 @@ export interface FailoverFixture {
   /** The file that the programs write to. It is checked for overlaps when the test ends. */
   readonly journal: string;
   /** Waits until a program is active with a higher token than at the previous call. */
-  next(): Promise<Span>;
+  next(): Promise<WorkInterval>;
   /**
    * Crashes, pauses and partitions the leader's sidecar and then transfers leadership, waiting for the next program
    * after each step. Finally crashes all sidecars.
@@ -27,12 +27,14 @@ export interface FailoverFixture {
 }
 
 /** @param isActive whether all processes of the program have started */
-export async function startFailoverFixture(isActive: (span: Span) => boolean = () => true): Promise<FailoverFixture> {
+export async function startFailoverFixture(
+  isActive: (span: WorkInterval) => boolean = () => true,
+): Promise<FailoverFixture> {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   const journal = join(directory.path, "journal");
   checkSafetyAtEnd(() => overlapsOf(journal));
-  const links = await Links.create(NAMES, directory.path);
+  const links = await ProxyNetwork.create(NAMES, directory.path);
   onTestFinished(() => links.close());
   const ports = new Map(await Promise.all(NAMES.map(async (name) => [name, await freePort()] as const)));
   const group = await createGroup({
@@ -41,14 +43,15 @@ export async function startFailoverFixture(isActive: (span: Span) => boolean = (
     env: (name) => ({ ...links.environment(name), TENURE_HTTP_PORT: String(ports.get(name)) }),
   });
   const start = async (name: string): Promise<void> => {
-    links.listens(name, (await group.startMember(name)).ports.peers);
+    links.setPeerPort(name, (await group.startMember(name)).ports.peers);
   };
   for (const name of NAMES) await start(name);
-  await group.whole();
+  await group.untilFormed();
 
   let last = 0;
-  const next = async (): Promise<Span> => {
-    const find = (): Span | null => spansOf(journal).find((span) => span.token > last && isActive(span)) ?? null;
+  const next = async (): Promise<WorkInterval> => {
+    const find = (): WorkInterval | null =>
+      workIntervalsOf(journal).find((span) => span.token > last && isActive(span)) ?? null;
     const found = await group.until("an active program", find);
     last = found.token;
     return found;
@@ -58,23 +61,23 @@ export async function startFailoverFixture(isActive: (span: Span) => boolean = (
     await crashed.crash();
     await next();
     await start(crashed.name);
-    await group.whole();
+    await group.untilFormed();
 
     const paused = await group.holder();
     await paused.pause();
     await next();
     paused.resume();
-    await group.whole();
+    await group.untilFormed();
 
     const cut = await group.holder();
-    links.cutOff(cut.name);
+    links.isolate(cut.name);
     await next();
     links.heal(cut.name);
-    await group.whole();
+    await group.untilFormed();
 
     // In a handover, the next program may start as soon as the previous one has exited.
     const moved = await group.holder();
-    expect((await moved.ask("POST", "/transfer")).status).toBe(200);
+    expect((await moved.request("POST", "/transfer")).status).toBe(200);
     await next();
     await Promise.all(group.members.map((member) => member.crash()));
   };

@@ -3,18 +3,18 @@
  * the same when the sidecar restarts.
  */
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from "node:http";
-import type { ActingRecord } from "../../support/acting-record.ts";
+import type { WorkerJournal } from "../../support/worker-journal.ts";
 import type { Leader } from "../../support/sidecar.ts";
 
 const NS_PER_MS = 1_000_000;
 
 export class LockRelay {
   readonly #worker: string;
-  readonly #record: ActingRecord;
+  readonly #record: WorkerJournal;
   readonly #apiPort: () => number;
   readonly #server: Server;
 
-  private constructor(worker: string, record: ActingRecord, apiPort: () => number) {
+  private constructor(worker: string, record: WorkerJournal, apiPort: () => number) {
     this.#worker = worker;
     this.#record = record;
     this.#apiPort = apiPort;
@@ -22,7 +22,7 @@ export class LockRelay {
   }
 
   /** `apiPort` throws while the sidecar is down. */
-  static async start(worker: string, record: ActingRecord, apiPort: () => number): Promise<LockRelay> {
+  static async start(worker: string, record: WorkerJournal, apiPort: () => number): Promise<LockRelay> {
     const relay = new LockRelay(worker, record, apiPort);
     await new Promise<void>((resolve) => void relay.#server.listen(0, "127.0.0.1", resolve));
     return relay;
@@ -68,7 +68,7 @@ export class LockRelay {
       const body = Buffer.concat(chunks);
       const status = response.statusCode ?? 0;
       if (path.startsWith("/leader")) this.#recordResponse(body.toString());
-      if (path === "/resign") this.#record.resigned.push({ worker: this.#worker, atMs: sentMs, status });
+      if (path === "/resign") this.#record.resignations.push({ worker: this.#worker, atMs: sentMs, status });
       res.writeHead(status, response.headers);
       res.end(body);
     });
@@ -90,7 +90,7 @@ export class LockRelay {
   #recordResponse(text: string): void {
     const { isLeader, token, deadlineMonotonicNs } = JSON.parse(text) as Leader;
     const deadlineMs = deadlineMonotonicNs === null ? null : Number(deadlineMonotonicNs) / NS_PER_MS;
-    this.#record.told.push({ worker: this.#worker, atMs: nowMs(), isLeader, token, deadlineMs });
+    this.#record.responses.push({ worker: this.#worker, atMs: nowMs(), isLeader, token, deadlineMs });
   }
 }
 

@@ -8,8 +8,8 @@
  */
 import { systemCodeOf } from "../../../src/base/errors.ts";
 import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
-import { FOUNDED, hardState, noop } from "../../support/storage-lives.ts";
-import { carryOut } from "../../support/storage-model.ts";
+import { BOOTSTRAPPED, hardState, noop } from "../../support/storage-sequences.ts";
+import { applyCall } from "../../support/storage-model.ts";
 
 const [, , directory = "", appends = "0"] = process.argv;
 
@@ -25,10 +25,13 @@ async function report(step: string, work: () => Promise<unknown>): Promise<boole
 }
 
 async function main(): Promise<void> {
-  const storage = await openDiskStorage({ directory, observer: { synced: () => undefined, tailCut: () => undefined } });
+  const storage = await openDiskStorage({
+    directory,
+    observer: { synced: () => undefined, tornWriteTruncated: () => undefined },
+  });
   const load = async (): Promise<void> => {
     const state = await storage.load();
-    if (state.identity === null) for (const call of FOUNDED) await carryOut(storage, call);
+    if (state.identity === null) for (const call of BOOTSTRAPPED) await applyCall(storage, call);
   };
   if (!(await report("load", load))) return;
   for (let index = 1; index <= Number(appends); index += 1) {

@@ -34,7 +34,7 @@ export class TenureGuard {
    * size. Neither is a leak.
    */
   static async of(group: LocalGroup): Promise<TenureGuard> {
-    const holder = await group.agreed();
+    const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     if (token === null) throw new Error(`${holder.name} lost its lease before the attack started`);
     const resident = group.members.map(async (member) => [member, await member.residentBytes()] as const);
@@ -70,7 +70,7 @@ export class TenureGuard {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
-        const { status, text } = await this.holder.ask("GET", "/leader", { signal });
+        const { status, text } = await this.holder.request("GET", "/leader", { signal });
         const response = JSON.parse(text) as Leader;
         if (status !== 200 || response.token !== this.#token) this.#anomalies.push(`${status} ${text}`);
       } catch (error) {

@@ -1,7 +1,7 @@
 /** Checks that messages, voters, the log, timers and the history stay within the limits of src/base/limits.ts. */
 import { COMPACT_AFTER_ENTRIES, MAX_APPEND_ENTRIES, MAX_HISTORY, MAX_VOTERS } from "../../../src/base/limits.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 /**
@@ -14,7 +14,7 @@ const MAX_TIMERS = 10;
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  onStep({ machine, clock, mirror }: Life, { effects, view }: ObservedStep): void {
+  onStep({ machine, clock, mirror }: NodeProcess, { effects, view }: ObservedStep): void {
     for (const { message } of effects.send) {
       if (message.kind !== "appendRequest") continue;
       const { length } = message.entries;

@@ -11,14 +11,14 @@ import type { Effects, Input } from "../../../src/raft/effect.ts";
 import type { Member } from "../../../src/raft/entry.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { CoreView } from "../../../src/raft/view.ts";
-import type { Agenda } from "../scheduler.ts";
+import type { Scheduler } from "../scheduler.ts";
 import { BoundChecks } from "./bound-checks.ts";
 import { StickinessChecks } from "./stickiness-checks.ts";
 import type { ClockReading } from "../ports/clock-port.ts";
 import { DiskChecks } from "./disk-checks.ts";
 import { GroupChecks } from "./group-checks.ts";
 import { LeaseChecks } from "./lease-checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { LockHistory } from "./lock-history.ts";
 import { LogChecks } from "./log-checks.ts";
 import type { Machine } from "../machine.ts";
@@ -42,7 +42,7 @@ export interface ObservedStep {
 }
 
 export interface CheckContext {
-  readonly scheduler: Agenda;
+  readonly scheduler: Scheduler;
   readonly network: Network;
   readonly members: IncarnationRegistry;
   readonly swarm: Swarm;
@@ -79,13 +79,13 @@ export class InvariantChecker {
     this.#members = new MemberChecks(context, this.log);
   }
 
-  onCoreStart(sidecar: Life): void {
+  onCoreStart(sidecar: NodeProcess): void {
     this.lease.onCoreStart(sidecar);
     this.promises.onCoreStart(sidecar);
     this.#stickiness.onCoreStart(sidecar);
   }
 
-  onStep(sidecar: Life, step: ObservedStep): void {
+  onStep(sidecar: NodeProcess, step: ObservedStep): void {
     const { input, effects } = step;
     if (input.kind === "message" && isAppend(input.message)) {
       for (const { message } of effects.send) this.#appendOfReply.set(message, input.message);
@@ -99,16 +99,16 @@ export class InvariantChecker {
     this.#bounds.onStep(sidecar, step);
   }
 
-  onView(sidecar: Life, before: CoreView | null, view: CoreView): void {
+  onView(sidecar: NodeProcess, before: CoreView | null, view: CoreView): void {
     this.lease.onView(sidecar, before, view);
   }
 
   /** @param token null if the response denies leadership */
-  onResponse(sidecar: Life, application: Application, token: FencingToken | null): void {
+  onResponse(sidecar: NodeProcess, application: Application, token: FencingToken | null): void {
     this.lease.onResponse(sidecar, application, token);
   }
 
-  onGrant(sidecar: Life, application: Application, token: FencingToken, end: HolderMs): void {
+  onGrant(sidecar: NodeProcess, application: Application, token: FencingToken, end: HolderMs): void {
     this.lease.onGrant(sidecar, application, token, end);
     this.history.onGrant(sidecar.machine, application, token);
     application.onGrant(end, token);
@@ -118,16 +118,16 @@ export class InvariantChecker {
     this.groups.onGroupLease(record);
   }
 
-  onPersist(sidecar: Life): void {
+  onPersist(sidecar: NodeProcess): void {
     this.votes.onPersist(sidecar);
     this.log.onPersist(sidecar);
   }
 
-  onSnapshot(sidecar: Life, snapshot: Snapshot): void {
+  onSnapshot(sidecar: NodeProcess, snapshot: Snapshot): void {
     this.log.onSnapshot(sidecar, snapshot);
   }
 
-  onSend(sidecar: Life, to: Member, message: PeerMessage): void {
+  onSend(sidecar: NodeProcess, to: Member, message: PeerMessage): void {
     this.#disks.onSend(sidecar, message);
     switch (message.kind) {
       case "joinRequest":

@@ -3,11 +3,11 @@
  * whose disk is gone.
  */
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 export class DiskChecks {
-  onSend({ machine, storage, transport }: Life, { kind }: PeerMessage): void {
+  onSend({ machine, storage, transport }: NodeProcess, { kind }: PeerMessage): void {
     check(!storage.failed, "stopped disk", () => `n${machine.position} sends a ${kind} after its disk has failed`);
     check(storage.loaded, "disk identity", () => `n${machine.position} sends a ${kind} without having read its disk`);
     const { identity } = machine.disk;

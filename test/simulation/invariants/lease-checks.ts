@@ -12,7 +12,7 @@ import type { CoreView } from "../../../src/raft/view.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { Application } from "../application.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 /** The promises that one incarnation has made. */
@@ -39,24 +39,24 @@ interface HolderState {
 export class LeaseChecks {
   readonly #context: CheckContext;
   #lastToken = 0;
-  #lastHolder: Life | null = null;
+  #lastHolder: NodeProcess | null = null;
   tenures = 0;
   readonly #promises = new Map<MemberId, Promises>();
-  readonly #states = new WeakMap<Life, HolderState>();
+  readonly #states = new WeakMap<NodeProcess, HolderState>();
 
   constructor(context: CheckContext) {
     this.#context = context;
   }
 
   /** Resets the state when the process joins a group, because terms restart in a new group. */
-  onCoreStart(sidecar: Life): void {
+  onCoreStart(sidecar: NodeProcess): void {
     this.#states.delete(sidecar);
   }
 
   /** Checks a grant before the application acts on it. */
-  onGrant(sidecar: Life, grantee: Application, token: FencingToken, end: HolderMs): void {
+  onGrant(sidecar: NodeProcess, grantee: Application, token: FencingToken, end: HolderMs): void {
     const { machines } = this.#context;
-    const { machine, seen: lastView } = sidecar;
+    const { machine, lastView } = sidecar;
     const self = machine.position;
     check(
       !machine.requests.isIneligible,
@@ -99,7 +99,7 @@ export class LeaseChecks {
   }
 
   /** Once an application has been notified that its tenure ended, the tenure must not resume. */
-  onResponse(sidecar: Life, application: Application, token: FencingToken | null): void {
+  onResponse(sidecar: NodeProcess, application: Application, token: FencingToken | null): void {
     const state = this.#stateOf(sidecar);
     const before = state.lastTokens.get(application) ?? null;
     if (before !== null && before !== token) state.endedToken = before;
@@ -107,12 +107,12 @@ export class LeaseChecks {
   }
 
   /** A tenure that any view has shown as ended must not resume, even if no application saw that view (L6). */
-  onView(sidecar: Life, before: CoreView | null, view: CoreView): void {
+  onView(sidecar: NodeProcess, before: CoreView | null, view: CoreView): void {
     const token = before?.held?.tenure.token;
     if (token !== undefined && view.held?.tenure.token !== token) this.#stateOf(sidecar).endedToken = token;
   }
 
-  onStep(sidecar: Life, { input, effects, before, view, now }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { input, effects, before, view, now }: ObservedStep): void {
     const { nowMs } = this.#context.scheduler;
     const { position } = sidecar.machine;
     const state = this.#stateOf(sidecar);
@@ -140,7 +140,7 @@ export class LeaseChecks {
   }
 
   /** Tokens rise in true time, even across groups, and each token has one holder. */
-  #checkToken(sidecar: Life, token: FencingToken): void {
+  #checkToken(sidecar: NodeProcess, token: FencingToken): void {
     const { position } = sidecar.machine;
     check(token >= this.#lastToken, "token", () => `n${position} holds ${token} after ${this.#lastToken} was held`);
     if (token > this.#lastToken) {
@@ -155,7 +155,7 @@ export class LeaseChecks {
    * The promises of a majority must outlast the deadline, even if the holder's clock is as slow and the voters' clocks
    * are as fast as the drift bound allows (L1 and L2). Every successor's wait depends on this.
    */
-  #checkBacking({ machine }: Life, { term, configuration }: CoreView, end: number): void {
+  #checkBacking({ machine }: NodeProcess, { term, configuration }: CoreView, end: number): void {
     const { scheduler, clocksInBound, driftBound } = this.#context;
     const { voters, learners } = configuration;
     // A single node sends no messages, so its rounds are not observable and cannot affect another node. The calculation
@@ -181,7 +181,7 @@ export class LeaseChecks {
    * A node holds the lock for at most one lease duration after it last had two-way connectivity to a majority (L8), or
    * after it took over from a leader that did (L7).
    */
-  #checkContact(sidecar: Life, view: CoreView): void {
+  #checkContact(sidecar: NodeProcess, view: CoreView): void {
     const { machine } = sidecar;
     const lostMs =
       this.#context.scheduler.nowMs - Math.max(this.#contactMs(sidecar, view), this.#stateOf(sidecar).electedAtMs);
@@ -194,7 +194,7 @@ export class LeaseChecks {
   }
 
   /** On a tick, a leader that has had no contact with a majority for one lease duration must step down (L8). */
-  #checkQuorum(sidecar: Life, view: CoreView): void {
+  #checkQuorum(sidecar: NodeProcess, view: CoreView): void {
     const { scheduler, driftBound } = this.#context;
     const { machine } = sidecar;
     const sinceMs = Math.max(this.#contactMs(sidecar, view), this.#stateOf(sidecar).electedAtMs);
@@ -207,7 +207,7 @@ export class LeaseChecks {
   }
 
   /** A leader that has revoked its lease steps down within the wait for a successor plus one round (L7). */
-  #checkTransfer(sidecar: Life, { role, revoked, term }: CoreView, nowMs: number, ticked: boolean): void {
+  #checkTransfer(sidecar: NodeProcess, { role, revoked, term }: CoreView, nowMs: number, ticked: boolean): void {
     const { position, settings } = sidecar.machine;
     const state = this.#stateOf(sidecar);
     if (role !== "leader" || !revoked) {
@@ -227,7 +227,7 @@ export class LeaseChecks {
   }
 
   /** The last true time at which the node had two-way connectivity to a running majority. */
-  #contactMs({ machine }: Life, { configuration }: CoreView): number {
+  #contactMs({ machine }: NodeProcess, { configuration }: CoreView): number {
     const { scheduler, network, members } = this.#context;
     const { voters } = configuration;
     const contacts: number[] = [];
@@ -251,7 +251,7 @@ export class LeaseChecks {
   }
 
   /** Records the externally visible promises: accepted appends (L2) and new rounds (L3). */
-  #notePromises({ node }: Life, input: Input, effects: Effects): void {
+  #notePromises({ node }: NodeProcess, input: Input, effects: Effects): void {
     const self = node.self?.id;
     if (self === undefined || effects.send.length === 0) return;
     let promises = this.#promises.get(self);
@@ -271,7 +271,7 @@ export class LeaseChecks {
     promisedUntilMs.set(term, Math.max(promisedUntilMs.get(term) ?? 0, untilMs));
   }
 
-  #stateOf(sidecar: Life): HolderState {
+  #stateOf(sidecar: NodeProcess): HolderState {
     let state = this.#states.get(sidecar);
     if (state === undefined) {
       state = { revokedIn: null, endedToken: null, lastTokens: new WeakMap(), transferSince: null, electedAtMs: 0 };

@@ -10,7 +10,7 @@ import type { Configuration, Entry, Member } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { LogMirror } from "../mirror.ts";
 import type { Disk } from "../ports/storage-port.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
@@ -61,7 +61,7 @@ export class LogChecks {
    * Entries that are being persisted together with a node's vote for itself. If that write is lost, the node never led
    * the term.
    */
-  readonly #unsaved = new WeakMap<Life, readonly Entry[]>();
+  readonly #unsaved = new WeakMap<NodeProcess, readonly Entry[]>();
   /** For each disk, the latest promise expiry that its node has sent, on that machine's CLOCK_MONOTONIC. */
   readonly #promisedUntil = new WeakMap<Disk, number>();
 
@@ -73,7 +73,7 @@ export class LogChecks {
     return [...this.#groups.values()].reduce((sum, { committed }) => sum + committed.length, 0);
   }
 
-  onStep(sidecar: Life, { input, effects, before, view }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { input, effects, before, view }: ObservedStep): void {
     const { mirror } = sidecar;
     if (mirror === null) return;
     const log = this.#logOf(sidecar.groupId);
@@ -99,7 +99,7 @@ export class LogChecks {
     }
   }
 
-  onPersist(sidecar: Life): void {
+  onPersist(sidecar: NodeProcess): void {
     const { mirror, machine, clock } = sidecar;
     const { disk, position } = machine;
     // After a restart, a node assumes that it has just promised the longest lease duration on its disk (L4).
@@ -117,7 +117,7 @@ export class LogChecks {
   }
 
   /** The entries and the promised lease duration must be durable before they are acknowledged (L2 and L3). */
-  onSend({ machine, clock }: Life, message: Message, acknowledged: Append | null): void {
+  onSend({ machine, clock }: NodeProcess, message: Message, acknowledged: Append | null): void {
     const { disk, position } = machine;
     const promisesMs = promiseOf(message, acknowledged);
     this.#promisedUntil.set(disk, Math.max(this.#promisedUntil.get(disk) ?? 0, clock.monotonic() + promisesMs));
@@ -159,7 +159,7 @@ export class LogChecks {
   }
 
   /** A snapshot must equal the result of applying the committed entries that it covers. */
-  onSnapshot({ machine }: Life, snapshot: Snapshot): void {
+  onSnapshot({ machine }: NodeProcess, snapshot: Snapshot): void {
     const { position } = machine;
     const { index, term, configuration, tokenBase, lock, removed } = snapshot;
     if (index === 0) this.begin(snapshot);

@@ -7,7 +7,7 @@ import type { MemberId } from "../../../src/base/types.ts";
 import type { Configuration, Entry } from "../../../src/raft/entry.ts";
 import type { CoreView } from "../../../src/raft/view.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { LogChecks } from "./log-checks.ts";
 import { check } from "../violation.ts";
 
@@ -20,7 +20,7 @@ export class MemberChecks {
     this.#log = log;
   }
 
-  onStep(sidecar: Life, { effects, before, view, now }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { effects, before, view, now }: ObservedStep): void {
     for (const entry of effects.persist?.entries ?? []) {
       const isOwn = view.role === "leader" && entry.term === view.term;
       if (entry.kind !== "config" || !isOwn || before === null) continue;
@@ -29,7 +29,11 @@ export class MemberChecks {
     }
   }
 
-  #appended(sidecar: Life, before: Configuration, { configuration, term }: Extract<Entry, { kind: "config" }>): void {
+  #appended(
+    sidecar: NodeProcess,
+    before: Configuration,
+    { configuration, term }: Extract<Entry, { kind: "config" }>,
+  ): void {
     const { position } = sidecar.machine;
     const committed = this.#log.committedConfiguration(sidecar.groupId, term);
     check(
@@ -63,7 +67,7 @@ export class MemberChecks {
    * A voter may be removed only if it was shut down, lost its disk, or exceeded the eviction timeout. A leader that is
    * shutting down may evict sooner.
    */
-  #checkRemoval({ machine, leaving }: Life, before: CoreView, after: Configuration, nowMs: number): void {
+  #checkRemoval({ machine, leaving }: NodeProcess, before: CoreView, after: Configuration, nowMs: number): void {
     const { members } = this.#context;
     const remaining = idsOf([...after.voters, ...after.learners]);
     for (const { id, name } of before.configuration.voters) {
@@ -71,7 +75,7 @@ export class MemberChecks {
       const incarnation = members.of(id);
       const hasLeft = incarnation?.diedAtMs !== null || incarnation.machine.receivedSigterm;
       const lastContactAt =
-        before.peers.find(({ member }) => member.id === id)?.heardAt ?? before.leaderSeenAt ?? nowMs;
+        before.peers.find(({ member }) => member.id === id)?.lastContactAt ?? before.leaderSeenAt ?? nowMs;
       const isGone = hasLeft || leaving || nowMs - lastContactAt > MEMBER_EVICTION_TIMEOUT_MS;
       check(isGone, "removal", () => `n${machine.position} removes ${name}, which has neither left nor timed out`);
     }

@@ -9,7 +9,7 @@ import type { Handover, VoteReply } from "../../../src/raft/message.ts";
 import { isMemberOf } from "../../../src/raft/entry.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 /** The election through which this node leads, or is trying to lead, a term. */
@@ -28,31 +28,31 @@ interface Model {
 }
 
 export class PromiseChecks {
-  readonly #models = new WeakMap<Life, Model>();
+  readonly #models = new WeakMap<NodeProcess, Model>();
 
   /**
    * After a restart, the longest promise that the previous process may have made counts from now (L4). A node that
    * bootstraps a group without restarting knows its exact promise.
    */
-  onCoreStart(sidecar: Life): void {
+  onCoreStart(sidecar: NodeProcess): void {
     const { largestPromiseMs } = sidecar.machine.disk.hardState;
     const before = largestPromiseMs > 0 ? this.#models.get(sidecar) : undefined;
-    const isRestart = !sidecar.node.replicas.isChanging;
+    const isRestart = !sidecar.node.replicas.isInTransition;
     const deadline = before?.deadline ?? sidecar.clock.monotonic() + (isRestart ? largestPromiseMs : 0);
     this.#models.set(sidecar, { deadline, round: null, campaign: null });
   }
 
   /** A node that was removed, or whose group has ended, carries no promise into a group that it bootstraps later. */
-  onLeaveGroup(sidecar: Life): void {
+  onLeaveGroup(sidecar: NodeProcess): void {
     this.#models.delete(sidecar);
   }
 
   /** The expiry of the node's promise, on its CLOCK_MONOTONIC; null if the node is not in a group. */
-  deadlineOf(sidecar: Life): number | null {
+  deadlineOf(sidecar: NodeProcess): number | null {
     return this.#models.get(sidecar)?.deadline ?? null;
   }
 
-  onStep(sidecar: Life, step: ObservedStep): void {
+  onStep(sidecar: NodeProcess, step: ObservedStep): void {
     const model = this.#models.get(sidecar);
     if (model === undefined) return;
     const { position } = sidecar.machine;
@@ -81,7 +81,7 @@ export class PromiseChecks {
    * even committed during the wait; only the moment from which an application may act matters.
    */
   #checkWait(
-    sidecar: Life,
+    sidecar: NodeProcess,
     { campaign }: Model,
     { view, now }: ObservedStep,
     rule: "wait" | "change",
@@ -137,7 +137,13 @@ export class PromiseChecks {
    * The successor neither waits nor needs a commit before its first claim (L7), so the leader must have finished its
    * own wait and committed its whole log.
    */
-  #checkHandover({ machine, mirror }: Life, model: Model, message: Handover, committed: number, nowMs: number): void {
+  #checkHandover(
+    { machine, mirror }: NodeProcess,
+    model: Model,
+    message: Handover,
+    committed: number,
+    nowMs: number,
+  ): void {
     const { campaign } = model;
     const { term, lastIndex } = message;
     const subject = `n${machine.position} hands t${term} over`;

@@ -5,15 +5,15 @@
 import { usableLeaseMs } from "../../../src/lease/timing.ts";
 import { isAppend } from "../appends.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 export class StickinessChecks {
   /** Until when each process considers a leader active, on its CLOCK_MONOTONIC; -Infinity if it knows none. */
-  readonly #leaderActiveUntil = new WeakMap<Life, number>();
+  readonly #leaderActiveUntil = new WeakMap<NodeProcess, number>();
 
   /** A node that has ever made a promise may have been in contact with a leader just before it restarted. */
-  onCoreStart(sidecar: Life): void {
+  onCoreStart(sidecar: NodeProcess): void {
     const { settings, disk } = sidecar.machine;
     const { leaseDurationMs, clockDrift } = settings.timing;
     const promised = disk.hardState.largestPromiseMs > 0;
@@ -21,10 +21,10 @@ export class StickinessChecks {
     this.#leaderActiveUntil.set(sidecar, promised ? until : -Infinity);
   }
 
-  onStep(sidecar: Life, { effects, input, before, view, now }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { effects, input, before, view, now }: ObservedStep): void {
     const { position, settings } = sidecar.machine;
     const leaderActiveUntil = this.#leaderActiveUntil.get(sidecar) ?? -Infinity;
-    const leads = before?.role === "leader" && before.term === view.term && before.leaseRuns && view.leaseRuns;
+    const leads = before?.role === "leader" && before.term === view.term && before.isLeaseValid && view.isLeaseValid;
     for (const { message } of effects.send) {
       const grantsPreVote = message.kind === "preVoteReply" && message.granted;
       if (!grantsPreVote && message.kind !== "preVoteRequest") continue;

@@ -6,7 +6,7 @@ import type { MemberId, Term } from "../../../src/base/types.ts";
 import type { Member } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 export class VoteChecks {
@@ -17,7 +17,7 @@ export class VoteChecks {
   /** How often a node became leader. */
   elections = 0;
 
-  onStep(sidecar: Life, { input, before, view }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { input, before, view }: ObservedStep): void {
     const { position } = sidecar.machine;
     const self = sidecar.node.self?.id;
     if (view.role === "leader" && self !== undefined && (before?.role !== "leader" || before.term !== view.term)) {
@@ -37,14 +37,14 @@ export class VoteChecks {
   }
 
   /** A vote exists once it is durable. A vote that was lost in a crash was never sent. */
-  onPersist({ machine }: Life): void {
+  onPersist({ machine }: NodeProcess): void {
     const { hardState, identity } = machine.disk;
     const { term, votedFor } = hardState;
     if (votedFor !== null && identity !== null) this.#vote(machine.position, identity.id, term, votedFor);
   }
 
   /** The term and the vote must be durable before a message reports them (Raft paper, figure 2). */
-  onSend({ machine }: Life, to: Member, message: Message): void {
+  onSend({ machine }: NodeProcess, to: Member, message: Message): void {
     const { hardState, identity, snapshot } = machine.disk;
     if (message.kind === "preVoteRequest" || message.kind === "preVoteReply" || identity === null) return;
     // A node that has just joined has never voted, and its term is that of its durable snapshot.

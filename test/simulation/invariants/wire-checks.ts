@@ -9,7 +9,7 @@ import { check } from "../violation.ts";
 
 export const WIRE_CHECKS: Spectator = {
   ...NO_SPECTATOR,
-  sent(from, _to, message) {
+  onSend(from, _to, message) {
     const { issues } = v.safeParse(MESSAGE_SCHEMAS[message.kind], message, { abortEarly: true });
     if (issues === undefined) return;
     check(false, "bounds", () => `n${from} sends an invalid ${message.kind}: ${v.summarize(issues)}`);

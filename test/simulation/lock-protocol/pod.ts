@@ -11,7 +11,7 @@ import { Core } from "../../../src/raft/core.ts";
 import type { Input } from "../../../src/raft/effect.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { MachineClock } from "../clocks.ts";
-import { type Disk, written } from "../../support/disk.ts";
+import { type Disk, applyWrites } from "../../support/disk.ts";
 import { baseOf, hardStateOf, votersOf } from "../../support/entries.ts";
 import type { LockWorld } from "./world.ts";
 import { FOREVER, TIMING } from "../../support/timing.ts";
@@ -60,7 +60,7 @@ export class LockPod {
   }
 
   get leads(): boolean {
-    return this.#sidecar !== null && this.#sidecar.core.leadershipView().leads !== null;
+    return this.#sidecar !== null && this.#sidecar.core.leadershipView().leading !== null;
   }
 
   start(): void {
@@ -114,7 +114,7 @@ export class LockPod {
     const sidecar = this.#sidecar;
     if (sidecar === null) return;
     const effects = sidecar.core.step(input, this.now);
-    this.#disk = written(this.#disk, effects);
+    this.#disk = applyWrites(this.#disk, effects);
     for (const { to, message } of effects.send) this.world.send(this.self, to, message);
     const last = effects.persist?.entries.at(-1);
     if (last !== undefined) return this.step({ kind: "persisted", index: last.index, term: last.term });

@@ -6,8 +6,8 @@ import { assert } from "../../../src/base/assert.ts";
 import type { FencingToken, Member } from "../../../src/base/types.ts";
 import type { LockMessage } from "../../../src/lock-protocol/message.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import { Agenda } from "../scheduler.ts";
-import { Chance } from "../prng.ts";
+import { Scheduler } from "../scheduler.ts";
+import { Prng } from "../prng.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { LockPod } from "./pod.ts";
 import type { Sharer } from "./sharer.ts";
@@ -61,8 +61,8 @@ interface ActiveHold {
 
 export class LockWorld {
   options: LockWorldOptions;
-  readonly agenda = new Agenda(() => undefined);
-  readonly prng: Chance;
+  readonly agenda = new Scheduler(() => undefined);
+  readonly prng: Prng;
   readonly pods: readonly LockPod[];
   acquisitions = 0;
   /** The largest violation of FIFO order: how much longer a client had waited than the one that acquired the lock. */
@@ -75,7 +75,7 @@ export class LockWorld {
   constructor(options: Partial<LockWorldOptions>) {
     this.options = { ...DEFAULTS, ...options };
     const { seed, size } = this.options;
-    this.prng = new Chance(seed);
+    this.prng = new Prng(seed);
     this.pods = Array.from({ length: size }, (_, at) => new LockPod(this, memberAt(at)));
     for (const pod of this.pods) pod.start();
     for (const worker of this.workers) worker.start();
@@ -155,7 +155,7 @@ export class LockWorld {
   #fault(): void {
     const { prng, agenda } = this;
     const pod = prng.pick(this.pods);
-    const durationMs = prng.magnitude(1, 8_000);
+    const durationMs = prng.logUniform(1, 8_000);
     const kind = prng.pick(["kill", "resign", "partition", "partial partition"]);
     if (kind === "resign") {
       return this.pods.find(({ leads }) => leads)?.step({ kind: "resign", to: null, stopped: true });

@@ -4,7 +4,7 @@
  */
 import { type HolderMs, monotonicMs, type MonotonicMs, type Now } from "../../../src/base/types.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 
 /** Finer than any Node.js timer. It prevents an endless loop in which rounding wakes a node slightly too early. */
@@ -12,7 +12,7 @@ const TIMER_STEP_MS = 0.02;
 
 /** A clock reading tagged with its process, so that probe.ts can attribute a core step to that process. */
 export interface ClockReading extends Now {
-  readonly sidecar: Life;
+  readonly sidecar: NodeProcess;
 }
 
 interface Timer {
@@ -21,13 +21,13 @@ interface Timer {
 }
 
 export class SimulatedClock implements Clock {
-  readonly #sidecar: Life;
+  readonly #sidecar: NodeProcess;
   readonly #env: Environment;
   #timers: Timer[] = [];
   #alarmAtMs = Infinity;
   #version = 0;
 
-  constructor(sidecar: Life, env: Environment) {
+  constructor(sidecar: NodeProcess, env: Environment) {
     this.#sidecar = sidecar;
     this.#env = env;
   }
@@ -87,7 +87,7 @@ export class SimulatedClock implements Clock {
 
   /** Schedules one wake-up for the earliest timer. If that timer is cancelled, the wake-up is merely spurious. */
   #schedule(): void {
-    const { scheduler, prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    const { scheduler, prng, swarm, isFaultPhase, counters } = this.#env;
     if (this.#timers.length === 0 || this.#sidecar.machine.paused) return;
     let first = Infinity;
     for (const { at } of this.#timers) first = Math.min(first, at);

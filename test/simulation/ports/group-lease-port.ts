@@ -2,29 +2,29 @@
  * One sidecar process's connection to the group lease. A request may be delayed, be lost, or take effect after it has
  * timed out, and the API server may be unreachable from one node or from all.
  */
-import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../../src/ports/group-lease.ts";
-import { AWAY, type Journey } from "./memory-group-lease.ts";
-import type { Life } from "../node-process.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../../src/ports/group-lease.ts";
+import { UNREACHABLE, type RequestTiming } from "./memory-group-lease.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 
 export class SimulatedGroupLease implements GroupLeaseStore {
-  readonly #sidecar: Life;
+  readonly #sidecar: NodeProcess;
   readonly #env: Environment;
   readonly #store: GroupLeaseStore;
   /** Whether the request that is being sent would bootstrap a new group. */
   #isBootstrap = false;
 
-  constructor(sidecar: Life, env: Environment) {
+  constructor(sidecar: NodeProcess, env: Environment) {
     this.#sidecar = sidecar;
     this.#env = env;
     this.#store = env.groupLease.connect((request) => {
       const timing = timingOf(sidecar, env, request === "write" && this.#isBootstrap);
-      env.spectator.asked(sidecar.machine.position, request, timing);
+      env.spectator.onApiRequest(sidecar.machine.position, request, timing);
       return timing;
     });
   }
 
-  read(): Promise<GroupObject | null> {
+  read(): Promise<VersionedGroupRecord | null> {
     return this.#whenAwake(this.#store.read());
   }
 
@@ -46,29 +46,29 @@ export class SimulatedGroupLease implements GroupLeaseStore {
   }
 }
 
-function timingOf({ machine }: Life, env: Environment, isBootstrap: boolean): Journey {
-  const { prng, stormy: isFaultPhase, swarm, counters, api } = env;
+function timingOf({ machine }: NodeProcess, env: Environment, isBootstrap: boolean): RequestTiming {
+  const { prng, isFaultPhase, swarm, counters, api } = env;
   if (machine.apiTiming !== null) return machine.apiTiming;
   const timeoutMs = swarm.groupLeaseMs / 20;
-  if (api.isAway || api.cutOff.has(machine.position)) return { ...AWAY, patienceMs: timeoutMs };
+  if (api.isAway || api.cutOff.has(machine.position)) return { ...UNREACHABLE, timeoutMs };
   const oneWayMs = (): number => Math.min(prng.exponential(timeoutMs / 20), timeoutMs / 3);
   if (isBootstrap) env.onRiskyMoment("bootstrapWrite", machine);
   if (isBootstrap && isFaultPhase && prng.happens(swarm.bootstrapFault)) {
     counters.bootstrapResponseLost += 1;
     // A response is often lost because the connection has failed, and then the next requests fail as well.
     if (prng.happens(0.7)) env.cutFromApi(machine);
-    return { thereMs: oneWayMs(), backMs: Infinity, patienceMs: timeoutMs };
+    return { requestMs: oneWayMs(), responseMs: Infinity, timeoutMs };
   }
   if (!isFaultPhase || !prng.happens(swarm.apiFault))
-    return { thereMs: oneWayMs(), backMs: oneWayMs(), patienceMs: timeoutMs };
+    return { requestMs: oneWayMs(), responseMs: oneWayMs(), timeoutMs };
   const fault = prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const);
   counters[fault] += 1;
   switch (fault) {
     case "apiLost":
-      return { ...AWAY, patienceMs: timeoutMs };
+      return { ...UNREACHABLE, timeoutMs };
     case "apiResponseLost":
-      return { thereMs: oneWayMs(), backMs: Infinity, patienceMs: timeoutMs };
+      return { requestMs: oneWayMs(), responseMs: Infinity, timeoutMs };
     case "apiLate":
-      return { thereMs: timeoutMs + prng.exponential(swarm.groupLeaseMs / 2), backMs: 0, patienceMs: timeoutMs };
+      return { requestMs: timeoutMs + prng.exponential(swarm.groupLeaseMs / 2), responseMs: 0, timeoutMs };
   }
 }

@@ -1,7 +1,7 @@
 /** Fault injection in the in-memory group lease. The contract tests cover its normal behavior. */
 import { describe, expect, it } from "vitest";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
-import { RESPONSE_LOST, type Journey, MemoryGroupLease, PROMPT } from "./memory-group-lease.ts";
+import { RESPONSE_LOST, type RequestTiming, MemoryGroupLease, IMMEDIATE } from "./memory-group-lease.ts";
 
 const RECORD: GroupRecord = {
   groupId: "a".repeat(32),
@@ -23,7 +23,7 @@ describe("MemoryGroupLease", () => {
     for (const isOvertaken of [false, true]) {
       const due = new Map<number, () => void>();
       const lease = new MemoryGroupLease((delayMs, action) => void due.set(delayMs, action));
-      const slow: Journey = { thereMs: 9, backMs: 0, patienceMs: 5 };
+      const slow: RequestTiming = { requestMs: 9, responseMs: 0, timeoutMs: 5 };
       const written = lease.connect(() => slow).write(RECORD, null);
       due.get(5)?.();
       await expect(written).rejects.toMatchObject({ code: "group_lease_unavailable" });
@@ -37,6 +37,6 @@ describe("MemoryGroupLease", () => {
   it("rejects a read of an object that belongs to another program", async () => {
     const lease = new MemoryGroupLease();
     lease.put("foreign");
-    await expect(lease.connect(() => PROMPT).read()).rejects.toMatchObject({ code: "group_lease_foreign" });
+    await expect(lease.connect(() => IMMEDIATE).read()).rejects.toMatchObject({ code: "group_lease_foreign" });
   });
 });

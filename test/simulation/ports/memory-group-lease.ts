@@ -3,23 +3,23 @@
  * takes effect, is lost or times out.
  */
 import { TenureError } from "../../../src/base/errors.ts";
-import type { GroupLeaseStore, GroupObject, GroupRecord } from "../../../src/ports/group-lease.ts";
+import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../../src/ports/group-lease.ts";
 
 /** The timing of one request. A delay of `Infinity` means that the request or the response is lost. */
-export interface Journey {
+export interface RequestTiming {
   /** The delay until the request takes effect, which it does even after the timeout. */
-  readonly thereMs: number;
+  readonly requestMs: number;
   /** The delay of the response. */
-  readonly backMs: number;
+  readonly responseMs: number;
   /** The request is rejected if no response has arrived by then. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
-export const PROMPT: Journey = { thereMs: 0, backMs: 0, patienceMs: 0 };
+export const IMMEDIATE: RequestTiming = { requestMs: 0, responseMs: 0, timeoutMs: 0 };
 /** The request never reaches the API server. */
-export const AWAY: Journey = { thereMs: Infinity, backMs: 0, patienceMs: 0 };
+export const UNREACHABLE: RequestTiming = { requestMs: Infinity, responseMs: 0, timeoutMs: 0 };
 /** The request takes effect, but the pod receives no response. */
-export const RESPONSE_LOST: Journey = { thereMs: 0, backMs: Infinity, patienceMs: 0 };
+export const RESPONSE_LOST: RequestTiming = { requestMs: 0, responseMs: Infinity, timeoutMs: 0 };
 
 export type After = (delayMs: number, action: () => void) => void;
 
@@ -27,7 +27,7 @@ const WITHOUT_DELAY: After = (_delayMs, action) => queueMicrotask(action);
 
 export class MemoryGroupLease {
   readonly #after: After;
-  #object: GroupObject | null = null;
+  #object: VersionedGroupRecord | null = null;
   #isForeign = false;
   #writes = 0;
   #installation = 0;
@@ -37,7 +37,7 @@ export class MemoryGroupLease {
     this.#after = after;
   }
 
-  get object(): GroupObject | null {
+  get object(): VersionedGroupRecord | null {
     return this.#object;
   }
 
@@ -61,7 +61,7 @@ export class MemoryGroupLease {
   }
 
   /** Creates the store of one pod. `timingOf` is called once for each request. */
-  connect(timingOf: (request: "read" | "write") => Journey = () => PROMPT): GroupLeaseStore {
+  connect(timingOf: (request: "read" | "write") => RequestTiming = () => IMMEDIATE): GroupLeaseStore {
     let isClosed = false;
     const submit = <T>(request: "read" | "write", apply: () => T): Promise<T> => {
       if (isClosed) return Promise.reject(unavailable("the store is closed"));
@@ -74,7 +74,7 @@ export class MemoryGroupLease {
     };
   }
 
-  #read(): GroupObject | null {
+  #read(): VersionedGroupRecord | null {
     if (this.#isForeign) throw new TenureError("group_lease_foreign", "the object belongs to another election");
     return this.#object;
   }
@@ -83,7 +83,7 @@ export class MemoryGroupLease {
     return version === (this.#object?.version ?? null) ? this.put(record) : null;
   }
 
-  #send<T>({ thereMs: requestMs, backMs: responseMs, patienceMs: timeoutMs }: Journey, apply: () => T): Promise<T> {
+  #send<T>({ requestMs, responseMs, timeoutMs }: RequestTiming, apply: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const respondsInTime = requestMs + responseMs <= timeoutMs;
     const installation = this.#installation;

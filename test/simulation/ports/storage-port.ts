@@ -9,7 +9,7 @@ import { TenureError } from "../../../src/base/errors.ts";
 import { type LogIndex, logIndex, type Term, term } from "../../../src/base/types.ts";
 import type { Append, HardState, Identity, Snapshot, Storage, StoredState } from "../../../src/ports/storage.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 import { check } from "../violation.ts";
 
@@ -63,7 +63,7 @@ export class Disk {
 type WriteOutcome = "kept" | "full" | "syncFails";
 
 export class SimulatedStorage implements Storage {
-  readonly #sidecar: Life;
+  readonly #sidecar: NodeProcess;
   #disk: Disk;
   readonly #env: Environment;
   #loaded = false;
@@ -71,7 +71,7 @@ export class SimulatedStorage implements Storage {
   #closed = false;
   #failure: TenureError | null = null;
 
-  constructor(sidecar: Life, disk: Disk, env: Environment) {
+  constructor(sidecar: NodeProcess, disk: Disk, env: Environment) {
     this.#sidecar = sidecar;
     this.#disk = disk;
     this.#env = env;
@@ -149,7 +149,7 @@ export class SimulatedStorage implements Storage {
   }
 
   #drawOutcome(): WriteOutcome {
-    const { prng, swarm, stormy: isFaultPhase } = this.#env;
+    const { prng, swarm, isFaultPhase } = this.#env;
     if (!isFaultPhase || !prng.happens(swarm.diskFault)) return "kept";
     return prng.pick(["full", "syncFails"] as const);
   }
@@ -168,7 +168,7 @@ export class SimulatedStorage implements Storage {
 
   /** Waits for one disk operation. It resolves late if the process is paused, and never if the process has exited. */
   #diskDelay(): Promise<void> {
-    const { scheduler, prng, swarm, stormy: isFaultPhase, counters } = this.#env;
+    const { scheduler, prng, swarm, isFaultPhase, counters } = this.#env;
     const { machine } = this.#sidecar;
     const syncMs = machine.syncMs?.() ?? prng.exponential(isFaultPhase ? swarm.diskMs : Math.min(swarm.diskMs, 1));
     if (syncMs > 0.2 * swarm.unitMs) counters.slowDisk += 1;

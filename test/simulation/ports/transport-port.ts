@@ -7,7 +7,7 @@
  */
 import type { MemberId } from "../../../src/base/types.ts";
 import { hostPort, parseHostPort } from "../../../src/base/host-port.ts";
-import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS, PEER_SILENCE_MS } from "../../../src/base/limits.ts";
+import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS, PEER_PING_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import type { Member } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
@@ -23,7 +23,7 @@ import {
 } from "../../../src/ports/transport.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
-import type { Life } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 
 const PROBE_TIMEOUT_MS = 1_000;
@@ -36,7 +36,7 @@ interface Connection {
 }
 
 export class SimulatedTransport implements Transport {
-  readonly sidecar: Life;
+  readonly sidecar: NodeProcess;
   readonly address: string;
   readonly #env: Environment;
   readonly #position: number;
@@ -48,7 +48,7 @@ export class SimulatedTransport implements Transport {
   #handlers: TransportHandlers | null = null;
   #epoch = 0;
 
-  constructor(sidecar: Life, env: Environment) {
+  constructor(sidecar: NodeProcess, env: Environment) {
     this.sidecar = sidecar;
     this.#env = env;
     this.#position = sidecar.machine.position;
@@ -82,7 +82,7 @@ export class SimulatedTransport implements Transport {
   }
 
   /** Probes an address. Resolves to null after a timeout if no compatible peer is reachable there. */
-  ask(address: PeerAddress): Promise<ProbeResult | null> {
+  probe(address: PeerAddress): Promise<ProbeResult | null> {
     return new Promise((resolve) => {
       this.#afterLatency(() => {
         const to = this.#reach(address);
@@ -181,7 +181,7 @@ export class SimulatedTransport implements Transport {
     if (address === null || self === undefined) return;
     const connected = this.connectedId(self.name);
     if (connected !== null && connected !== self.id) return;
-    this.#book.found({ ...self, address: other.address }, address);
+    this.#book.record({ ...self, address: other.address }, address);
     this.#dialBack(self.name);
   }
 
@@ -194,7 +194,7 @@ export class SimulatedTransport implements Transport {
 
   #dialLater(name: string, attempt: number): void {
     if (this.#handlers === null || this.#connections.has(name) || this.#dialling.has(name)) return;
-    const { scheduler, prng, stormy: isFaultPhase, swarm } = this.#env;
+    const { scheduler, prng, isFaultPhase, swarm } = this.#env;
     const longestMs = isFaultPhase ? PEER_BACKOFF_MAX_MS : Math.min(PEER_BACKOFF_MAX_MS, swarm.unitMs / 8);
     const backoffMs = attempt === 0 ? 0 : Math.min(longestMs, PEER_BACKOFF_MIN_MS * 2 ** (attempt - 1));
     this.#dialling.add(name);
@@ -229,7 +229,7 @@ export class SimulatedTransport implements Transport {
     const other = to?.local ?? null;
     if (to === null || other === null || to === this) return false;
     if (!this.#isCompatible(other)) {
-      handlers.fault("peer_group", name, "belongs to another group");
+      handlers.error("peer_group", name, "belongs to another group");
       return false;
     }
     const groupId = other.groupId === local.groupId ? other.groupId : null;
@@ -258,7 +258,7 @@ export class SimulatedTransport implements Transport {
       const arrivalMs = this.#env.network.send(this.#position, to, () => {
         this.#env.listeners[to]?.receive(from, copy, connection);
       });
-      this.#env.spectator.sent(this.#position, to, message, arrivalMs);
+      this.#env.spectator.onSend(this.#position, to, message, arrivalMs);
     };
     // A process that was paused between two messages sends the second one when it resumes.
     if (machine.paused) machine.whenAwake(this.sidecar, send);
@@ -279,4 +279,4 @@ export class SimulatedTransport implements Transport {
 }
 
 /** How long a link must be cut before the connections over it time out. */
-export const CONNECTION_TIMEOUT_MS = PEER_SILENCE_MS;
+export const CONNECTION_TIMEOUT_MS = PEER_PING_TIMEOUT_MS;

@@ -11,7 +11,7 @@ import type { Configuration, CoreSnapshot } from "../../../src/raft/entry.ts";
 import type { LogBase } from "../../../src/raft/log.ts";
 import type { CoreOptions } from "../../../src/raft/state.ts";
 import type { CoreView } from "../../../src/raft/view.ts";
-import { type Disk, written } from "../../support/disk.ts";
+import { type Disk, applyWrites } from "../../support/disk.ts";
 import { hardStateOf } from "../../support/entries.ts";
 import { voteRequest } from "../../support/messages.ts";
 import { memberNamed } from "./args.ts";
@@ -100,7 +100,7 @@ export class Node {
     const now = this.at(nowMs);
     steps.push({ input, now });
     const effects = core.step(input, now);
-    this.disk = written(this.disk, effects);
+    this.disk = applyWrites(this.disk, effects);
     return effects;
   }
 

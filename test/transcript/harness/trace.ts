@@ -117,7 +117,7 @@ export function describeInput(input: Input): string {
       return `group lease until ${ms(input.end)}`;
     case "setAsking":
       return input.named ? "asking by name" : input.asking ? "asking" : "not asking";
-    case "namedAlone":
+    case "tiebreaker":
       return `tiebreaker: ${input.leadership ?? "released"}`;
     case "leave":
       return "leave";

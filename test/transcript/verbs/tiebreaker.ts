@@ -5,6 +5,6 @@ export const tiebreaker: Verb = {
   usage: "tiebreaker m0 -- gives the leader of two voters the tiebreaker",
   run(world, args) {
     const node = world.node(args.positional("member"));
-    world.step(node, { kind: "namedAlone", leadership: node.leadership });
+    world.step(node, { kind: "tiebreaker", leadership: node.leadership });
   },
 };

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { ask } from "../../support/http.ts";
+import { sendRequest } from "../../support/http.ts";
 
 const MODULES = ["../../../src/api/server.ts", "../../../src/base/assert.ts", "../../../src/base/errors.ts"].map(
   (path) => new URL(path, import.meta.url).href,
@@ -39,7 +39,7 @@ async function runUntilExit(
   });
   const closed = once(child, "close") as Promise<[number | null]>;
   const [port] = (await once(child, "message")) as [number];
-  const { status: httpStatus } = await ask({ port, path });
+  const { status: httpStatus } = await sendRequest({ port, path });
   if (child.connected) child.send("exit");
   const [status] = await closed;
   return { status, httpStatus, stderr };

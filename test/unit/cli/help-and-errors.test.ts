@@ -1,6 +1,6 @@
 /** The help text and the formatting of configuration errors. */
 import { describe, expect, it } from "vitest";
-import { renderFaults } from "../../../src/cli/faults.ts";
+import { renderConfigErrors } from "../../../src/cli/config-errors.ts";
 import { renderHelp } from "../../../src/cli/help.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
@@ -11,8 +11,8 @@ describe("help", () => {
   it("includes the description, allowed values and default of every setting", () => {
     const text = help.replaceAll(/\s+/g, " ");
     for (const key of KEYS) {
-      const { name, description, kind, default: fallback } = VARIABLES[key];
-      expect(text).toContain(`${name} ${description} allowed: ${kind.allowed} default: ${fallback.says}`);
+      const { name, description, type: kind, default: fallback } = VARIABLES[key];
+      expect(text).toContain(`${name} ${description} allowed: ${kind.allowed} default: ${fallback.display}`);
     }
   });
 
@@ -27,26 +27,26 @@ describe("configuration errors", () => {
   it("show the name, the given value, the problem and the allowed values", () => {
     const invalid = { ...env, TENURE_LEASE_DURATION: "2000", TENURE_HTTP_HOST: "0.0.0.0" };
     const result = readSettings(invalid, "app-0");
-    expect(result.kind === "faults" && renderFaults(result.faults)).toBe(
+    expect(result.kind === "faults" && renderConfigErrors(result.faults)).toBe(
       `tenure: config_invalid: the configuration has 3 errors
   TENURE_DATA_DIR
     given:   (not set)
     problem: required, but not set
-    allowed: ${VARIABLES.dataDir.kind.allowed}
+    allowed: ${VARIABLES.dataDir.type.allowed}
   TENURE_LEASE_DURATION
     given:   "2000"
     problem: missing unit; use, for example, 2000ms or 2000s
-    allowed: ${VARIABLES.leaseDurationMs.kind.allowed}
+    allowed: ${VARIABLES.leaseDurationMs.type.allowed}
   TENURE_HTTP_HOST
     given:   "0.0.0.0"
     problem: not a loopback address; the lock API must be reachable only from this pod
-    allowed: ${VARIABLES.httpHost.kind.allowed}`,
+    allowed: ${VARIABLES.httpHost.type.allowed}`,
     );
   });
 
   it("escape control characters and truncate long values", () => {
     const error = { name: "TENURE_\u001b[2J\n", given: `a\n${"b".repeat(500)}` };
-    const text = renderFaults([{ ...error, problem: "unknown variable", allowed: "others" }]);
+    const text = renderConfigErrors([{ ...error, problem: "unknown variable", allowed: "others" }]);
     expect(text.split("\n")).toHaveLength(5);
     expect(text).not.toContain("\u001b");
     expect(text).toContain(`"a\\n${"b".repeat(118)}…"`);

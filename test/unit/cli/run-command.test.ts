@@ -3,8 +3,8 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { startBench } from "../../support/lock-api.ts";
-import { portOfNobody } from "../../support/nobody.ts";
+import { startApiFixture } from "../../support/lock-api.ts";
+import { reserveDeadPort } from "../../support/dead-port.ts";
 import { holding, run, runAt, TOKEN } from "../../support/run-command.ts";
 
 /** Starts an HTTP server that is not a sidecar. */
@@ -48,7 +48,7 @@ describe("status", () => {
   });
 
   it("exits with 3 if no holder is known", async () => {
-    const { api, application } = await startBench();
+    const { api, application } = await startApiFixture();
     application.follow(null, "no-quorum");
     const outcome = await runAt(api.port, "status");
     expect(outcome).toMatchObject({ status: 3, err: "" });
@@ -58,7 +58,7 @@ describe("status", () => {
 
   it("includes the complete responses of /leader, /cluster, /history and /locks with --json", async () => {
     const { api, application, locks } = await holding();
-    locks.giveTo("report", "app-2");
+    locks.assignTo("report", "app-2");
     const document = JSON.parse((await runAt(api.port, "status", "--json")).out) as object;
     const standing = expect.objectContaining({ isLeader: true, token: TOKEN }) as object;
     expect(document).toEqual({
@@ -82,7 +82,7 @@ describe("status", () => {
   it("sends no request that counts as application activity", async () => {
     const { api, application } = await holding();
     await runAt(api.port, "status");
-    expect(application.asked()).toBe(0);
+    expect(application.leaderCalls()).toBe(0);
   });
 });
 
@@ -126,7 +126,7 @@ describe("transfer and resign", () => {
   });
 
   it("fail on a pod that is not the holder", async () => {
-    const { api, application } = await startBench();
+    const { api, application } = await startApiFixture();
     application.follow("app-2");
     const err = "tenure: not_holder: app-1 does not hold the lock\n";
     expect(await runAt(api.port, "transfer", "--to", "app-1")).toEqual({ status: 1, out: "", err });
@@ -149,7 +149,7 @@ describe("transfer and resign", () => {
 
 describe("connecting to the sidecar", () => {
   it("exits with 1 and a hint if the sidecar is unreachable", async () => {
-    const port = await portOfNobody();
+    const port = await reserveDeadPort();
     const { status, out, err } = await runAt(port, "status");
     expect([status, out]).toEqual([1, ""]);
     expect(err).toMatch(new RegExp(`sidecar_unreachable: .*, port ${port}: .*hang up.* TENURE_HTTP_PORT`, "u"));
@@ -169,7 +169,7 @@ describe("connecting to the sidecar", () => {
 
   it("prints the sidecar's error code and message", async () => {
     const { api, application } = await holding();
-    application.breakWith(new TenureError("shutting_down", "the sidecar is stopping"));
+    application.failWith(new TenureError("shutting_down", "the sidecar is stopping"));
     const err = "tenure: shutting_down: the sidecar is stopping\n";
     expect(await runAt(api.port, "status")).toEqual({ status: 1, out: "", err });
   });

@@ -65,7 +65,7 @@ describe("SystemClock", () => {
     const until = clock.monotonic() + 60;
     while (clock.monotonic() < until);
     await woken;
-    expect(clock.lateMs(1)).toBeGreaterThan(50);
+    expect(clock.timerLagMs(1)).toBeGreaterThan(50);
     clock.close();
   });
 

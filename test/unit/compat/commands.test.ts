@@ -2,13 +2,13 @@
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { runLegacyCommand } from "../../../src/compat/commands.ts";
-import { printedBy } from "../../support/console.ts";
-import { startBench } from "../../support/lock-api.ts";
+import { captureConsole } from "../../support/console.ts";
+import { startApiFixture } from "../../support/lock-api.ts";
 import { holding, type Outcome, TOKEN } from "../../support/run-command.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 async function run(line: string, env: Readonly<Record<string, string>> = {}): Promise<Outcome> {
-  const { result: status, out, err } = await printedBy(() => runLegacyCommand(line.split(" "), env, "0.1.0"));
+  const { result: status, out, err } = await captureConsole(() => runLegacyCommand(line.split(" "), env, "0.1.0"));
   return { status, out, err };
 }
 
@@ -60,7 +60,7 @@ describe("address flags", () => {
     const { path, remove } = await createTemporaryDirectory();
     onTestFinished(() => remove());
     const socket = join(path, "tenure.sock");
-    const { application } = await startBench({}, socket);
+    const { application } = await startApiFixture({}, socket);
     application.hold(TOKEN);
     expect((await run(`status --http-socket ${socket}`, { TENURE_HTTP_PORT: "1" })).status).toBe(0);
     expect((await run("status --http-socket /nowhere")).err).toContain("at the socket /nowhere");

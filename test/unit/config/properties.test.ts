@@ -1,7 +1,7 @@
 /** Property tests: any environment yields either valid settings or actionable errors. */
 import { assert, constantFrom, dictionary, oneof, property, string, type Arbitrary } from "fast-check";
 import { describe, expect, it } from "vitest";
-import { renderFaults } from "../../../src/cli/faults.ts";
+import { renderConfigErrors } from "../../../src/cli/config-errors.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
@@ -32,7 +32,7 @@ describe("readSettings", () => {
           expect(error.problem).not.toBe("");
           expect(error.allowed).not.toBe("");
         }
-        expect(renderFaults(result.faults).split("\n")).toHaveLength(4 * result.faults.length + 1);
+        expect(renderConfigErrors(result.faults).split("\n")).toHaveLength(4 * result.faults.length + 1);
       }),
       { numRuns: 1_000 },
     );

@@ -17,7 +17,7 @@ describe("the table of settings", () => {
 
   it("has defaults that their own types accept", () => {
     for (const key of KEYS) {
-      const { default: fallback, kind } = VARIABLES[key];
+      const { default: fallback, type: kind } = VARIABLES[key];
       if (fallback.text !== undefined) expect(kind.parse(fallback.text)).not.toBeUndefined();
     }
   });

@@ -5,11 +5,11 @@ import { readFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { Links } from "../../../demo/cut.ts";
+import { ProxyNetwork } from "../../../demo/network.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
 describe("Links", () => {
-  let links: Links;
+  let links: ProxyNetwork;
   let temporary: TemporaryDirectory;
   let server: Server;
   let port: number;
@@ -17,7 +17,7 @@ describe("Links", () => {
 
   beforeEach(async () => {
     temporary = await createTemporaryDirectory();
-    links = await Links.create(["a", "b", "c"], temporary.path);
+    links = await ProxyNetwork.create(["a", "b", "c"], temporary.path);
     server = createServer({ allowHalfOpen: true }, (socket) => {
       sockets.push(socket);
       socket.on("error", () => undefined);
@@ -40,7 +40,7 @@ describe("Links", () => {
   /** The proxy port that `from` uses to reach `to`, or null if there is no route. */
   function portFor(from: string, to: string): number | null {
     // As in the demo, the target's port differs from the other members' ports.
-    for (const name of ["a", "b", "c"]) links.listens(name, name === to ? port : 1);
+    for (const name of ["a", "b", "c"]) links.setPeerPort(name, name === to ? port : 1);
     const file = links.environment(from)["CABLES"] ?? "";
     const routes = JSON.parse(readFileSync(file, "utf8")) as Readonly<Record<string, number>>;
     return routes[`127.0.0.1:${port}`] ?? null;
@@ -72,7 +72,7 @@ describe("Links", () => {
   });
 
   it("routes a process through its proxies and blocks all other destinations", async () => {
-    links.listens("b", port);
+    links.setPeerPort("b", port);
     const program = `
       const { connect } = await import("node:net");
       for (const port of [${port}, ${port} + 1]) {
@@ -101,9 +101,9 @@ describe("Links", () => {
     const before = dial(from, to);
     expect(await echoes(before)).toBe(true);
     const closed = new Promise<void>((resolve) => void before.once("close", () => resolve()));
-    links.cutOff("a");
+    links.isolate("a");
     await closed;
-    expect(links.isCutOff("a")).toBe(true);
+    expect(links.isIsolated("a")).toBe(true);
     expect(await echoes(dial(from, to))).toBe(false);
     links.heal("a");
     expect(await echoes(dial(from, to))).toBe(true);
@@ -111,9 +111,9 @@ describe("Links", () => {
 
   it("keeps other links open, and restores a link only when both ends are healed", async () => {
     const others = dial("b", "c");
-    links.cutOff("a");
+    links.isolate("a");
     expect(await echoes(others)).toBe(true);
-    links.cutOff("b");
+    links.isolate("b");
     links.heal("a");
     expect(await echoes(dial("a", "b"))).toBe(false);
     expect(await echoes(dial("a", "c"))).toBe(true);

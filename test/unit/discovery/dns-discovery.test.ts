@@ -1,6 +1,6 @@
 /** Tests DNS discovery against a real DNS server on loopback. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DNS_TIMEOUT_MS, DNS_TRIES, MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
+import { DNS_TIMEOUT_MS, DNS_ATTEMPTS, MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
 import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
 import type { Discovery } from "../../../src/ports/discovery.ts";
 import { startDnsServer, type DnsRecord, type DnsServer, type SrvData } from "../../support/dns-server.ts";
@@ -120,8 +120,8 @@ describe("discovery with a faulty server", () => {
     server.setMode("silent");
     const startMs = performance.now();
     await expect(discovery.addresses()).rejects.toThrow("ETIMEOUT");
-    expect(performance.now() - startMs).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
-    expect(server.queries("SRV")).toBe(DNS_TRIES);
+    expect(performance.now() - startMs).toBeLessThan(2 * DNS_ATTEMPTS * DNS_TIMEOUT_MS + 500);
+    expect(server.queries("SRV")).toBe(DNS_ATTEMPTS);
   });
 
   it("waits for two timeouts, not one per target, if many targets time out", async () => {
@@ -129,7 +129,7 @@ describe("discovery with a faulty server", () => {
     server.setMode("silent", ["A", "AAAA"]);
     const startMs = performance.now();
     await expect(discovery.addresses()).rejects.toThrow("ETIMEOUT");
-    expect(performance.now() - startMs).toBeLessThan(2 * DNS_TRIES * DNS_TIMEOUT_MS + 500);
+    expect(performance.now() - startMs).toBeLessThan(2 * DNS_ATTEMPTS * DNS_TIMEOUT_MS + 500);
   });
 
   it("fails if the server is not running", async () => {

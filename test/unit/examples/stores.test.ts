@@ -10,7 +10,7 @@ import { type Fenced, FencedFile } from "../../../examples/store/fenced-file.ts"
 import { createStore } from "../../../examples/store/http-store.ts";
 import { SqlStore } from "../../../examples/store/sql-store.ts";
 import { missingProgram } from "../../support/example-worker.ts";
-import { type Ask, type Answer, ask } from "../../support/http.ts";
+import { type TestRequest, type TestResponse, sendRequest } from "../../support/http.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 const STORES = join(import.meta.dirname, "..", "..", "..", "examples", "store");
@@ -122,16 +122,16 @@ describe("the SQL statements", () => {
 });
 
 describe("the HTTP store", () => {
-  async function start(): Promise<(request: Partial<Ask>) => Promise<Answer>> {
+  async function start(): Promise<(request: Partial<TestRequest>) => Promise<TestResponse>> {
     const server = createStore(new FencedFile(await pathIn()));
     await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => new Promise<void>((resolve) => void server.close(() => resolve())));
     const address = server.address();
     if (address === null || typeof address === "string") throw new Error("the server is not listening");
-    return (request) => ask({ port: address.port, path: "/", ...request });
+    return (request) => sendRequest({ port: address.port, path: "/", ...request });
   }
 
-  const put = (token: string, body: string): Partial<Ask> => {
+  const put = (token: string, body: string): Partial<TestRequest> => {
     return { method: "PUT", headers: { "Fencing-Token": token }, body };
   };
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FileGroupLease } from "../../../src/group-lease-store/file.ts";
-import type { GroupObject } from "../../../src/ports/group-lease.ts";
+import type { VersionedGroupRecord } from "../../../src/ports/group-lease.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
 const RECORD = { groupId: "0".repeat(32), isReleased: false, durationMs: 1_000, leader: null, holder: null };
@@ -202,7 +202,7 @@ describe("FileGroupLease with concurrent writers", () => {
   it("reads a version that was written, wherever the reader pauses", async () => {
     for (let [at, isReached] = [1, true]; isReached; at += 1) {
       const scenario = begin(3);
-      const reads: Promise<GroupObject | null>[] = [];
+      const reads: Promise<VersionedGroupRecord | null>[] = [];
       const read = (): void => void reads.push(new FileGroupLease(scenario.path).read());
       isReached = pause(at, read, () => scenario.write(2));
       const [object] = await Promise.all(reads);

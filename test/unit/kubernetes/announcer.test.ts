@@ -32,13 +32,13 @@ describe("Announcer", () => {
       pod,
       token: () => held,
       isVacant: () => isVacant,
-      failed: ({ code }, where) => failures.push(`${where}: ${code}`),
+      onError: ({ code }, where) => failures.push(`${where}: ${code}`),
       root: directory.path,
     });
     announcers.push(announcer);
     return (token) => {
       held = token;
-      announcer.changed();
+      announcer.notifyChanged();
     };
   };
   const messages = (): readonly unknown[] =>
@@ -143,10 +143,10 @@ describe("Announcer", () => {
     server.intercept = intercept;
     start("app-0")(5);
     await eventually(() => expect(failures).toContain(`Service app-leader: leader_service_stale`));
-    expect(announcers[0]?.trouble()).toContain("Service app-leader may not point to the leader: ");
+    expect(announcers[0]?.serviceError()).toContain("Service app-leader may not point to the leader: ");
     server.intercept = () => false;
     await expectSelected("app-0");
-    await eventually(() => expect(announcers[0]?.trouble()).toBeNull());
+    await eventually(() => expect(announcers[0]?.serviceError()).toBeNull());
   });
 
   it("recovers quickly after the API server has ignored requests", async () => {

@@ -57,7 +57,7 @@ describe("peer Secret", () => {
     server = await startKubernetesServer(directory.path);
     for (const [name, value] of Object.entries(server.env)) vi.stubEnv(name, value);
     const api = await connectToKubernetes({ timeoutMs: 10_000, root: directory.path });
-    options = { api, name: "app-peers-tls", service: SERVICE, say: () => undefined };
+    options = { api, name: "app-peers-tls", service: SERVICE, log: () => undefined };
   });
 
   afterEach(async () => {

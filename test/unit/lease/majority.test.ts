@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { majoritySize, largestOfMajority, soonestOfMajority } from "../../../src/lease/majority.ts";
+import { majoritySize, largestOfMajority, smallestOfMajority } from "../../../src/lease/majority.ts";
 
 /** `.` is a voter without a value, and `-` means that there is no majority. */
 const TABLE = `
@@ -103,7 +103,7 @@ describe("the smallest value of a majority", () => {
       fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 12 }), (values) => {
         const known = values.filter((value) => value !== null);
         const free = known.filter((value) => 2 * known.filter((other) => other <= value).length > values.length);
-        expect(soonestOfMajority(values)).toBe(free.length === 0 ? null : Math.min(...free));
+        expect(smallestOfMajority(values)).toBe(free.length === 0 ? null : Math.min(...free));
       }),
     );
   });

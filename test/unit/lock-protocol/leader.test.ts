@@ -74,18 +74,18 @@ describe("LockLeader", () => {
     ["it waits for earlier leases", { waitUntil: monotonicMs(11) }],
     ["the group lease has expired", { groupLeaseEnd: holderMs(10) }],
     ["no entry of its own is committed", { commitIndex: logIndex(10) }],
-    ["no quorum has acknowledged a round", { acceptedAt: null }],
+    ["no quorum has acknowledged a round", { leaseStart: null }],
   ])("sends no update while %s, and catches up afterwards (N2)", (_, leads) => {
     const fixture = leading(leads);
     expect(sendReport(fixture, 10, ONE, WAITING)).toBeNull();
     expect(fixture.locks.table(fixture.now(10))).toMatchObject([{ name: "x", holder: null }]);
     const valid = { leaseEnd: holderMs(1_000), groupLeaseEnd: holderMs(1_000), commitIndex: logIndex(12) };
-    fixture.setView({ leads: { ...valid, acceptedAt: holderMs(0), waitUntil: monotonicMs(11) } });
+    fixture.setView({ leads: { ...valid, leaseStart: holderMs(0), waitUntil: monotonicMs(11) } });
     expect(updatesTo(fixture.step(11).send, ONE)[0]?.rows).toMatchObject([{ token: 1_011 }]);
   });
 
   it.each([
-    ["the promises of its newest round", { acceptedAt: holderMs(-500) }, USABLE_TTL - 510],
+    ["the promises of its newest round", { leaseStart: holderMs(-500) }, USABLE_TTL - 510],
     ["the group lease", { groupLeaseEnd: holderMs(700) }, 690],
     ["the usable TTL", {}, USABLE_TTL],
   ])("sends no grant that outlasts %s (N3)", (_, leads, goodForMs) => {

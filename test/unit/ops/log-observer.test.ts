@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { MAX_LOG_TEXT_LENGTH, MAX_REPEATED_FAULTS, REPEATED_FAULT_QUIET_MS } from "../../../src/base/limits.ts";
+import { MAX_LOG_TEXT_LENGTH, MAX_SUPPRESSED_ERRORS, ERROR_SUPPRESSION_MS } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
 import { createLogObserver, type LogObserver, type LogObserverOptions } from "../../../src/ops/log-observer.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
@@ -156,9 +156,9 @@ describe("repeated events", () => {
         .slice(4)
         .map((line) => line.level),
     ).toEqual(["warn", "warn"]);
-    clock.nowMs = REPEATED_FAULT_QUIET_MS - 1;
+    clock.nowMs = ERROR_SUPPRESSION_MS - 1;
     log.observe(fault("app-2"));
-    clock.nowMs = REPEATED_FAULT_QUIET_MS;
+    clock.nowMs = ERROR_SUPPRESSION_MS;
     log.observe(fault("app-2"));
     log.observe(fault("app-2"));
     expect(
@@ -172,12 +172,12 @@ describe("repeated events", () => {
 
   it("are tracked for a bounded number of errors, evicting the oldest", () => {
     const { log, lines } = start("warn");
-    for (let n = 0; n <= MAX_REPEATED_FAULTS; n += 1) log.observe(fault(`peer-${n}`));
-    log.observe(fault(`peer-${MAX_REPEATED_FAULTS}`));
+    for (let n = 0; n <= MAX_SUPPRESSED_ERRORS; n += 1) log.observe(fault(`peer-${n}`));
+    log.observe(fault(`peer-${MAX_SUPPRESSED_ERRORS}`));
     log.observe(fault("peer-1"));
-    expect(lines()).toHaveLength(MAX_REPEATED_FAULTS + 1);
+    expect(lines()).toHaveLength(MAX_SUPPRESSED_ERRORS + 1);
     log.observe(fault("peer-0")); // The oldest was evicted, so it warns again.
-    expect(lines()).toHaveLength(MAX_REPEATED_FAULTS + 2);
+    expect(lines()).toHaveLength(MAX_SUPPRESSED_ERRORS + 2);
   });
 });
 

@@ -15,7 +15,7 @@ function start(): { metrics: Metrics; set(change: Partial<NodeSample>, ready?: b
   let sample = nodeSample();
   let isReady = true;
   const watch = watchOptions();
-  const metrics = createMetrics({ sample: () => sample, ready: () => isReady, version: "1.2.3", watch });
+  const metrics = createMetrics({ sample: () => sample, ready: () => isReady, version: "1.2.3", alerting: watch });
   return {
     metrics,
     set(change, ready = true) {
@@ -88,7 +88,7 @@ describe("sampled metrics", () => {
       },
       ready: () => true,
       version: "1.2.3",
-      watch: watchOptions(),
+      alerting: watchOptions(),
     });
     await expect(metrics.render()).rejects.toThrow("boom");
   });

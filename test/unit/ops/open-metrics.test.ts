@@ -28,7 +28,12 @@ describe("OpenMetrics", () => {
   });
 
   it("has the same samples, and names counter families without _total", async () => {
-    const metrics = createMetrics({ sample: nodeSample, ready: () => true, version: "1.2.3", watch: watchOptions() });
+    const metrics = createMetrics({
+      sample: nodeSample,
+      ready: () => true,
+      version: "1.2.3",
+      alerting: watchOptions(),
+    });
     const text = await metrics.render();
     const { body } = negotiateFormat(OPEN_METRICS, text);
     const samplesOf = (of: string): readonly string[] => of.split("\n").filter((line) => /^\w/u.test(line));

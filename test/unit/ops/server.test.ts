@@ -8,7 +8,13 @@ import type { ErrorCode } from "../../../src/base/errors.ts";
 import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { createMetrics } from "../../../src/ops/metrics.ts";
 import { startOpsServer, type OpsServer } from "../../../src/ops/server.ts";
-import { ask as askAt, wire, type Answer, type Ask, type Wire } from "../../support/http.ts";
+import {
+  sendRequest as askAt,
+  openRawConnection,
+  type TestResponse,
+  type TestRequest,
+  type RawConnection,
+} from "../../support/http.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 
@@ -17,7 +23,7 @@ interface Fixture {
   readonly faults: [ErrorCode, string, string][];
   /** `samples` counts how often the metrics were rendered. */
   readonly state: { isReady: boolean; isLive: boolean; isBroken: boolean; samples: number };
-  ask(request: Ask): Promise<Answer>;
+  ask(request: TestRequest): Promise<TestResponse>;
 }
 
 /** The state code in /proc/net/tcp. */
@@ -39,7 +45,7 @@ async function start(): Promise<Fixture> {
     },
     ready: () => state.isReady,
     version: "1.2.3",
-    watch: watchOptions(),
+    alerting: watchOptions(),
   });
   const server = await startOpsServer({
     host: "127.0.0.1",
@@ -111,8 +117,8 @@ describe("misbehaving clients", () => {
   it("cannot block a probe by filling the port with incomplete requests", async () => {
     const { server, ask } = await start();
     const request = "GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n";
-    const clients: Wire[] = [];
-    while (clients.length < MAX_OPS_CONNECTIONS + 20) clients.push(await wire(server.port, request));
+    const clients: RawConnection[] = [];
+    while (clients.length < MAX_OPS_CONNECTIONS + 20) clients.push(await openRawConnection(server.port, request));
     const startMs = performance.now();
     expect((await ask({ path: "/healthz" })).status).toBe(200);
     expect(performance.now() - startMs).toBeLessThan(1_000);
@@ -122,7 +128,8 @@ describe("misbehaving clients", () => {
   it("get no response if they pipeline requests", async () => {
     const { server, state } = await start();
     const scrape = "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
-    for (const times of [2, 1_700]) expect(await (await wire(server.port, scrape.repeat(times))).ended()).toBe("");
+    for (const times of [2, 1_700])
+      expect(await (await openRawConnection(server.port, scrape.repeat(times))).ended()).toBe("");
     // The second rendering may still be pending, because concurrent scrapes are coalesced.
     expect(state.samples).toBeLessThanOrEqual(2);
   });
@@ -134,7 +141,7 @@ describe("misbehaving clients", () => {
     subscribe("http.server.request.start", count);
     cleanups.push(() => void unsubscribe("http.server.request.start", count));
     const request = "GET / HTTP/1.1\r\n\r\n";
-    await (await wire(server.port, request.repeat(65_536 / request.length))).ended();
+    await (await openRawConnection(server.port, request.repeat(65_536 / request.length))).ended();
     expect(read).toBeGreaterThan(0);
     expect(read).toBeLessThan(20);
     expect((await ask({ path: "/healthz" })).status).toBe(200);
@@ -143,7 +150,7 @@ describe("misbehaving clients", () => {
   it("get a response without their request body being read", async () => {
     const { server } = await start();
     const head = "GET /healthz HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
-    const client = await wire(server.port, head + "1\r\na\r\n".repeat(10_000));
+    const client = await openRawConnection(server.port, head + "1\r\na\r\n".repeat(10_000));
     expect(await client.until(/ok\n$/)).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
     client.socket.destroy();
   });
@@ -157,7 +164,7 @@ describe("misbehaving clients", () => {
 
   it("are disconnected if they do not read the response", async () => {
     const { server } = await start();
-    const stalled = await wire(server.port, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+    const stalled = await openRawConnection(server.port, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
     const startMs = performance.now();
     stalled.socket.pause();
     expect(
@@ -177,7 +184,10 @@ describe("the operations server", () => {
   it("responds to HEAD like GET without a body, and rejects other methods and paths", async () => {
     const { ask, server } = await start();
     const get = await ask({ path: "/healthz" });
-    const client = await wire(server.port, "HEAD /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+    const client = await openRawConnection(
+      server.port,
+      "HEAD /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
+    );
     const head = await client.ended();
     expect(head).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
     expect(head).toContain(`Content-Length: ${get.headers["content-length"]}\r\n`);
@@ -210,9 +220,9 @@ describe("the operations server", () => {
 
   it("closes immediately, even with idle connections", async () => {
     const { server } = await start();
-    const idle = await wire(server.port, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n");
+    const idle = await openRawConnection(server.port, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n");
     await idle.until(/ok\n$/);
-    const unused = await wire(server.port);
+    const unused = await openRawConnection(server.port);
     await server.close();
     await Promise.all([idle.ended(), unused.ended()]);
     await expect(askAt({ port: server.port, path: "/healthz" })).rejects.toThrow("ECONNREFUSED");

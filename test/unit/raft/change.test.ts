@@ -20,21 +20,21 @@ import {
   votersOf,
 } from "../../support/entries.ts";
 import { appendReply, appendRequest, voteRequest } from "../../support/messages.ts";
-import { eventsOf, sent, sentTo, Solo } from "../../support/solo.ts";
+import { eventsOf, sent, sentTo, CoreFixture } from "../../support/core-fixture.ts";
 import { D, U } from "../../support/timing.ts";
 
 /** Returns m0 as the holder, with voters m0 to m2 and learner m3. The whole log is committed. */
-function holder(): Solo {
-  return new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+function holder(): CoreFixture {
+  return new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
 }
 
 /** Proposes the change, and returns the configuration that was appended, if any. */
-function appended(node: Solo, change: MemberChange): ConfigEntry["configuration"] | null {
+function appended(node: CoreFixture, change: MemberChange): ConfigEntry["configuration"] | null {
   const entry = node.change(change).persist?.entries[0];
   return entry?.kind === "config" ? entry.configuration : null;
 }
 
-function commit(node: Solo): void {
+function commit(node: CoreFixture): void {
   node.persisted();
   node.ackAll();
 }
@@ -76,9 +76,9 @@ describe("a membership change", () => {
 
   it("cannot add a member to a full group", () => {
     const positions = [...Array(MAX_MEMBERS).keys()];
-    const full = new Solo({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3))) }).hold();
+    const full = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3))) }).hold();
     expect(appended(full, add(MAX_MEMBERS))).toBeNull();
-    const almostFull = new Solo({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3, -1))) }).hold();
+    const almostFull = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], positions.slice(3, -1))) }).hold();
     expect(appended(almostFull, add(MAX_MEMBERS))).not.toBeNull();
   });
 
@@ -94,14 +94,14 @@ describe("a membership change", () => {
 
 describe("a node may change the membership only", () => {
   it("if it is the leader", () => {
-    const node = new Solo({ hardState: hardStateOf(1) });
+    const node = new CoreFixture({ hardState: hardStateOf(1) });
     node.receive(1, appendRequest(1));
     expect(node.core.mayChange(nowOf(node.nowMs))).toBe(false);
     expect(node.change(add(4))).toMatchObject({ persist: null, send: [], events: [] });
   });
 
   it("once an entry of its own term is committed (copycat#23)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     expect(appended(node, add(4))).toBeNull();
     node.persisted();
@@ -121,7 +121,7 @@ describe("a node may change the membership only", () => {
   });
 
   it("once its wait is over, because previous leases depend on the previous quorums", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect(500);
     const electedAt = node.nowMs;
     commit(node);
@@ -155,7 +155,7 @@ describe("the lease", () => {
   });
 
   it("continues from one voter to two if the second is up to date", () => {
-    const node = new Solo({ base: baseOf(configurationOf([0], [1])) });
+    const node = new CoreFixture({ base: baseOf(configurationOf([0], [1])) });
     node.elect();
     for (let entries = 0; entries < 2; entries += 1) node.persisted();
     node.ack(1);
@@ -176,7 +176,7 @@ describe("the lease", () => {
   });
 
   /** Issues a deadline, then shortens the lease by promoting m3, which has acknowledged nothing. */
-  function shortenedLease(): { readonly node: Solo; readonly deadline: number } {
+  function shortenedLease(): { readonly node: CoreFixture; readonly deadline: number } {
     const node = holder();
     node.after(100).tick();
     node.ack(1);
@@ -188,7 +188,7 @@ describe("the lease", () => {
     return { node, deadline };
   }
 
-  const handsOver = (node: Solo, stopped: boolean): boolean => {
+  const handsOver = (node: CoreFixture, stopped: boolean): boolean => {
     node.step({ kind: "resign", to: "m1", stopped });
     node.persisted();
     node.ack(3);
@@ -226,7 +226,7 @@ describe("a removed member", () => {
   it("is not notified until its own removal is committed, even if an earlier change commits", () => {
     const node = holder();
     node.change(add(4));
-    const { round } = node.asked(2);
+    const { round } = node.lastAppendTo(2);
     node.change(remove(1));
     node.persisted();
     const first = node.receive(2, appendReply(1, { round, matchIndex: 3 }));
@@ -236,7 +236,7 @@ describe("a removed member", () => {
   });
 
   it("reports its removal when the entry is committed, not when it is appended", () => {
-    const node = new Solo({ self: 2, hardState: hardStateOf(1) });
+    const node = new CoreFixture({ self: 2, hardState: hardStateOf(1) });
     const entries = [noop(1, 1), config(2, 1, configurationOf([0, 1]))];
     const received = node.receive(0, appendRequest(1, { entries, commitIndex: 1 }));
     expect(node.core.isMember).toBe(false);
@@ -252,7 +252,7 @@ describe("a removed member", () => {
     commit(node);
     expect(node.core.removed).toEqual([memberAt(2).id]);
     expect(appended(node, add(2))).toBeNull();
-    const successor = new Solo({ base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] }).hold();
+    const successor = new CoreFixture({ base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] }).hold();
     expect(appended(successor, add(2))).toBeNull();
   });
 
@@ -267,7 +267,7 @@ describe("a removed member", () => {
 
   it("is forgotten after MAX_REMOVED others", () => {
     const ids = Array.from({ length: MAX_REMOVED }, (_, at) => memberId(String(1_000 + at).padStart(32, "0")));
-    const node = new Solo({ base: baseOf(configurationOf([0, 1, 2])), removed: ids }).hold();
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2])), removed: ids }).hold();
     node.change(remove(2));
     commit(node);
     expect(node.core.removed).toEqual([memberAt(2).id, ...ids.slice(0, -1)]);

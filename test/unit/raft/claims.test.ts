@@ -3,33 +3,33 @@ import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, claim, configurationOf, hardStateOf, noop } from "../../support/entries.ts";
 import { appendReply } from "../../support/messages.ts";
-import { eventsOf, sent, Solo } from "../../support/solo.ts";
+import { eventsOf, sent, CoreFixture } from "../../support/core-fixture.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 describe("a claim (L6)", () => {
   it("is committed while the leader waits, and held from the end of the wait", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     expect(node.elect(200).persist?.entries).toEqual([noop(1, 1), claim(2, 1, 0)]);
     node.persisted();
     node.ack(1);
-    expect(node.view).toMatchObject({ commitIndex: 2, leaseRuns: true, held: null });
+    expect(node.view).toMatchObject({ commitIndex: 2, isLeaseValid: true, held: null });
     expect(eventsOf(node.after(199).tick(), "holding")).toEqual([]);
     expect(eventsOf(node.after(1).tick(), "holding")).toHaveLength(1);
     expect(node.view.held?.tenure).toMatchObject({ claim: 2, token: 1_000_002, holder: memberAt(0) });
   });
 
   it("is not held while the lease is expired, even if all other conditions hold", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect(D - 50);
     node.persisted();
     node.ack(1);
     for (let step = 0; step < 9; step += 1) node.wake();
     node.after(H).tick();
-    expect(node.view).toMatchObject({ role: "leader", leaseRuns: false, commitIndex: 2, held: null });
+    expect(node.view).toMatchObject({ role: "leader", isLeaseValid: false, commitIndex: 2, held: null });
   });
 
   it("is not held before the latest issued deadline when a membership change has shortened the lease", () => {
-    const node = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
     node.after(100).tick();
     node.ack(1);
     const deadline = node.view.held?.end ?? 0;
@@ -51,7 +51,7 @@ describe("a claim (L6)", () => {
   });
 
   it("is not held until a majority has stored it", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     expect(node.persisted().events).toEqual([]);
     expect(node.view.held).toBeNull();
@@ -59,10 +59,10 @@ describe("a claim (L6)", () => {
   });
 
   it("is not held if the lease expired during its commit (etcd#11456)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     node.persisted();
-    const claimed = node.asked(1);
+    const claimed = node.lastAppendTo(1);
     node.after(U);
     const late = node.receive(1, appendReply(1, { round: claimed.round, matchIndex: 2 }));
     expect(late.apply).toEqual([noop(1, 1), claim(2, 1, 0)]);
@@ -71,7 +71,7 @@ describe("a claim (L6)", () => {
   });
 
   it("of a previous leader is not held when it commits", () => {
-    const node = new Solo({ hardState: hardStateOf(1), entries: [noop(1, 1), claim(2, 1, 2)] });
+    const node = new CoreFixture({ hardState: hardStateOf(1), entries: [noop(1, 1), claim(2, 1, 2)] });
     node.elect();
     node.persisted();
     node.ack(1, { matchIndex: 3 });
@@ -80,7 +80,7 @@ describe("a claim (L6)", () => {
   });
 
   it("from the same node's previous term is not held when it commits after a restart", () => {
-    const node = new Solo({ hardState: hardStateOf(1, 0, 0), entries: [noop(1, 1), claim(2, 1, 0)] });
+    const node = new CoreFixture({ hardState: hardStateOf(1, 0, 0), entries: [noop(1, 1), claim(2, 1, 0)] });
     node.elect();
     node.persisted();
     expect(eventsOf(node.ack(1, { matchIndex: 3 }), "holding")).toEqual([]);
@@ -91,15 +91,15 @@ describe("a claim (L6)", () => {
   });
 
   it("is not resumed after an expiry: later acks renew the lease, and a new claim gets a larger token", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const first = node.view.held?.tenure.token;
     const held = node.nowMs;
     node.wake();
-    const { round } = node.asked(1);
+    const { round } = node.lastAppendTo(1);
     node.at(held + U);
     const late = node.receive(1, appendReply(1, { round, matchIndex: 2 }));
     expect(eventsOf(late, "lapsed")).toEqual([{ kind: "lapsed", claim: 2, term: 1 }]);
-    expect(node.view).toMatchObject({ leaseRuns: true, held: null });
+    expect(node.view).toMatchObject({ isLeaseValid: true, held: null });
     expect(late.persist?.entries).toEqual([claim(3, 1, 0)]);
     node.persisted();
     node.ack(1);
@@ -107,21 +107,21 @@ describe("a claim (L6)", () => {
   });
 
   it("that commits late is held as soon as the lease is valid, because no deadline was issued for it", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     node.persisted();
     for (let step = 0; step < 9; step += 1) node.wake();
-    expect(node.view).toMatchObject({ role: "leader", leaseRuns: false });
+    expect(node.view).toMatchObject({ role: "leader", isLeaseValid: false });
     expect(eventsOf(node.ack(2), "holding")).toMatchObject([{ tenure: { claim: 2 } }]);
   });
 
   it("is not made by an ineligible leader, which keeps a claim that it already holds", () => {
-    const holder = new Solo().hold();
+    const holder = new CoreFixture().hold();
     holder.step({ kind: "setEligible", eligible: false });
     holder.wake();
     holder.ack(1);
     expect(holder.view.held).not.toBeNull();
-    const waiting = new Solo({ voters: 1 });
+    const waiting = new CoreFixture({ voters: 1 });
     waiting.step({ kind: "setEligible", eligible: false });
     for (let attempt = 0; attempt < 7; attempt += 1) waiting.wake();
     waiting.persisted();
@@ -133,7 +133,7 @@ describe("a claim (L6)", () => {
 
 describe("a leader without a quorum (L8)", () => {
   it("steps down D after the newest round that a majority acknowledged, and sends no more heartbeats", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const acked = node.nowMs;
     let heartbeats = 0;
     while (node.nowMs < acked + D - H) heartbeats += sent(node.wake(), "appendRequest").length;
@@ -145,7 +145,7 @@ describe("a leader without a quorum (L8)", () => {
   });
 
   it("measures that time from its election if no round was ever acknowledged", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     const elected = node.nowMs;
     node.at(elected + D - 0.001).tick();
@@ -155,7 +155,7 @@ describe("a leader without a quorum (L8)", () => {
   });
 
   it("steps down despite acks from a minority", () => {
-    const node = new Solo({ voters: 5 }).hold();
+    const node = new CoreFixture({ voters: 5 }).hold();
     const acked = node.nowMs;
     while (node.nowMs < acked + D - H) {
       node.wake();
@@ -166,7 +166,7 @@ describe("a leader without a quorum (L8)", () => {
   });
 
   it("measures that time on the holder clock, so that it steps down after a suspend", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.suspendedMs = D;
     node.tick();
     expect(node.view.role).toBe("follower");

@@ -2,12 +2,12 @@
 import { describe, expect, it } from "vitest";
 import { type HolderMs, holderMs } from "../../../src/base/types.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
-import { eventsOf, only, Solo } from "../../support/solo.ts";
+import { eventsOf, only, CoreFixture } from "../../support/core-fixture.ts";
 import { H, U } from "../../support/timing.ts";
 
 /** Returns a holder whose group lease expires at `end`. */
-function holderUntil(end: number): Solo {
-  const node = new Solo({ groupLeaseEnd: holderMs(end) });
+function holderUntil(end: number): CoreFixture {
+  const node = new CoreFixture({ groupLeaseEnd: holderMs(end) });
   return node.hold();
 }
 
@@ -16,7 +16,7 @@ function groupLease(end: HolderMs): { readonly kind: "groupLease"; readonly end:
 }
 
 /** Renews the leader lease until `untilMs`, with acks that do not extend the group lease. */
-function renew(node: Solo, untilMs: number): void {
+function renew(node: CoreFixture, untilMs: number): void {
   while (node.nowMs + H < untilMs) {
     node.after(H).tick();
     node.ack(1);
@@ -25,11 +25,11 @@ function renew(node: Solo, untilMs: number): void {
 
 describe("the group lease", () => {
   it("is required for a claim", () => {
-    const node = new Solo({ groupLeaseEnd: null });
+    const node = new CoreFixture({ groupLeaseEnd: null });
     node.elect();
     node.persisted();
     node.ack(1);
-    expect(node.view).toMatchObject({ commitIndex: 1, lastIndex: 1, leaseRuns: true });
+    expect(node.view).toMatchObject({ commitIndex: 1, lastIndex: 1, isLeaseValid: true });
     node.step(groupLease(holderMs(node.nowMs + 10_000)));
     expect(node.entries.at(-1)?.kind).toBe("claim");
   });
@@ -49,7 +49,7 @@ describe("the group lease", () => {
     node.at(2_999.9);
     expect(node.view.held).not.toBeNull();
     node.at(3_000);
-    expect(node.view).toMatchObject({ held: null, leaseRuns: true });
+    expect(node.view).toMatchObject({ held: null, isLeaseValid: true });
     expect(eventsOf(node.tick(), "lapsed")).toHaveLength(1);
   });
 
@@ -84,7 +84,7 @@ describe("the group lease", () => {
   });
 
   it("raises the token ceiling by a member's reply, but not by the reply of an older version, which has none", () => {
-    const node = new Solo({ groupLeaseEnd: holderMs(3_000), tokenBase: 1_000, tokenCeiling: 1_500 }).hold();
+    const node = new CoreFixture({ groupLeaseEnd: holderMs(3_000), tokenBase: 1_000, tokenCeiling: 1_500 }).hold();
     node.ack(1, { groupLeaseLeftMs: 1_100 });
     expect(node.core.tokenUsage.ceiling).toBe(1_500);
     node.ack(1, { groupLeaseLeftMs: 1_100, tokenCeiling: 1_700 });
@@ -98,7 +98,7 @@ describe("the group lease", () => {
   });
 
   it("is reported to the leader as a remaining time that is never negative", () => {
-    const node = new Solo({ groupLeaseEnd: holderMs(500) });
+    const node = new CoreFixture({ groupLeaseEnd: holderMs(500) });
     node.at(100);
     expect(only(node.receive(1, appendRequest(1)), "appendReply").groupLeaseLeftMs).toBe(400);
     node.at(100 + U);

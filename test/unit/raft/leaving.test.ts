@@ -3,16 +3,16 @@ import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, configurationOf, hardStateOf } from "../../support/entries.ts";
 import { appendRequest } from "../../support/messages.ts";
-import { only, sent, Solo } from "../../support/solo.ts";
+import { only, sent, CoreFixture } from "../../support/core-fixture.ts";
 
 /** Returns m0 as the holder, with voters m0 to m2 and learner m3. The whole log is committed. */
-function holder(): Solo {
-  return new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+function holder(): CoreFixture {
+  return new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
 }
 
 describe("a leaving member", () => {
   it("notifies its leader immediately and in every later reply, without acknowledging a round", () => {
-    const node = new Solo({ self: 1, hardState: hardStateOf(1) });
+    const node = new CoreFixture({ self: 1, hardState: hardStateOf(1) });
     node.receive(0, appendRequest(1));
     const notice = only(node.step({ kind: "leave" }), "appendReply");
     expect(notice).toMatchObject({ leaving: true, round: 0, matchIndex: 0 });
@@ -25,7 +25,7 @@ describe("a leaving member", () => {
   });
 
   it("sends nothing if it knows no leader or is the leader itself", () => {
-    expect(sent(new Solo().step({ kind: "leave" }), "appendReply")).toEqual([]);
+    expect(sent(new CoreFixture().step({ kind: "leave" }), "appendReply")).toEqual([]);
     expect(holder().step({ kind: "leave" }).send).toEqual([]);
   });
 });

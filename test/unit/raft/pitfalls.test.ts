@@ -7,23 +7,23 @@ import { describe, expect, it } from "vitest";
 import { Cluster, memberAt } from "../../support/cluster.ts";
 import { hardStateOf, logOf, nowOf } from "../../support/entries.ts";
 import { appendRequest, preVoteRequest, voteReply, voteRequest } from "../../support/messages.ts";
-import { only, Solo } from "../../support/solo.ts";
+import { only, CoreFixture } from "../../support/core-fixture.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 describe("lease", () => {
   it("expires exactly on time without a tick (sofa-jraft#34)", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const end = Number(node.view.held?.end);
     expect(node.core.view(nowOf(end - 0.001)).held).not.toBeNull();
     expect(node.core.view(nowOf(end)).held).toBeNull();
     expect(node.core.lockView(nowOf(end)).held).toBeNull();
     // An append that is sent at that instant does not report a holder either.
     node.at(end).tick();
-    expect(node.asked(1).holding).toBeNull();
+    expect(node.lastAppendTo(1).holding).toBeNull();
   });
 
   it("is evaluated against the time of each call, never from a cached result", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const early = nowOf(node.nowMs);
     const late = nowOf(node.nowMs + U);
     for (const [now, holds] of [
@@ -63,35 +63,35 @@ describe("lease", () => {
   });
 
   it("does not restore the lock when acks arrive after a transfer has started (tikv#1593)", () => {
-    const node = new Solo({ voters: 5 }).hold();
+    const node = new CoreFixture({ voters: 5 }).hold();
     node.wake();
     node.resign(7);
     for (const peer of [1, 2, 3, 4]) node.ack(peer);
-    expect(node.view).toMatchObject({ held: null, leaseRuns: true, revoked: true });
+    expect(node.view).toMatchObject({ held: null, isLeaseValid: true, revoked: true });
     expect(node.core.lockView(nowOf(node.nowMs)).current).toBeNull();
   });
 
   it("is reset by a step-down, so that a re-elected leader needs new acks (yugabyte-db#18121)", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.receive(2, voteRequest(2, 1, 1));
-    expect(node.view).toMatchObject({ role: "follower", leaseRuns: false, held: null });
+    expect(node.view).toMatchObject({ role: "follower", isLeaseValid: false, held: null });
     node.elect();
     node.persisted();
-    expect(node.view).toMatchObject({ role: "leader", term: 3, leaseRuns: false, held: null });
+    expect(node.view).toMatchObject({ role: "leader", term: 3, isLeaseValid: false, held: null });
   });
 });
 
 describe("elections", () => {
   it("a step-down in the same term keeps the vote (redpanda#14, #19; CCF#8094)", () => {
-    const leader = new Solo().hold();
+    const leader = new CoreFixture().hold();
     leader.resign(1);
     expect(leader.view).toMatchObject({ role: "follower", term: 1 });
     expect(only(leader.receive(2, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
-    const candidate = new Solo();
+    const candidate = new CoreFixture();
     candidate.campaign();
     candidate.receive(1, appendRequest(1));
     expect(only(candidate.receive(2, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
-    const loser = new Solo();
+    const loser = new CoreFixture();
     loser.campaign();
     for (const from of [1, 2]) loser.receive(from, voteReply(1, false));
     expect(only(loser.receive(2, voteRequest(1, 9, 1)), "voteReply").granted).toBe(false);
@@ -117,14 +117,14 @@ describe("elections", () => {
   });
 
   it("a former leader's PreVote is rejected only within U of its last append (hashicorp/raft#605)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(4));
     expect(only(node.at(U - 1).receive(1, preVoteRequest(5)), "preVoteReply").granted).toBe(false);
     expect(only(node.at(U).receive(1, preVoteRequest(5)), "preVoteReply").granted).toBe(true);
   });
 
   it("a rejected append resets the election timer (redpanda#30817)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1));
     for (let round = 1; round < 40; round += 1) {
       node.at(round * H * 5);
@@ -137,7 +137,7 @@ describe("elections", () => {
   });
 
   it("a heartbeat from an old term does not reset the timer, make a promise or set the leader", () => {
-    const node = new Solo({ hardState: hardStateOf(4, null, 1) });
+    const node = new CoreFixture({ hardState: hardStateOf(4, null, 1) });
     const before = node.core.wakeAt(nowOf(0));
     node.at(before - 1).receive(1, appendRequest(3));
     expect(node.core.wakeAt(nowOf(node.nowMs))).toBe(before);
@@ -148,7 +148,7 @@ describe("elections", () => {
 
 describe("log", () => {
   it("persists entries and the promise in the same step that acknowledges them", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     const effects = node.receive(1, appendRequest(3, { entries: logOf(1, 3) }));
     expect(only(effects, "appendReply")).toMatchObject({ accepted: true, matchIndex: 2 });
     expect(effects.persist).toMatchObject({ hardState: { term: 3, largestPromiseMs: D }, entries: logOf(1, 3) });

@@ -2,14 +2,14 @@
 import { describe, expect, it } from "vitest";
 import { baseOf, config, configurationOf, demote, hardStateOf, logOf, noop } from "../../support/entries.ts";
 import { appendReply, appendRequest, voteReply, voteRequest } from "../../support/messages.ts";
-import { eventsOf, only, sent, Solo } from "../../support/solo.ts";
+import { eventsOf, only, sent, CoreFixture } from "../../support/core-fixture.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 describe("the holder's lease (L1)", () => {
   it("is extended from the send time of the acknowledged round, however late the ack arrives", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.wake();
-    const { round } = node.asked(1);
+    const { round } = node.lastAppendTo(1);
     const sentAt = node.nowMs;
     node.at(sentAt + H * 0.9);
     node.receive(1, appendReply(1, { round, matchIndex: 2 }));
@@ -17,7 +17,7 @@ describe("the holder's lease (L1)", () => {
   });
 
   it("is timed before sending: an append between rounds carries the previous round's number", () => {
-    const node = new Solo({ hardState: hardStateOf(1), entries: logOf(1, 1) });
+    const node = new CoreFixture({ hardState: hardStateOf(1), entries: logOf(1, 1) });
     const effects = node.elect();
     const rounds = new Set(sent(effects, "appendRequest").map(({ round }) => round));
     expect(rounds.size).toBe(1);
@@ -28,9 +28,9 @@ describe("the holder's lease (L1)", () => {
   });
 
   it("is extended by an ack of an older round after newer rounds were sent", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.wake();
-    const { round } = node.asked(1);
+    const { round } = node.lastAppendTo(1);
     const sentAt = node.nowMs;
     for (let later = 0; later < 5; later += 1) node.wake();
     node.receive(1, appendReply(1, { round, matchIndex: 2 }));
@@ -38,7 +38,7 @@ describe("the holder's lease (L1)", () => {
   });
 
   it("is not renewed by a rejected append", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const { end } = node.view.held ?? { end: 0 };
     node.wake();
     for (const peer of [1, 2]) node.ack(peer, { accepted: false, matchIndex: 2 });
@@ -46,7 +46,7 @@ describe("the holder's lease (L1)", () => {
   });
 
   it("is not renewed by acks from a minority", () => {
-    const node = new Solo({ voters: 5 }).hold();
+    const node = new CoreFixture({ voters: 5 }).hold();
     const { end } = node.view.held ?? { end: 0 };
     node.wake();
     node.ack(1);
@@ -57,37 +57,37 @@ describe("the holder's lease (L1)", () => {
   });
 
   it("is not renewed by an ack from a non-member", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     node.persisted();
     node.receive(7, appendReply(1, { round: 1, matchIndex: 1 }));
-    expect(node.view).toMatchObject({ leaseRuns: false, commitIndex: 0 });
+    expect(node.view).toMatchObject({ isLeaseValid: false, commitIndex: 0 });
   });
 
   it("needs a majority of the latest appended configuration, excluding learners and removed members", () => {
     const base = baseOf(configurationOf([0, 1, 2], [3]));
     const entries = [config(1, 1, configurationOf([0, 1, 2, 4], [3]))];
-    const node = new Solo({ base, hardState: hardStateOf(1), entries });
+    const node = new CoreFixture({ base, hardState: hardStateOf(1), entries });
     node.wake();
     for (const from of [1, 2]) node.receive(from, { kind: "preVoteReply", term: noop(1, 2).term, granted: true });
     for (const from of [1, 2]) node.receive(from, voteReply(2, true));
     node.ack(1);
     node.ack(3);
-    expect(node.view.leaseRuns).toBe(false);
+    expect(node.view.isLeaseValid).toBe(false);
     node.ack(4);
-    expect(node.view.leaseRuns).toBe(true);
+    expect(node.view.isLeaseValid).toBe(true);
   });
 });
 
 describe("promises (L2, L3)", () => {
   it("L2: an accepted append promises the leader's lease duration, not the voter's", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1, { leaseDurationMs: 7_000 }));
     expect(node.promisedMs).toBe(7_000);
   });
 
   it("L2: a rejected append neither extends nor shortens the promise", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1, { prevIndex: 5, prevTerm: 1, leaseDurationMs: 7_000 }));
     expect(node.promisedMs).toBe(0);
     node.receive(1, appendRequest(1));
@@ -97,13 +97,13 @@ describe("promises (L2, L3)", () => {
   });
 
   it("L2: an append from an old term promises nothing", () => {
-    const node = new Solo({ hardState: hardStateOf(4) });
+    const node = new CoreFixture({ hardState: hardStateOf(4) });
     node.receive(1, appendRequest(3));
     expect(node.promisedMs).toBe(0);
   });
 
   it("L2: the longest duration is persisted in the step that acknowledges it, and only if it grew", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     const first = node.receive(1, appendRequest(1));
     expect(first.persist?.hardState?.largestPromiseMs).toBe(D);
     expect(node.receive(1, appendRequest(1)).persist).toBeNull();
@@ -114,7 +114,7 @@ describe("promises (L2, L3)", () => {
   });
 
   it("L3: the leader promises to itself with every round, and persists the duration before the first", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     expect(node.elect().persist?.hardState?.largestPromiseMs).toBe(D);
     expect(node.promisedMs).toBe(D);
     node.wake();
@@ -124,7 +124,7 @@ describe("promises (L2, L3)", () => {
   });
 
   it("L3: the leader's own promise survives a step-down and counts in its next election", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.receive(2, voteRequest(2, 9, 9));
     expect(node.promisedMs).toBe(D);
     const heldUntil = node.nowMs + D;
@@ -135,23 +135,23 @@ describe("promises (L2, L3)", () => {
 
 describe("votes (L4, L5)", () => {
   it("L4: a restarted voter votes immediately and reports a full lease duration", () => {
-    const node = new Solo({ hardState: hardStateOf(4, 1, D), bootedAtMs: 5_000 });
+    const node = new CoreFixture({ hardState: hardStateOf(4, 1, D), bootedAtMs: 5_000 });
     const reply = only(node.receive(2, voteRequest(5)), "voteReply");
     expect(reply).toMatchObject({ granted: true, remainingMs: D });
   });
 
   it("L4: the longest duration applies rather than the latest, across any number of restarts", () => {
-    let node = new Solo();
+    let node = new CoreFixture();
     node.receive(1, appendRequest(1, { leaseDurationMs: 9_000 }));
     node.receive(1, appendRequest(1, { leaseDurationMs: 500 }));
     for (let restart = 0; restart < 3; restart += 1) {
-      node = new Solo({ hardState: node.hardState });
+      node = new CoreFixture({ hardState: node.hardState });
       expect(node.promisedMs).toBe(9_000);
     }
   });
 
   it("L5: the winner waits for the longest promise in its quorum, measured from the receipt of each vote", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.campaign();
     const requestedAt = node.nowMs;
     node.receive(1, voteReply(1, true, 700));
@@ -167,7 +167,7 @@ describe("votes (L4, L5)", () => {
   });
 
   it("L5: a longer promise from an earlier vote also counts", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.campaign();
     node.receive(1, voteReply(1, true, 700));
     const won = node.after(50).receive(2, voteReply(1, true, 10));
@@ -175,14 +175,14 @@ describe("votes (L4, L5)", () => {
   });
 
   it("L5: the candidate's own promise counts like any other (braft#463)", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.receive(1, appendRequest(1));
     const promisedUntil = node.nowMs + D;
     expect(eventsOf(node.elect(), "waiting")[0]?.waitMs).toBeCloseTo(promisedUntil - node.nowMs, 9);
   });
 
   it("L5: a late vote shortens the wait only to when the promises of a majority have expired", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.elect(700);
     const electedAt = node.nowMs;
     node.persisted();
@@ -198,7 +198,7 @@ describe("votes (L4, L5)", () => {
   });
 
   it("L5: a vote that arrives after the wait is ignored, even if the voters have changed", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(2);
     node.change(demote(1));
     node.persisted();
@@ -208,7 +208,7 @@ describe("votes (L4, L5)", () => {
   });
 
   it("L5: the promise of a voter that rejected the candidate does not count", () => {
-    const node = new Solo({ voters: 5 });
+    const node = new CoreFixture({ voters: 5 });
     node.campaign();
     node.receive(1, voteReply(1, false, 5_000));
     node.receive(2, voteReply(1, true));

@@ -2,15 +2,15 @@
 import { describe, expect, it } from "vitest";
 import { COMPACT_AFTER_ENTRIES } from "../../../src/base/limits.ts";
 import { fencingToken, logIndex, term } from "../../../src/base/types.ts";
-import type { LockState } from "../../../src/lease/register.ts";
+import type { TenureHistory } from "../../../src/lease/register.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { baseOf, claim, config, configurationOf, hardStateOf, logOf, noop, votersOf } from "../../support/entries.ts";
 import { appendReply, appendRequest, installSnapshot, voteRequest } from "../../support/messages.ts";
 import { follower, leaderWith, noops, snapshotAt } from "../../support/snapshots.ts";
-import { eventsOf, only, sentTo, Solo } from "../../support/solo.ts";
+import { eventsOf, only, sentTo, CoreFixture } from "../../support/core-fixture.ts";
 import { D } from "../../support/timing.ts";
 
-function tenureOf(position: number, index: number): LockState[number] {
+function tenureOf(position: number, index: number): TenureHistory[number] {
   const token = fencingToken(TOKEN_BASE + index);
   return { claim: logIndex(index), term: term(1), holder: memberAt(position), token, released: false };
 }
@@ -107,7 +107,7 @@ describe("a lagging follower", () => {
   });
 
   it("echoes the round and makes a promise for a snapshot, as for an append", () => {
-    const node = new Solo({ self: 2, hardState: hardStateOf(1) });
+    const node = new CoreFixture({ self: 2, hardState: hardStateOf(1) });
     const effects = node.receive(0, installSnapshot(3, snapshotAt(9, 2), 7));
     expect(only(effects, "appendReply")).toMatchObject({ term: 3, round: 7, accepted: true, matchIndex: 9 });
     expect(effects.persist?.hardState).toMatchObject({ term: 3, largestPromiseMs: D });
@@ -115,7 +115,7 @@ describe("a lagging follower", () => {
   });
 
   it("rejects a snapshot from a stale leader", () => {
-    const node = new Solo({ self: 2, hardState: hardStateOf(4) });
+    const node = new CoreFixture({ self: 2, hardState: hardStateOf(4) });
     const effects = node.receive(0, installSnapshot(3, snapshotAt(9, 2)));
     expect(only(effects, "appendReply")).toMatchObject({ term: 4, accepted: false });
     expect(effects.snapshot).toBeNull();
@@ -192,7 +192,7 @@ describe("an installed snapshot", () => {
     const without = snapshotAt(9, 1, { configuration: configurationOf([0, 2]), removed: [memberAt(1).id] });
     expect(eventsOf(node.receive(0, installSnapshot(1, without)), "removed")).toHaveLength(1);
     expect(node.core.isMember).toBe(false);
-    const nonMember = new Solo({ self: 5, hardState: hardStateOf(1) });
+    const nonMember = new CoreFixture({ self: 5, hardState: hardStateOf(1) });
     expect(
       eventsOf(nonMember.receive(0, installSnapshot(1, without)), "removed"),
       "the node was never a member",
@@ -202,7 +202,7 @@ describe("an installed snapshot", () => {
 
   it("gives a new member its term and leaves the vote available", () => {
     const base = baseOf(configurationOf([0, 2], [1]), 9, 4);
-    const joiner = new Solo({ self: 1, base, lock: tenures });
+    const joiner = new CoreFixture({ self: 1, base, lock: tenures });
     expect(joiner.view).toMatchObject({ term: 4, commitIndex: 9, lastIndex: 9 });
     const vote = joiner.receive(0, { kind: "voteRequest", term: term(4), lastIndex: logIndex(9), lastTerm: term(4) });
     expect(only(vote, "voteReply")).toMatchObject({ granted: true, remainingMs: 0 });
@@ -211,7 +211,7 @@ describe("an installed snapshot", () => {
 
 describe("a member whose snapshot has a later term than its hard state", () => {
   it("can vote in that term, because its stored vote belongs to an earlier one", () => {
-    const node = new Solo({ self: 1, base: baseOf(votersOf(3), 5, 3), hardState: hardStateOf(1, 2) });
+    const node = new CoreFixture({ self: 1, base: baseOf(votersOf(3), 5, 3), hardState: hardStateOf(1, 2) });
     const effects = node.receive(0, voteRequest(3, 5, 3));
     expect(only(effects, "voteReply").granted).toBe(true);
   });

@@ -3,12 +3,12 @@ import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, configurationOf, hardStateOf, nowOf, promote } from "../../support/entries.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
-import { eventsOf, only, sent, Solo } from "../../support/solo.ts";
+import { eventsOf, only, sent, CoreFixture } from "../../support/core-fixture.ts";
 import { D, U } from "../../support/timing.ts";
 
 /** Returns m0 as the holder and sole voter, with an up-to-date learner m1. */
-function holder(): Solo {
-  const node = new Solo({ base: baseOf(configurationOf([0], [1])) }).hold();
+function holder(): CoreFixture {
+  const node = new CoreFixture({ base: baseOf(configurationOf([0], [1])) }).hold();
   node.after(100).tick();
   node.ack(1);
   return node;
@@ -67,7 +67,7 @@ describe("a resigning leader whose only successor is a learner", () => {
     const node = holder();
     const now = nowOf(node.nowMs);
     expect([node.core.transferTarget("m1", now), node.core.transferTarget("m2", now)]).toEqual([memberAt(1), null]);
-    const three = new Solo({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+    const three = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
     three.ack(3);
     expect(three.core.transferTarget("m3", nowOf(three.nowMs))).toBeNull();
   });
@@ -75,7 +75,7 @@ describe("a resigning leader whose only successor is a learner", () => {
 
 describe("a member that becomes ineligible", () => {
   it("notifies its leader immediately, without acknowledging a round", () => {
-    const node = new Solo({ self: 1, hardState: hardStateOf(1) });
+    const node = new CoreFixture({ self: 1, hardState: hardStateOf(1) });
     node.receive(0, appendRequest(1));
     const notice = only(node.step({ kind: "setEligible", eligible: false }), "appendReply");
     expect(notice).toMatchObject({ eligible: false, round: 0, matchIndex: 0 });

@@ -4,18 +4,18 @@ import { logIndex } from "../../../src/base/types.ts";
 import type { Handover } from "../../../src/raft/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { claim, hardStateOf, noop, nowOf, release } from "../../support/entries.ts";
-import { appendReply, appendRequest, handover, preVoteRequest, voteRequest, wordAt } from "../../support/messages.ts";
-import { eventsOf, only, sent, Solo, type SoloOptions } from "../../support/solo.ts";
+import { appendReply, appendRequest, handover, preVoteRequest, voteRequest, originAt } from "../../support/messages.ts";
+import { eventsOf, only, sent, CoreFixture, type CoreFixtureOptions } from "../../support/core-fixture.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 describe("a leader that hands over (L7)", () => {
   it("revokes its claim, sends the handover and steps down in one step, without a disk write", () => {
-    const node = new Solo().hold();
-    node.after(10).ack(1, { word: wordAt(77, 3) });
+    const node = new CoreFixture().hold();
+    node.after(10).ack(1, { word: originAt(77, 3) });
     const effects = node.after(20).resign(1);
     expect(eventsOf(effects, "released")).toEqual([{ kind: "released", claim: 2, term: 1 }]);
     expect(effects.persist).toBeNull();
-    const fields = { round: node.asked(1).round, lastIndex: logIndex(2), word: wordAt(77, 3) };
+    const fields = { round: node.lastAppendTo(1).round, lastIndex: logIndex(2), word: originAt(77, 3) };
     expect(only(effects, "handover")).toEqual(
       handover(1, { ...fields, leaseLeftMs: expect.closeTo(U - 10, 6) as number }),
     );
@@ -24,7 +24,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("waits until previous leases have expired", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect(300);
     node.persisted();
     node.ack(1);
@@ -34,7 +34,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("waits for the last issued deadline, unless the application has stopped", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const end = node.view.held?.end ?? 0;
     expect(sent(node.step({ kind: "resign", to: null, stopped: false }), "handover")).toEqual([]);
     while (node.nowMs < end - H) {
@@ -46,7 +46,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("measures that deadline on CLOCK_MONOTONIC like the application, even after a suspend", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     const end = node.view.held?.end ?? 0;
     node.suspendedMs = 100;
     node.step({ kind: "resign", to: null, stopped: false });
@@ -55,7 +55,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("waits until the whole log is committed and stored by the successor", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     node.ack(2, { matchIndex: 0 });
     node.ack(1);
@@ -65,7 +65,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("makes no membership change while a voter can take over, since that would delay the handover", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect();
     node.persisted();
     node.ack(2, { matchIndex: 0 });
@@ -76,7 +76,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("appends a release and steps down if there is no successor", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(1, { eligible: false });
     node.ack(2, { eligible: false });
     const effects = node.resign();
@@ -87,7 +87,7 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("waits for the first replies if it has only just taken over itself", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.resign(1);
     node.receive(1, appendRequest(1, { round: 9, prevIndex: 2, prevTerm: 1, commitIndex: 2 }));
     node.receive(1, handoverFor(node, { round: 9 }));
@@ -98,25 +98,25 @@ describe("a leader that hands over (L7)", () => {
   });
 
   it("reports a failed transfer if it starts an election, but not if it receives an append", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.resign(1);
     expect(node.core.wakeAt(nowOf(node.nowMs)), "the next leader has its time").toBeGreaterThanOrEqual(node.nowMs + U);
     expect(eventsOf(node.wake(), "transferFailed")).toHaveLength(1);
-    const other = new Solo().hold();
+    const other = new CoreFixture().hold();
     other.resign(1);
     other.receive(1, appendRequest(1, { round: 9, prevIndex: 2, prevTerm: 1 }));
     expect(eventsOf(other.wake(), "transferFailed")).toEqual([]);
   });
 
   it("grants PreVotes after revoking its claim, even though its lease is valid", () => {
-    const node = new Solo();
+    const node = new CoreFixture();
     node.elect(300);
     node.persisted();
     node.ack(1);
     const requestPreVote = () => only(node.receive(2, preVoteRequest(2, 9, 1)), "preVoteReply").granted;
     expect(requestPreVote()).toBe(false);
     node.resign(1);
-    expect(node.view).toMatchObject({ role: "leader", leaseRuns: true });
+    expect(node.view).toMatchObject({ role: "leader", isLeaseValid: true });
     expect(requestPreVote()).toBe(true);
   });
 });
@@ -128,7 +128,7 @@ describe("the chosen successor", () => {
   ])(
     "has replied within this leader's U, even if the previous leader had %s lease",
     (_, before, agoMs, isCandidate) => {
-      const node = new Solo();
+      const node = new CoreFixture();
       node.receive(1, appendRequest(1, { leaseDurationMs: before }));
       node.elect();
       node.ack(1);
@@ -138,7 +138,7 @@ describe("the chosen successor", () => {
   );
 
   it("has a polling application, regardless of its priority and log", () => {
-    const node = new Solo().hold();
+    const node = new CoreFixture().hold();
     node.ack(1, { priority: 9 });
     node.ack(2, { matchIndex: 0 });
     expect(node.core.transferTarget(null, nowOf(node.nowMs))?.name).toBe("m1");
@@ -153,15 +153,15 @@ describe("the chosen successor", () => {
 });
 
 /** Returns m0 as a follower of m1, which holds the lock under the claim at index 2. */
-function follower(options: SoloOptions = {}): Solo {
-  const node = new Solo({ hardState: hardStateOf(1, 1, D), entries: [noop(1, 1), claim(2, 1, 1)], ...options });
+function follower(options: CoreFixtureOptions = {}): CoreFixture {
+  const node = new CoreFixture({ hardState: hardStateOf(1, 1, D), entries: [noop(1, 1), claim(2, 1, 1)], ...options });
   node.after(100).receive(1, appendRequest(1, { round: 5, prevIndex: 2, prevTerm: 1, commitIndex: 1, holding: 2 }));
   return node;
 }
 
-function handoverFor(node: Solo, fields: Parameters<typeof handover>[1] = {}): Handover {
+function handoverFor(node: CoreFixture, fields: Parameters<typeof handover>[1] = {}): Handover {
   const lastIndex = logIndex(node.entries.length);
-  return handover(node.view.term, { round: 5, lastIndex, leaseLeftMs: 700, word: wordAt(node.nowMs), ...fields });
+  return handover(node.view.term, { round: 5, lastIndex, leaseLeftMs: 700, word: originAt(node.nowMs), ...fields });
 }
 
 describe("the successor (L7)", () => {
@@ -185,7 +185,7 @@ describe("the successor (L7)", () => {
   });
 
   it.each<[string, Partial<Omit<Handover, "kind">>]>([
-    ["with another boot ID", { word: wordAt(100, 2) }],
+    ["with another boot ID", { word: originAt(100, 2) }],
     ["with an older round", { round: 4 }],
     ["for a shorter log", { lastIndex: logIndex(1) }],
     ["for a longer log", { lastIndex: logIndex(3) }],
@@ -223,7 +223,7 @@ describe("the successor (L7)", () => {
     node.after(50).tick();
     expect(node.view.held).toBeNull();
     node.ack(2, { matchIndex: 2 });
-    expect(node.view, "the second claim is not durable anywhere").toMatchObject({ leaseRuns: true, held: null });
+    expect(node.view, "the second claim is not durable anywhere").toMatchObject({ isLeaseValid: true, held: null });
     node.persisted();
     node.ack(2);
     expect(node.view.held?.tenure.claim).toBe(5);
@@ -246,8 +246,8 @@ describe("the successor (L7)", () => {
   });
 
   it("ignores replies to rounds of its own previous leadership", () => {
-    const node = new Solo().hold();
-    const old = appendReply(1, { round: node.asked(2).round, matchIndex: 2 });
+    const node = new CoreFixture().hold();
+    const old = appendReply(1, { round: node.lastAppendTo(2).round, matchIndex: 2 });
     node.resign(1);
     node.receive(1, appendRequest(1, { round: 9, prevIndex: 2, prevTerm: 1, commitIndex: 2 }));
     node.receive(1, handoverFor(node, { round: 9 }));

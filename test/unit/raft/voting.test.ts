@@ -3,15 +3,15 @@ import { describe, expect, it } from "vitest";
 import { Cluster } from "../../support/cluster.ts";
 import { hardStateOf, logOf } from "../../support/entries.ts";
 import { appendRequest, preVoteRequest, voteRequest } from "../../support/messages.ts";
-import { only, sent, Solo, type SoloOptions } from "../../support/solo.ts";
+import { only, sent, CoreFixture, type CoreFixtureOptions } from "../../support/core-fixture.ts";
 import { H } from "../../support/timing.ts";
 
 /** Returns m1 of three voters, with two entries of term 1 and no contact with a leader yet. */
-function voter(options: SoloOptions = {}): Solo {
-  return new Solo({ self: 1, hardState: hardStateOf(1), entries: logOf(1, 1), ...options });
+function voter(options: CoreFixtureOptions = {}): CoreFixture {
+  return new CoreFixture({ self: 1, hardState: hardStateOf(1), entries: logOf(1, 1), ...options });
 }
 
-function grants(node: Solo, from: number, lastIndex: number, priority: number): boolean {
+function grants(node: CoreFixture, from: number, lastIndex: number, priority: number): boolean {
   return only(node.receive(from, preVoteRequest(2, lastIndex, 1, priority)), "preVoteReply").granted;
 }
 

@@ -15,7 +15,16 @@ import {
   recordOfLength,
   withFile,
 } from "../../support/storage-contents.ts";
-import { anyMove, appendOf, callsOf, FOUNDED, hardState, LIFE, noop, snapshotAt } from "../../support/storage-lives.ts";
+import {
+  anyMove,
+  appendOf,
+  callsOf,
+  BOOTSTRAPPED,
+  hardState,
+  MEMBER_LIFECYCLE,
+  noop,
+  snapshotAt,
+} from "../../support/storage-sequences.ts";
 import { statesOf, type StorageCall } from "../../support/storage-model.ts";
 
 function flipped(bytes: Buffer, bit: number): Buffer {
@@ -35,8 +44,8 @@ function isDamaged(wal: Buffer): boolean {
 }
 
 describe("WAL corruption", () => {
-  it.each([7, LIFE.length])("detects any single flipped bit after %i calls", async (calls) => {
-    const contents = await contentsAfter(LIFE.slice(0, calls));
+  it.each([7, MEMBER_LIFECYCLE.length])("detects any single flipped bit after %i calls", async (calls) => {
+    const contents = await contentsAfter(MEMBER_LIFECYCLE.slice(0, calls));
     const bytes = bytesOf(contents, "wal");
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
       if (!isDamaged(flipped(bytes, bit))) expect.fail(`bit ${bit} makes no difference`);
@@ -79,7 +88,7 @@ describe("WAL corruption", () => {
   });
 
   it("detects a bad checksum in a record that ends exactly at a sector boundary", async () => {
-    const contents = await contentsAfter(LIFE.slice(0, 3));
+    const contents = await contentsAfter(MEMBER_LIFECYCLE.slice(0, 3));
     const base = bytesOf(contents, "wal");
     const record = recordOfLength(1024 - base.length, base.length);
     const wal = Buffer.concat([base, record]);
@@ -94,7 +103,7 @@ describe("WAL corruption", () => {
   it("detects truncation or zeros within the sealed part", async () => {
     const batch = { hardState: hardState(1), entries: [noop(1, 1), noop(2, 1), noop(3, 1)] };
     const cut: StorageCall = { kind: "saveSnapshot", snapshot: snapshotAt(1, 1) };
-    const contents = await contentsAfter([...FOUNDED, appendOf(batch), cut]);
+    const contents = await contentsAfter([...BOOTSTRAPPED, appendOf(batch), cut]);
     const wal = bytesOf(contents, "wal");
     expect((await load(contents)).state.entries).toHaveLength(2);
     for (let length = 0; length < wal.length; length += 1) {

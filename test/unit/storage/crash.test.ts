@@ -12,17 +12,17 @@ import type { Files } from "../../../src/storage/files.ts";
 import {
   CrashDisk,
   EVERYTHING_SURVIVES,
-  type Luck,
-  luckOf,
+  type SurvivalPicker,
+  pickerOf,
   NOTHING_SURVIVES,
   type Script,
 } from "../../support/crash-files.ts";
-import { anyMove, callsOf, LIFE, LIVES } from "../../support/storage-lives.ts";
-import { carryOut, statesOf, type StorageCall } from "../../support/storage-model.ts";
-import { NOBODY } from "../../support/memory-storage.ts";
+import { anyMove, callsOf, MEMBER_LIFECYCLE, REJOIN_LIFECYCLE } from "../../support/storage-sequences.ts";
+import { applyCall, statesOf, type StorageCall } from "../../support/storage-model.ts";
+import { NO_OBSERVER } from "../../support/memory-storage.ts";
 
 function storageOn(files: Files): DiskStorage {
-  return new DiskStorage(files, NOBODY, async () => undefined);
+  return new DiskStorage(files, NO_OBSERVER, async () => undefined);
 }
 
 async function loadFrom(disk: CrashDisk): Promise<StoredState> {
@@ -42,7 +42,7 @@ async function run(disk: CrashDisk, calls: readonly StorageCall[], script: Scrip
   try {
     await storage.load();
     for (const call of calls) {
-      await carryOut(storage, call);
+      await applyCall(storage, call);
       acknowledged += 1;
     }
     return { acknowledged, error: null, storage };
@@ -80,33 +80,38 @@ async function expectRecovery(
   expect(again, `${label}, and again`).toStrictEqual(state);
 }
 
-const SURVIVAL_PATTERNS: readonly (readonly [string, Luck])[] = [
+const SURVIVAL_PATTERNS: readonly (readonly [string, SurvivalPicker])[] = [
   ["nothing", NOTHING_SURVIVES],
   ["everything", EVERYTHING_SURVIVES],
   ["only directory entries", (max) => (max > 1 ? max : 0)],
-  ...[3, 77, 511, 640, 1001].map((seed) => [`a part (${seed})`, luckOf([seed, seed * 7, 1, seed * 3, 0])] as const),
+  ...[3, 77, 511, 640, 1001].map((seed) => [`a part (${seed})`, pickerOf([seed, seed * 7, 1, seed * 3, 0])] as const),
 ];
 
 describe("DiskStorage after a power loss", () => {
   it("keeps every acknowledged call and no partial call, at any step", async () => {
-    const steps = await stepsOf(LIVES);
+    const steps = await stepsOf(REJOIN_LIFECYCLE);
     expect(steps).toBeGreaterThan(50);
     for (let at = 0; at <= steps; at += 1) {
       const disk = new CrashDisk();
-      const { acknowledged } = await run(disk, LIVES, powerLossAt(at));
+      const { acknowledged } = await run(disk, REJOIN_LIFECYCLE, powerLossAt(at));
       for (const [name, pattern] of SURVIVAL_PATTERNS) {
-        await expectRecovery(disk.afterPowerLoss(pattern), LIVES, acknowledged, `step ${at}, ${name} survives`);
+        await expectRecovery(
+          disk.afterPowerLoss(pattern),
+          REJOIN_LIFECYCLE,
+          acknowledged,
+          `step ${at}, ${name} survives`,
+        );
       }
       for (let seed = 1; seed < 8; seed += 1) {
-        const left = disk.afterPowerLoss(luckOf([seed, seed >> 1, seed >> 2, 1, 0]), "none");
-        await expectRecovery(left, LIVES, acknowledged, `step ${at}, seed ${seed}, without a journal`);
+        const left = disk.afterPowerLoss(pickerOf([seed, seed >> 1, seed >> 2, 1, 0]), "none");
+        await expectRecovery(left, REJOIN_LIFECYCLE, acknowledged, `step ${at}, seed ${seed}, without a journal`);
       }
     }
   });
 
   it("recovers the same state if the power loss occurs during load", async () => {
-    for (let calls = 0; calls <= LIVES.length; calls += 1) {
-      const part = LIVES.slice(0, calls);
+    for (let calls = 0; calls <= REJOIN_LIFECYCLE.length; calls += 1) {
+      const part = REJOIN_LIFECYCLE.slice(0, calls);
       for (let at = 0; at < 6; at += 1) {
         const disk = new CrashDisk();
         await run(disk, part, () => "go");
@@ -134,23 +139,23 @@ describe("DiskStorage after a power loss", () => {
         const steps = await stepsOf(calls);
         const disk = new CrashDisk();
         const { acknowledged } = await run(disk, calls, powerLossAt(cut % (steps + 1)));
-        await expectRecovery(disk.afterPowerLoss(luckOf(picks)), calls, acknowledged, "a random sequence");
+        await expectRecovery(disk.afterPowerLoss(pickerOf(picks)), calls, acknowledged, "a random sequence");
       }),
       { numRuns: 200 },
     );
   });
 
   it("continues from the recovered state", async () => {
-    const steps = await stepsOf(LIVES);
+    const steps = await stepsOf(REJOIN_LIFECYCLE);
     for (let at = 0; at <= steps; at += 1) {
       const disk = new CrashDisk();
-      const first = await run(disk, LIVES, powerLossAt(at));
-      const left = disk.afterPowerLoss(luckOf([at, 1, at * 3]));
+      const first = await run(disk, REJOIN_LIFECYCLE, powerLossAt(at));
+      const left = disk.afterPowerLoss(pickerOf([at, 1, at * 3]));
       const found = await loadFrom(left);
-      const states = statesOf(LIVES);
+      const states = statesOf(REJOIN_LIFECYCLE);
       // Do not repeat the call in flight if it survived.
       const kept = isSame(found, states[first.acknowledged + 1]) ? 1 : 0;
-      const rest = LIVES.slice(first.acknowledged + kept);
+      const rest = REJOIN_LIFECYCLE.slice(first.acknowledged + kept);
       const second = await run(left, rest, () => "go");
       expect(second.error, `cut at step ${at}`).toBeNull();
       expect(await loadFrom(left.afterPowerLoss(NOTHING_SURVIVES))).toStrictEqual(states.at(-1));
@@ -160,11 +165,11 @@ describe("DiskStorage after a power loss", () => {
 
 describe("DiskStorage after an I/O error", () => {
   it("rejects that call and all later ones with the same code, without further I/O", async () => {
-    const steps = await stepsOf(LIVES);
+    const steps = await stepsOf(REJOIN_LIFECYCLE);
     for (let at = 0; at < steps; at += 1) {
       let failed = "";
       let later = 0;
-      const { error, storage } = await run(new CrashDisk(), LIVES, (step, _name, count) => {
+      const { error, storage } = await run(new CrashDisk(), REJOIN_LIFECYCLE, (step, _name, count) => {
         if (count > at) later += 1;
         if (count !== at) return "go";
         failed = step;
@@ -172,7 +177,8 @@ describe("DiskStorage after an I/O error", () => {
       });
       const code = failed === "sync" || failed === "syncDirectory" ? "storage_sync_failed" : "storage_unreadable";
       expect(error, `step ${at}, ${failed}`).toMatchObject({ code });
-      for (const call of LIVES.slice(-4)) await expect(carryOut(storage, call)).rejects.toMatchObject({ code });
+      for (const call of REJOIN_LIFECYCLE.slice(-4))
+        await expect(applyCall(storage, call)).rejects.toMatchObject({ code });
       await expect(storage.load()).rejects.toMatchObject({ code });
       expect(later, `step ${at}, ${failed}`).toBe(0);
       await storage.close();
@@ -180,19 +186,23 @@ describe("DiskStorage after an I/O error", () => {
   });
 
   it("lets the next process recover a durable state", async () => {
-    const steps = await stepsOf(LIVES);
+    const steps = await stepsOf(REJOIN_LIFECYCLE);
     for (let at = 0; at < steps; at += 1) {
       const disk = new CrashDisk();
-      const { acknowledged } = await run(disk, LIVES, (_step, _name, count) => (count === at ? "fail" : "go"));
-      await expectRecovery(disk, LIVES, acknowledged, `after a fault at step ${at}`);
+      const { acknowledged } = await run(disk, REJOIN_LIFECYCLE, (_step, _name, count) =>
+        count === at ? "fail" : "go",
+      );
+      await expectRecovery(disk, REJOIN_LIFECYCLE, acknowledged, `after a fault at step ${at}`);
     }
   });
 
   it("rejects an append to a file that has been deleted", async () => {
     const disk = new CrashDisk();
-    const { storage } = await run(disk, LIFE.slice(0, 3), () => "go");
+    const { storage } = await run(disk, MEMBER_LIFECYCLE.slice(0, 3), () => "go");
     await disk.open().remove("wal");
-    await expect(carryOut(storage, LIFE[3] as StorageCall)).rejects.toMatchObject({ code: "storage_unreadable" });
+    await expect(applyCall(storage, MEMBER_LIFECYCLE[3] as StorageCall)).rejects.toMatchObject({
+      code: "storage_unreadable",
+    });
   });
 });
 

@@ -4,10 +4,17 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { StoredState } from "../../../src/ports/storage.ts";
 import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
-import { FOUNDED, hardState, IDENTITY, LIFE, noop, snapshotAt } from "../../support/storage-lives.ts";
-import { carryOut, EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-model.ts";
+import {
+  BOOTSTRAPPED,
+  hardState,
+  IDENTITY,
+  MEMBER_LIFECYCLE,
+  noop,
+  snapshotAt,
+} from "../../support/storage-sequences.ts";
+import { applyCall, EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
-import { NOBODY } from "../../support/memory-storage.ts";
+import { NO_OBSERVER } from "../../support/memory-storage.ts";
 
 let temporary: TemporaryDirectory;
 let directory: string;
@@ -19,10 +26,10 @@ beforeEach(async () => {
 afterEach(async () => temporary.remove());
 
 async function run(calls: readonly StorageCall[]): Promise<StoredState> {
-  const storage = await openDiskStorage({ directory, observer: NOBODY });
+  const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
   try {
     const state = await storage.load();
-    for (const call of calls) await carryOut(storage, call);
+    for (const call of calls) await applyCall(storage, call);
     return state;
   } finally {
     await storage.close();
@@ -37,7 +44,7 @@ const file = (name: string): string => join(directory, name);
 describe("data directory", () => {
   it("is created with its parents, accessible only to its owner", async () => {
     directory = join(temporary.path, "a", "b", "data");
-    await run(FOUNDED);
+    await run(BOOTSTRAPPED);
     expect((await stat(directory)).mode & 0o777).toBe(0o700);
     for (const name of await readdir(directory)) expect((await stat(file(name))).mode & 0o777, name).toBe(0o600);
   });
@@ -45,19 +52,19 @@ describe("data directory", () => {
   it("keeps its mode if it already exists", async () => {
     await mkdir(directory);
     await chmod(directory, 0o770);
-    await run(FOUNDED);
+    await run(BOOTSTRAPPED);
     expect((await stat(directory)).mode & 0o777).toBe(0o770);
   });
 
   it("contains only the WAL", async () => {
-    await run(LIFE);
+    await run(MEMBER_LIFECYCLE);
     expect(await readdir(directory)).toStrictEqual(["wal"]);
   });
 
   it("is cleared of a temporary file left by a crash", async () => {
-    await run(LIFE);
+    await run(MEMBER_LIFECYCLE);
     await writeFile(file("wal.tmp"), "half");
-    expect(await load()).toStrictEqual(statesOf(LIFE).at(-1));
+    expect(await load()).toStrictEqual(statesOf(MEMBER_LIFECYCLE).at(-1));
     expect(await readdir(directory)).toStrictEqual(["wal"]);
   });
 
@@ -77,26 +84,29 @@ describe("data directory", () => {
   });
 
   it("has the same state and lock when opened through a symbolic link", async () => {
-    await run(LIFE);
-    const storage = await openDiskStorage({ directory, observer: NOBODY });
+    await run(MEMBER_LIFECYCLE);
+    const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
     await symlink(directory, join(temporary.path, "link"));
     directory = join(temporary.path, "link");
     await expect(load()).rejects.toMatchObject({ code: "storage_in_use" });
     await storage.close();
-    expect(await load()).toStrictEqual(statesOf(LIFE).at(-1));
+    expect(await load()).toStrictEqual(statesOf(MEMBER_LIFECYCLE).at(-1));
   });
 
   it("reports syncs and a truncated tail to the observer", async () => {
-    await run(LIFE);
+    await run(MEMBER_LIFECYCLE);
     const wal = await readFile(file("wal"));
     await writeFile(file("wal"), wal.subarray(0, wal.length - 5));
     const syncs: number[] = [];
     const cuts: number[] = [];
-    const observer = { synced: (ms: number) => syncs.push(ms), tailCut: (bytes: number) => cuts.push(bytes) };
+    const observer = {
+      synced: (ms: number) => syncs.push(ms),
+      tornWriteTruncated: (bytes: number) => cuts.push(bytes),
+    };
     const storage = await openDiskStorage({ directory, observer });
     const state = await storage.load();
     await storage.close();
-    expect(state).toStrictEqual(statesOf(LIFE).at(-2));
+    expect(state).toStrictEqual(statesOf(MEMBER_LIFECYCLE).at(-2));
     expect(cuts).toStrictEqual([wal.length - 5 - (await readFile(file("wal"))).length]);
     expect(syncs.length).toBeGreaterThanOrEqual(2);
   });
@@ -114,9 +124,9 @@ describe("storage errors", () => {
   });
 
   it("rejects writes after a failed load, but can still be closed", async () => {
-    await run(LIFE);
+    await run(MEMBER_LIFECYCLE);
     await writeFile(file("wal"), "");
-    const storage = await openDiskStorage({ directory, observer: NOBODY });
+    const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
     await expect(storage.load()).rejects.toMatchObject({ code: "storage_corrupt" });
     await expect(storage.saveIdentity(IDENTITY)).rejects.toMatchObject({ code: "storage_corrupt" });
     await expect(storage.saveSnapshot(snapshotAt(0, 0))).rejects.toMatchObject({ code: "storage_corrupt" });
@@ -124,8 +134,8 @@ describe("storage errors", () => {
   });
 
   it("does not acknowledge an append after the WAL has been removed", async () => {
-    await run(FOUNDED);
-    const storage = await openDiskStorage({ directory, observer: NOBODY });
+    await run(BOOTSTRAPPED);
+    const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
     await storage.load();
     await rm(file("wal"));
     const append = storage.append({ hardState: hardState(1), entries: [noop(1, 1)] });

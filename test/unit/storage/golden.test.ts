@@ -6,12 +6,15 @@ import { cp, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
-import { carryOut, statesOf, type StorageCall } from "../../support/storage-model.ts";
+import { applyCall, statesOf, type StorageCall } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
 const GOLDEN = join(import.meta.dirname, "../../compat/golden");
 const FILES = ["wal"];
-const OBSERVER = { synced: () => undefined, tailCut: (bytes: number) => expect.fail(`${bytes} bytes were truncated`) };
+const OBSERVER = {
+  synced: () => undefined,
+  tornWriteTruncated: (bytes: number) => expect.fail(`${bytes} bytes were truncated`),
+};
 
 let calls: readonly StorageCall[];
 let temporary: TemporaryDirectory;
@@ -38,7 +41,7 @@ describe("golden data directory", () => {
     const directory = join(temporary.path, "fresh");
     const storage = await openDiskStorage({ directory, observer: OBSERVER });
     await storage.load();
-    for (const call of calls) await carryOut(storage, call);
+    for (const call of calls) await applyCall(storage, call);
     await storage.close();
     expect((await readdir(directory)).sort()).toStrictEqual(FILES);
     for (const name of FILES) {

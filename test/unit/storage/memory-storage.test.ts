@@ -1,8 +1,8 @@
 /** Tests that the in-memory fake loses exactly the data that the storage port allows a crash to lose. */
 import { describe, expect, it } from "vitest";
 import { createMemoryDisk } from "../../support/memory-storage.ts";
-import { FOUNDED, hardState } from "../../support/storage-lives.ts";
-import { carryOut } from "../../support/storage-model.ts";
+import { BOOTSTRAPPED, hardState } from "../../support/storage-sequences.ts";
+import { applyCall } from "../../support/storage-model.ts";
 
 const VOTE = { hardState: hardState(1, 0), entries: [] };
 
@@ -15,7 +15,7 @@ describe("in-memory storage", () => {
     const disk = createMemoryDisk({ sync: async () => gate });
     const storage = disk.open();
     await storage.load();
-    for (const call of FOUNDED) await carryOut(storage, call);
+    for (const call of BOOTSTRAPPED) await applyCall(storage, call);
     const { promise, resolve } = Promise.withResolvers<undefined>();
     gate = promise.then(() => undefined);
     let settled = false;
@@ -39,7 +39,7 @@ describe("in-memory storage", () => {
     });
     const storage = disk.open();
     await storage.load();
-    for (const call of FOUNDED) await carryOut(storage, call);
+    for (const call of BOOTSTRAPPED) await applyCall(storage, call);
     failing = true;
     await expect(storage.append(VOTE)).rejects.toMatchObject({ code: "storage_sync_failed" });
     failing = false;

@@ -12,13 +12,13 @@ import { fencingToken, logIndex, memberId, term } from "../../../src/base/types.
 import type { Snapshot, StoredState } from "../../../src/ports/storage.ts";
 import type { Entry, Member } from "../../../src/raft/entry.ts";
 import { DiskStorage } from "../../../src/storage/disk-storage.ts";
-import { CrashDisk, luckOf, NOTHING_SURVIVES, type Script } from "../../support/crash-files.ts";
-import { appendOf, entryOfLength, FOUNDED, hardState, snapshotAt } from "../../support/storage-lives.ts";
-import { carryOut, statesOf, type StorageCall } from "../../support/storage-model.ts";
-import { NOBODY } from "../../support/memory-storage.ts";
+import { CrashDisk, pickerOf, NOTHING_SURVIVES, type Script } from "../../support/crash-files.ts";
+import { appendOf, entryOfLength, BOOTSTRAPPED, hardState, snapshotAt } from "../../support/storage-sequences.ts";
+import { applyCall, statesOf, type StorageCall } from "../../support/storage-model.ts";
+import { NO_OBSERVER } from "../../support/memory-storage.ts";
 
 function storageOn(disk: CrashDisk, script?: Script): DiskStorage {
-  return new DiskStorage(disk.open(script), NOBODY, async () => undefined);
+  return new DiskStorage(disk.open(script), NO_OBSERVER, async () => undefined);
 }
 
 async function loaded(disk: CrashDisk): Promise<StoredState> {
@@ -28,7 +28,7 @@ async function loaded(disk: CrashDisk): Promise<StoredState> {
 async function bootstrapped(disk: CrashDisk, script?: Script): Promise<DiskStorage> {
   const storage = storageOn(disk, script);
   await storage.load();
-  for (const call of FOUNDED) await carryOut(storage, call);
+  for (const call of BOOTSTRAPPED) await applyCall(storage, call);
   return storage;
 }
 
@@ -55,13 +55,13 @@ describe("WAL compaction", () => {
     let rewrites = 0;
     for (let atTerm = 1; atTerm <= 100; atTerm += 1) {
       const before = walBytes(disk);
-      await carryOut(storage, replaced(atTerm));
+      await applyCall(storage, replaced(atTerm));
       longest = Math.max(longest, walBytes(disk));
       if (walBytes(disk) < before) rewrites += 1;
     }
     expect(longest).toBeLessThanOrEqual(WAL_REWRITE_BYTES);
     expect(rewrites).toBeGreaterThan(4);
-    const expected = statesOf([...FOUNDED, first, second, replaced(100)]).at(-1);
+    const expected = statesOf([...BOOTSTRAPPED, first, second, replaced(100)]).at(-1);
     expect(await loaded(disk.afterPowerLoss(NOTHING_SURVIVES))).toStrictEqual(expected);
   });
 
@@ -70,7 +70,7 @@ describe("WAL compaction", () => {
     const storage = await bootstrapped(disk);
     // Fill the file almost to the limit, so that few elections are needed to reach it.
     for (let atTerm = 1; walBytes(disk) + 80_000 < WAL_REWRITE_BYTES; atTerm += 1) {
-      await carryOut(storage, replaced(atTerm));
+      await applyCall(storage, replaced(atTerm));
     }
     await storage.append({ truncateAfter: logIndex(0), entries: [] });
     let atTerm = 100;
@@ -104,13 +104,13 @@ describe("WAL compaction", () => {
     const disk = new CrashDisk();
     const storage = await bootstrapped(disk);
     for (const promisedMs of [15_000, 2_000]) {
-      await carryOut(storage, appendOf({ hardState: hardState(1, 0, promisedMs), entries: [] }));
+      await applyCall(storage, appendOf({ hardState: hardState(1, 0, promisedMs), entries: [] }));
     }
     expect((await loaded(disk)).hardState.largestPromiseMs).toBe(2_000);
   });
 
   it("keeps all acknowledged data after a power loss during a rewrite", async () => {
-    const calls = [...FOUNDED, ...Array.from({ length: 16 }, (_, at) => replaced(1 + at))];
+    const calls = [...BOOTSTRAPPED, ...Array.from({ length: 16 }, (_, at) => replaced(1 + at))];
     const last = calls.length - 1;
     const states = statesOf(calls);
     const outcomes = new Set<number>();
@@ -119,17 +119,17 @@ describe("WAL compaction", () => {
       let remaining = Infinity;
       const storage = storageOn(disk, () => (remaining-- > 0 ? "go" : "powerCut"));
       await storage.load();
-      for (const call of calls.slice(0, last)) await carryOut(storage, call);
+      for (const call of calls.slice(0, last)) await applyCall(storage, call);
       const before = walBytes(disk);
       remaining = at;
-      const isDone = await carryOut(storage, calls[last] ?? expect.fail("there is a last call")).then(
+      const isDone = await applyCall(storage, calls[last] ?? expect.fail("there is a last call")).then(
         () => true,
         () => false,
       );
       if (isDone) expect(walBytes(disk)).toBeLessThan(before);
       for (const order of ["journal", "none"] as const) {
         for (let seed = 0; seed < 8; seed += 1) {
-          const found = await loaded(disk.afterPowerLoss(luckOf([seed, seed >> 1, 60_000 * seed, seed >> 2]), order));
+          const found = await loaded(disk.afterPowerLoss(pickerOf([seed, seed >> 1, 60_000 * seed, seed >> 2]), order));
           const kept = found.hardState.term === states[last + 1]?.hardState.term ? 1 : 0;
           expect(found, `cut at ${at}, seed ${seed}`).toStrictEqual(states[last + kept]);
           if (isDone) expect(kept).toBe(1);

@@ -14,7 +14,7 @@ import {
   recordOfLength,
   withFile,
 } from "../../support/storage-contents.ts";
-import { LIFE } from "../../support/storage-lives.ts";
+import { MEMBER_LIFECYCLE } from "../../support/storage-sequences.ts";
 
 describe("torn write", () => {
   it("is truncated to the last complete record, except within the sealed part", async () => {
@@ -49,7 +49,7 @@ describe("torn write", () => {
   });
 
   it("is truncated if zeros start at a sector boundary inside the header", async () => {
-    const contents = await contentsAfter(LIFE.slice(0, 3));
+    const contents = await contentsAfter(MEMBER_LIFECYCLE.slice(0, 3));
     const base = bytesOf(contents, "wal");
     for (let inside = 1; inside < RECORD_HEADER_BYTES; inside += 1) {
       const start = 1024 - inside;
@@ -67,7 +67,7 @@ describe("torn write", () => {
 
 describe("unsupported format version", () => {
   it("is reported as storage_version, not as corruption", async () => {
-    const contents = await contentsAfter(LIFE);
+    const contents = await contentsAfter(MEMBER_LIFECYCLE);
     const wal = bytesOf(contents, "wal");
     wal.writeUInt32BE(2, 8);
     wal.writeUInt32BE(crc32(wal.subarray(0, 12)), 12);

@@ -3,9 +3,9 @@ import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
-import { NOBODY } from "../../support/memory-storage.ts";
-import { LIFE, REBORN } from "../../support/storage-lives.ts";
-import { carryOut, EMPTY_STATE } from "../../support/storage-model.ts";
+import { NO_OBSERVER } from "../../support/memory-storage.ts";
+import { MEMBER_LIFECYCLE, NEXT_IDENTITY } from "../../support/storage-sequences.ts";
+import { applyCall, EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 it("removes only tenure's files, and accepts a new identity afterwards", async () => {
@@ -13,15 +13,15 @@ it("removes only tenure's files, and accepts a new identity afterwards", async (
   const directory = join(temporary.path, "data");
   await mkdir(join(directory, "lost+found"), { recursive: true });
   await writeFile(join(directory, ".hidden"), "a volume's own");
-  const storage = await openDiskStorage({ directory, observer: NOBODY });
+  const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
   await storage.load();
-  for (const call of LIFE) await carryOut(storage, call);
+  for (const call of MEMBER_LIFECYCLE) await applyCall(storage, call);
   await storage.wipe();
   expect((await readdir(directory)).sort()).toStrictEqual([".hidden", "lost+found"]);
-  await storage.saveIdentity(REBORN);
+  await storage.saveIdentity(NEXT_IDENTITY);
   await storage.close();
-  const again = await openDiskStorage({ directory, observer: NOBODY });
-  expect(await again.load()).toStrictEqual({ ...EMPTY_STATE, identity: REBORN });
+  const again = await openDiskStorage({ directory, observer: NO_OBSERVER });
+  expect(await again.load()).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY });
   await again.close();
   await temporary.remove();
 });

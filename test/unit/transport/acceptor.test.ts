@@ -6,7 +6,7 @@ import {
   MAX_PEER_CONNECTIONS,
   MAX_PEER_PENDING,
   PEER_HANDSHAKE_TIMEOUT_MS,
-  PEER_SILENCE_MS,
+  PEER_PING_TIMEOUT_MS,
 } from "../../../src/base/limits.ts";
 import type { PeerTransport } from "../../../src/transport/peer-transport.ts";
 import { rawFrame, RawPeer } from "../../support/raw-peer.ts";
@@ -19,7 +19,7 @@ import {
   peerAt,
   Recorder,
 } from "../../support/transport-recorder.ts";
-import { SocketWorld } from "../../support/transport-world.ts";
+import { TransportFixture } from "../../support/transport-fixture.ts";
 
 const JOIN = { kind: "joinRequest" } as const;
 const REMOVED = { kind: "removed", groupId: GROUP_ID, member: idOf(9) } as const;
@@ -28,12 +28,12 @@ const STATE = { index: 0, term: 0, configuration: SINGLE_VOTER, removed: [], loc
 const INSTALL = { kind: "installSnapshot", term: 1, round: 0, snapshot: STATE, leaseDurationMs: 300, holding: null };
 const VOTE = { kind: "voteRequest", term: 1, lastIndex: 0, lastTerm: 0 } as const;
 
-let world: SocketWorld;
+let world: TransportFixture;
 let acceptor: PeerTransport;
 let seen: Recorder;
 
 beforeEach(async () => {
-  world = new SocketWorld(null);
+  world = new TransportFixture(null);
   seen = new Recorder();
   acceptor = await world.start(localPeer("app-0", 1), seen);
 });
@@ -247,7 +247,7 @@ describe("inbound keepalive", () => {
     const peer = await welcomed();
     const startMs = performance.now();
     await peer.closed;
-    expect(performance.now() - startMs).toBeGreaterThan(2 * PEER_SILENCE_MS - 50);
+    expect(performance.now() - startMs).toBeGreaterThan(2 * PEER_PING_TIMEOUT_MS - 50);
     await seen.untilFault("peer_timeout");
     expect(seen.faults()).toMatchObject([{ peer: "app-1" }]);
   });

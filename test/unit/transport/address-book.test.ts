@@ -10,8 +10,8 @@ describe("AddressBook", () => {
   it("returns the observed, advertised and configured addresses in that order, without duplicates", () => {
     const book = new AddressBook();
     expect(book.addressesOf("app-1", [memberAt(1), peerAt("app-2", 9)])).toEqual([at(1)]);
-    book.found(memberAt(2), at(2));
-    book.found(memberAt(4), at(3));
+    book.record(memberAt(2), at(2));
+    book.record(memberAt(4), at(3));
     expect(book.addressesOf("app-1", [memberAt(1), memberAt(3)])).toEqual([at(3), at(4), at(1)]);
     expect(book.addressesOf("app-2", [])).toEqual([]);
   });
@@ -23,9 +23,9 @@ describe("AddressBook", () => {
 
   it("evicts the least recently seen peer when it is full", () => {
     const book = new AddressBook();
-    for (let nth = 0; nth < MAX_KNOWN_PEERS; nth += 1) book.found(peerAt(`app-${nth}`, nth), at(1));
-    book.found(peerAt("app-0", 1), at(2));
-    book.found(peerAt("other", 1), at(3));
+    for (let nth = 0; nth < MAX_KNOWN_PEERS; nth += 1) book.record(peerAt(`app-${nth}`, nth), at(1));
+    book.record(peerAt("app-0", 1), at(2));
+    book.record(peerAt("other", 1), at(3));
     expect(["app-0", "app-1", "app-2"].map((name) => book.addressesOf(name, []).length)).toEqual([2, 0, 2]);
   });
 });

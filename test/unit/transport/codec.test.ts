@@ -2,8 +2,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { MAX_APPEND_ENTRIES, MAX_HANDSHAKE_FRAME_BYTES, MAX_REFUSAL_LENGTH } from "../../../src/base/limits.ts";
-import { decodeAnswer, decodeHello, encode } from "../../../src/transport/codec.ts";
+import {
+  MAX_APPEND_ENTRIES,
+  MAX_HANDSHAKE_FRAME_BYTES,
+  MAX_REJECTION_REASON_LENGTH,
+} from "../../../src/base/limits.ts";
+import { decodeHandshakeResponse, decodeHello, encode } from "../../../src/transport/codec.ts";
 import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { PROTOCOL } from "../../../src/transport/wire.ts";
 import type { WireFrame } from "../../../src/transport/wire.ts";
@@ -232,7 +236,7 @@ describe("protocol versions", () => {
 
   it("decodes a refusal from any later version", () => {
     const later = { kind: "refusal", code: "peer_moon", message: "m".repeat(9_000), from: 7, more: true };
-    expect(decodeAnswer(Buffer.from(JSON.stringify(later)))).toEqual({
+    expect(decodeHandshakeResponse(Buffer.from(JSON.stringify(later)))).toEqual({
       kind: "refusal",
       code: "peer_protocol",
       message: "m".repeat(512),
@@ -259,11 +263,11 @@ describe("protocol versions", () => {
     expect(messageOf(decodeHello, later)).toBe(
       `the dialler (tenure "0.9.0") uses protocol 5, but the acceptor uses ${PROTOCOL}: ${advice}`,
     );
-    expect(messageOf(decodeAnswer, { ...later, kind: "welcome" })).toBe(
+    expect(messageOf(decodeHandshakeResponse, { ...later, kind: "welcome" })).toBe(
       `the acceptor (tenure "0.9.0") uses protocol 5, but the dialler uses ${PROTOCOL}: ${advice}`,
     );
     const strange = { magic: "tenure", protocol: "x".repeat(9_000), version: "y".repeat(9_000) };
-    expect(messageOf(decodeHello, strange).length).toBeLessThan(MAX_REFUSAL_LENGTH);
+    expect(messageOf(decodeHello, strange).length).toBeLessThan(MAX_REJECTION_REASON_LENGTH);
     expect(messageOf(decodeHello, { magic: "tenure" })).toContain("the dialler uses protocol none");
   });
 });

@@ -88,7 +88,7 @@ describe("framing", () => {
     const readers = Array.from({ length: 64 }, () => new FrameReader(MAX_FRAME_BYTES));
     for (const each of [reader, ...readers]) readAll(each, [header, Buffer.from("x")]);
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(8 * MAX_FRAME_BYTES);
-    expect(reader.isInside).toBe(true);
+    expect(reader.hasPartialFrame).toBe(true);
   });
 
   it("reassembles a large frame from small chunks in linear time", () => {

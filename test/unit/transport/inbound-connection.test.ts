@@ -2,8 +2,8 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { MAX_FRAMES_AT_ONCE, MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
-import { InboundConnection } from "../../../src/transport/incoming.ts";
+import { MAX_FRAMES_PER_TURN, MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
+import { InboundConnection } from "../../../src/transport/inbound-connection.ts";
 import { rawFrame } from "../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt } from "../../support/transport-recorder.ts";
 
@@ -86,7 +86,7 @@ describe("InboundConnection", () => {
     await new Promise(setImmediate);
     let pauses = 0;
     socket.on("pause", () => (pauses += 1));
-    socket.push(Buffer.concat(Array.from({ length: MAX_FRAMES_AT_ONCE }, () => rawFrame({ kind: "ping" }))));
+    socket.push(Buffer.concat(Array.from({ length: MAX_FRAMES_PER_TURN }, () => rawFrame({ kind: "ping" }))));
     for (let turn = 0; turn < 3; turn += 1) await new Promise(setImmediate);
     expect(pauses).toBe(1);
     expect(socket.isPaused()).toBe(false);

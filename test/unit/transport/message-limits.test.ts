@@ -15,7 +15,7 @@ import {
   MAX_LEASE_DURATION_MS,
   MAX_TRANSFERRED_WAITERS,
   MAX_LOCK_NAME_BYTES,
-  MAX_LOCK_PEERS,
+  MAX_MEMBER_SESSIONS,
   MAX_LOCK_ROWS,
   MAX_LOCKS,
   MAX_MEMBERS,
@@ -23,7 +23,7 @@ import {
   MAX_REMOVED,
 } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, memberId, term } from "../../../src/base/types.ts";
-import type { LockState } from "../../../src/lease/register.ts";
+import type { TenureHistory } from "../../../src/lease/register.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
@@ -161,9 +161,9 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     part: MAX_LOCKS - 1,
     parts: MAX_LOCKS,
     closedMs: LONGEST_DURATION_MS,
-    peers: membersOf(MAX_LOCK_PEERS).map((member) => ({ member, life: MAX })),
+    peers: membersOf(MAX_MEMBER_SESSIONS).map((member) => ({ member, life: MAX })),
     rows: lockNames().map((name) => {
-      const peer = MAX_LOCK_PEERS - 1;
+      const peer = MAX_MEMBER_SESSIONS - 1;
       const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => ({ peer, waitedMs: LONGEST_DURATION_MS }));
       return { name, holder: { peer, token: fencingToken(MAX) }, kept: null, waiting };
     }),
@@ -220,7 +220,7 @@ describe("list limits", () => {
 
 describe("snapshot validation", () => {
   const whole = coreSnapshot();
-  const tenureAt = (at: number): LockState[number] => present(whole.lock[at], "the history must have this tenure");
+  const tenureAt = (at: number): TenureHistory[number] => present(whole.lock[at], "the history must have this tenure");
   const [newest, older] = [tenureAt(0), tenureAt(1)];
   const lock = (...tenures: readonly object[]) => ({ ...whole, lock: tenures });
 

@@ -4,12 +4,12 @@ import {
   MAX_FRAME_BYTES,
   MAX_PEER_QUEUE_BYTES,
   PEER_CLOSE_TIMEOUT_MS,
-  PEER_SILENCE_MS,
+  PEER_PING_TIMEOUT_MS,
 } from "../../../src/base/limits.ts";
 import { logIndex, term } from "../../../src/base/types.ts";
 import { APP_0, APP_1, at, DiallerFixture } from "./support/dialler-fixture.ts";
 import { appendRequest } from "../../support/messages.ts";
-import { entryOfLength } from "../../support/storage-lives.ts";
+import { entryOfLength } from "../../support/storage-sequences.ts";
 import { idOf } from "../../support/transport-recorder.ts";
 
 /** An append of about 140 kB, which fills the send buffer quickly. */
@@ -87,7 +87,7 @@ describe("OutboundConnection", () => {
     await peer.next();
     const startMs = performance.now();
     await peer.closed;
-    expect(performance.now() - startMs).toBeGreaterThan(PEER_SILENCE_MS - 100);
+    expect(performance.now() - startMs).toBeGreaterThan(PEER_PING_TIMEOUT_MS - 100);
     expect(peer.frames.filter(({ kind }) => kind === "ping")).toHaveLength(1);
     await fixture.seen.untilFault("peer_timeout");
     await fixture.welcome(other);

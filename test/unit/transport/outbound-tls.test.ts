@@ -3,12 +3,12 @@ import { connect, createServer } from "node:net";
 import type { AddressInfo, Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { type SocketWorld, tlsWorld } from "../../support/transport-world.ts";
+import { type TransportFixture, tlsFixture } from "../../support/transport-fixture.ts";
 
-let world: SocketWorld;
+let world: TransportFixture;
 let relay: Server;
 beforeEach(async () => {
-  world = await tlsWorld();
+  world = await tlsFixture();
 });
 afterEach(async () => {
   relay.close();

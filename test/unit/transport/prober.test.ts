@@ -6,7 +6,7 @@ import { issue, makeCa } from "../../support/ca.ts";
 import { APP_0, APP_1, at, DiallerFixture, WELCOME } from "./support/dialler-fixture.ts";
 import { rawListener, RawPeer } from "../../support/raw-peer.ts";
 import { localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { SERVICE } from "../../support/transport-world.ts";
+import { SERVICE } from "../../support/transport-fixture.ts";
 
 const OLD_APP_0 = { kind: "otherProtocol", name: "app-0" };
 
@@ -23,7 +23,7 @@ afterEach(async () => {
 describe("outbound probe", () => {
   it("sends a hello without a recipient, returns the welcome and closes", async () => {
     const other = await fixture.listener();
-    const result = transport.ask(at(other.port));
+    const result = transport.probe(at(other.port));
     const connection = await other.next();
     const from = peerAt("app-0", 1, transport.address);
     expect(await connection.next()).toEqual({ ...WELCOME, kind: "hello", version: "0.1.0 r4", from, to: null });
@@ -39,7 +39,7 @@ describe("outbound probe", () => {
     ["peer_certificate", null],
   ])("classifies and reports a refusal with the code %s", async (code, expected) => {
     const other = await fixture.listener();
-    const result = transport.ask(at(other.port));
+    const result = transport.probe(at(other.port));
     await fixture.welcome(other, { kind: "refusal", code, message: "no" });
     expect(await result).toEqual(expected);
     await fixture.seen.until(() => fixture.seen.faults().length === 1);
@@ -47,9 +47,9 @@ describe("outbound probe", () => {
   });
 
   it("returns null if nothing listens, and recognizes protocol 2 by the sender in its refusal", async () => {
-    expect(await transport.ask({ host: "127.1.0.1", port: 1 })).toBeNull();
+    expect(await transport.probe({ host: "127.1.0.1", port: 1 })).toBeNull();
     const old = await fixture.listener();
-    const result = transport.ask(at(old.port));
+    const result = transport.probe(at(old.port));
     await fixture.welcome(old, { kind: "refusal", code: "peer_certificate", message: "no", from: { name: "app-2" } });
     expect(await result).toEqual({ kind: "otherProtocol", name: "app-2" });
   });
@@ -57,11 +57,11 @@ describe("outbound probe", () => {
   it("is inconclusive after a timeout or when the transport closes", async () => {
     const unresponsive = await fixture.listener();
     const startMs = performance.now();
-    expect(await transport.ask(at(unresponsive.port))).toEqual({ kind: "unclear" });
+    expect(await transport.probe(at(unresponsive.port))).toEqual({ kind: "unclear" });
     const tookMs = performance.now() - startMs;
     expect(tookMs).toBeGreaterThan(PROBE_TIMEOUT_MS - 50);
     expect(tookMs).toBeLessThan(PROBE_TIMEOUT_MS + 500);
-    const pending = transport.ask(at(unresponsive.port));
+    const pending = transport.probe(at(unresponsive.port));
     await transport.close();
     expect(await pending).toEqual({ kind: "unclear" });
     expect(fixture.seen.events).toEqual([]);
@@ -69,8 +69,8 @@ describe("outbound probe", () => {
 
   it("waits for a free slot at the concurrency limit", async () => {
     const [unresponsive, other] = [await fixture.listener(), await fixture.listener()];
-    const many = Array.from({ length: MAX_CONCURRENT_PROBES }, () => transport.ask(at(unresponsive.port)));
-    const last = transport.ask(at(other.port));
+    const many = Array.from({ length: MAX_CONCURRENT_PROBES }, () => transport.probe(at(unresponsive.port)));
+    const last = transport.probe(at(other.port));
     const first = await unresponsive.next();
     while (unresponsive.accepted() < many.length) await unresponsive.next();
     expect(other.accepted()).toBe(0);
@@ -83,7 +83,7 @@ describe("outbound probe", () => {
     const { user } = process.cpuUsage();
     // Nothing listens on port 1.
     await Promise.all(
-      Array.from({ length: MAX_DNS_RECORDS }, (_, n) => transport.ask({ host: `127.1.0.${n}`, port: 1 })),
+      Array.from({ length: MAX_DNS_RECORDS }, (_, n) => transport.probe({ host: `127.1.0.${n}`, port: 1 })),
     );
     expect(process.cpuUsage().user - user).toBeLessThan(MAX_DNS_RECORDS * 4_000);
   });
@@ -95,8 +95,8 @@ describe("outbound probe", () => {
     const dnsNames = ["app-7.app-peers.default.svc.cluster.local"];
     const seen = new Recorder();
     const other = await world.start(localPeer("app-1", 2), seen, { tlsDir: await world.tlsDir(ca, { dnsNames }) });
-    expect(await prober.ask(at(other.port))).toBeNull();
-    expect(await other.ask(at(prober.port))).toBeNull();
+    expect(await prober.probe(at(other.port))).toBeNull();
+    expect(await other.probe(at(prober.port))).toBeNull();
     await seen.untilFault("peer_certificate");
   });
 });
@@ -139,7 +139,7 @@ describe("probe of a server with an untrusted certificate", () => {
       [{ kind: "refusal", code: "peer_certificate", message: "no" }, null],
       [{ ...WELCOME, to: "app-2" }, null],
     ] as const) {
-      const result = prober.ask(at(remote.port));
+      const result = prober.probe(at(remote.port));
       const connection = await remote.next();
       connection.send(frame);
       expect(await result).toEqual(expected);

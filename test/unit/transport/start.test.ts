@@ -7,14 +7,14 @@ import { AssertionError } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { listen } from "../../../src/net/listen.ts";
 import { localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { SocketWorld } from "../../support/transport-world.ts";
+import { TransportFixture } from "../../support/transport-fixture.ts";
 
 const LOCAL = localPeer("app-0", 1);
 const hasIpv6 = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === "::1"));
 
-let world: SocketWorld;
+let world: TransportFixture;
 beforeEach(() => {
-  world = new SocketWorld(null);
+  world = new TransportFixture(null);
 });
 afterEach(async () => {
   await world.close();

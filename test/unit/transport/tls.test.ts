@@ -12,20 +12,20 @@ import type { IssueOptions, TestCa } from "../../support/ca.ts";
 import { costlyChain } from "../../support/costly-chain.ts";
 import { rawListener, RawPeer } from "../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { SERVICE, SocketWorld } from "../../support/transport-world.ts";
+import { SERVICE, TransportFixture } from "../../support/transport-fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
 let ca: TestCa;
 let otherCa: TestCa;
-let world: SocketWorld;
+let world: TransportFixture;
 
 beforeAll(async () => {
   ca = await makeCa();
   otherCa = await makeCa();
 });
 beforeEach(() => {
-  world = new SocketWorld(null);
+  world = new TransportFixture(null);
 });
 afterEach(async () => {
   await world.close();

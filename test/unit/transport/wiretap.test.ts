@@ -4,13 +4,13 @@ import { connect, createServer, type AddressInfo, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { RawPeer } from "../../support/raw-peer.ts";
 import { localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { tlsWorld, type SocketWorld } from "../../support/transport-world.ts";
+import { tlsFixture, type TransportFixture } from "../../support/transport-fixture.ts";
 
-let world: SocketWorld;
+let world: TransportFixture;
 let relay: Server;
 
 beforeEach(async () => {
-  world = await tlsWorld();
+  world = await tlsFixture();
 });
 afterEach(async () => {
   await world.close();

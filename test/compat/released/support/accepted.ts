@@ -6,9 +6,9 @@ import { isDeepStrictEqual } from "node:util";
 import { type Settings, VARIABLES } from "../../../../src/config/variables.ts";
 import { runLegacyCommand } from "../../../../src/compat/commands.ts";
 import { type Invocation, parseInvocation } from "../../../../src/compat/invocation.ts";
-import { printedBy } from "../../../support/console.ts";
-import { startBench } from "../../../support/lock-api.ts";
-import { portOfNobody } from "../../../support/nobody.ts";
+import { captureConsole } from "../../../support/console.ts";
+import { startApiFixture } from "../../../support/lock-api.ts";
+import { reserveDeadPort } from "../../../support/dead-port.ts";
 import { TOKEN } from "../../../support/run-command.ts";
 
 /** The minimal environment that starts a sidecar in a pod. */
@@ -18,7 +18,7 @@ const BASE = {
   TENURE_TLS_DIR: "/tls",
   KUBERNETES_SERVICE_HOST: "10.96.0.1",
 };
-const KINDS = new Map<string, string>(Object.values(VARIABLES).map(({ name, kind }) => [name, kind.allowed]));
+const KINDS = new Map<string, string>(Object.values(VARIABLES).map(({ name, type: kind }) => [name, kind.allowed]));
 /** Values for the flags that require one. */
 const FLAG_VALUES: Readonly<Record<string, string>> = {
   "--to": "app-2",
@@ -62,7 +62,7 @@ function isFlagAccepted(flag: string, variable: string): boolean {
 }
 
 async function isCommandAccepted(command: string, flag: string): Promise<boolean> {
-  const { api, application } = await startBench();
+  const { api, application } = await startApiFixture();
   application.hold(TOKEN);
   application.onResign(async () => application.follow("app-2"));
   const value = flag === "--http-port" ? String(api.port) : (FLAG_VALUES[flag] ?? []);
@@ -72,16 +72,16 @@ async function isCommandAccepted(command: string, flag: string): Promise<boolean
 
 /** Sets up the situation that the exit status stands for, and checks that the command exits with it. */
 async function endsWith(command: string, status: string): Promise<boolean> {
-  const { api, application } = await startBench();
+  const { api, application } = await startApiFixture();
   application.hold(TOKEN);
   const knowsNext = status !== "3";
   if (!knowsNext && command === "status") application.follow(null);
   application.onResign(async () => {
     if (knowsNext) application.follow("app-2");
-    else application.breakWith(new Error("the sidecar stops"));
+    else application.failWith(new Error("the sidecar stops"));
   });
   const flags = status === "2" ? ["--no-such-flag"] : [];
-  const port = status === "1" ? await portOfNobody() : api.port;
+  const port = status === "1" ? await reserveDeadPort() : api.port;
   return (await run(port, command, ...flags)).status === Number(status);
 }
 
@@ -90,6 +90,6 @@ async function run(
   ...argv: readonly string[]
 ): Promise<{ readonly status: number; readonly err: string }> {
   const env = { TENURE_HTTP_PORT: String(port) };
-  const { result: status, err } = await printedBy(() => runLegacyCommand(argv, env, "0.0.0"));
+  const { result: status, err } = await captureConsole(() => runLegacyCommand(argv, env, "0.0.0"));
   return { status, err };
 }

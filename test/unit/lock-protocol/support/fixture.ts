@@ -42,7 +42,7 @@ const LEADING: LeadingView = {
   tookOver: false,
   waitUntil: monotonicMs(0),
   // Never expires, whatever time the test uses.
-  acceptedAt: FOREVER,
+  leaseStart: FOREVER,
   leaseEnd: FOREVER,
   groupLeaseEnd: FOREVER,
   voters: [SELF.id],
@@ -62,7 +62,7 @@ export class LockFixture {
     largestPromiseMs: D,
     longGrantsEnd: monotonicMs(0),
     handedOverTo: null,
-    leads: null,
+    leading: null,
   };
 
   /** By default, the node follows member 1. */
@@ -74,8 +74,9 @@ export class LockFixture {
 
   /** Changes the state that the fake core reports. */
   setView({ leads, ...changes }: Changes): void {
-    const leading = leads === undefined ? this.#view.leads : leads && { ...(this.#view.leads ?? LEADING), ...leads };
-    this.#view = { ...this.#view, ...(leading === null ? {} : { leader: SELF }), ...changes, leads: leading };
+    const leading =
+      leads === undefined ? this.#view.leading : leads && { ...(this.#view.leading ?? LEADING), ...leads };
+    this.#view = { ...this.#view, ...(leading === null ? {} : { leader: SELF }), ...changes, leading };
   }
 
   now(atMs: number): Now {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
 import { GroupLeaseTracker } from "../../../../src/node/group-lease/tracker.ts";
-import type { GroupObject, GroupRecord } from "../../../../src/ports/group-lease.ts";
+import type { VersionedGroupRecord, GroupRecord } from "../../../../src/ports/group-lease.ts";
 
 /** The usable duration is 9 s with a drift bound of 10%. */
 const T = 11_000;
@@ -21,7 +21,7 @@ function at(ms: number): Now {
   return { monotonicMs: monotonicMs(ms), holderMs: holderMs(ms + 100_000) };
 }
 
-function object(version: string, record: GroupRecord | null = RECORD): GroupObject {
+function object(version: string, record: GroupRecord | null = RECORD): VersionedGroupRecord {
   return { version, record };
 }
 

@@ -27,9 +27,9 @@ const PAIR: LocalPair = {
   isCommitted: true,
   isMutual: true,
   leadership: null,
-  isNamedAlone: false,
+  holdsTiebreaker: false,
   wantsTiebreaker: false,
-  heardAt: monotonicMs(8_000),
+  lastContactAt: monotonicMs(8_000),
   lostAt: monotonicMs(9_700),
 };
 const either: Pair = { voters: [B, A], only: null };
@@ -94,7 +94,7 @@ describe("decide on a voter that has lost contact with the other (P1)", () => {
   });
 
   it("stops relying on the tiebreaker before it bootstraps", () => {
-    expect(action("leaderless", { isNamedAlone: true }, only(A)).kind).toBe("releaseTiebreaker");
+    expect(action("leaderless", { holdsTiebreaker: true }, only(A)).kind).toBe("releaseTiebreaker");
   });
 });
 
@@ -121,10 +121,10 @@ describe("decide on the Raft leader of two voters", () => {
         tiebreaker: 3,
       });
     }
-    expect(action("leader", { ...wants, isNamedAlone: true }, only(A)).kind).toBe("wait");
+    expect(action("leader", { ...wants, holdsTiebreaker: true }, only(A)).kind).toBe("wait");
   });
 
   it("stops relying on the tiebreaker before it shares it again (P3)", () => {
-    expect(action("leader", { ...leading, isNamedAlone: true }, only(A)).kind).toBe("releaseTiebreaker");
+    expect(action("leader", { ...leading, holdsTiebreaker: true }, only(A)).kind).toBe("releaseTiebreaker");
   });
 });

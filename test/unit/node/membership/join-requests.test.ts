@@ -8,7 +8,7 @@ import type { MemberChange } from "../../../../src/raft/effect.ts";
 import { memberAt } from "../../../support/cluster.ts";
 import { baseOf, configurationOf, nowOf } from "../../../support/entries.ts";
 import { appendReply, appendRequest } from "../../../support/messages.ts";
-import { positionOf, Solo, type SoloOptions } from "../../../support/solo.ts";
+import { positionOf, CoreFixture, type CoreFixtureOptions } from "../../../support/core-fixture.ts";
 import { H, TIMING, U } from "../../../support/timing.ts";
 
 const GROUP_ID = "b".repeat(32);
@@ -16,14 +16,14 @@ const GROUP_ID = "b".repeat(32);
 const REQUEST_TTL_MS = 1_500;
 
 interface Fixture {
-  readonly node: Solo;
+  readonly node: CoreFixture;
   readonly requests: JoinRequests;
   readonly sent: { readonly to: string; readonly message: MembershipMessage }[];
   request(from: Member, atMs?: number): void;
   reconcile(atMs?: number): MemberChange | null;
 }
 
-function fixtureOf(node: Solo): Fixture {
+function fixtureOf(node: CoreFixture): Fixture {
   const sent: Fixture["sent"] = [];
   const requests = new JoinRequests({
     core: node.core,
@@ -43,16 +43,16 @@ function fixtureOf(node: Solo): Fixture {
 }
 
 /** m0 and m1 are voters, and m2 has been removed. */
-const GROUP: SoloOptions = { base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] };
+const GROUP: CoreFixtureOptions = { base: baseOf(configurationOf([0, 1])), removed: [memberAt(2).id] };
 /** m0 is the only voter, so it needs no acknowledgements. */
-const ALONE: SoloOptions = { base: baseOf(configurationOf([0])) };
+const ALONE: CoreFixtureOptions = { base: baseOf(configurationOf([0])) };
 
 function leading(options = GROUP): Fixture {
-  return fixtureOf(new Solo(options).hold());
+  return fixtureOf(new CoreFixture(options).hold());
 }
 
 function following(): Fixture {
-  const node = new Solo({ ...GROUP, self: 1 });
+  const node = new CoreFixture({ ...GROUP, self: 1 });
   node.receive(0, appendRequest(1));
   return fixtureOf(node);
 }
@@ -107,7 +107,7 @@ describe("JoinRequests.onRequest", () => {
     const fixture = following();
     fixture.request(memberAt(3));
     expect(fixture.sent).toEqual([{ to: "m3", message: { kind: "joinElsewhere", leader: memberAt(0) } }]);
-    const leaderless = fixtureOf(new Solo({ ...GROUP, self: 1 }));
+    const leaderless = fixtureOf(new CoreFixture({ ...GROUP, self: 1 }));
     leaderless.request(memberAt(3));
     expect(leaderless.sent).toEqual([]);
   });
@@ -173,10 +173,10 @@ describe("JoinRequests.reconcile", () => {
   });
 
   it("does not promote on a late reply, which would end the lease", () => {
-    const fixture = fixtureOf(new Solo({ base: baseOf(configurationOf([0], [1, 2])) }).hold());
+    const fixture = fixtureOf(new CoreFixture({ base: baseOf(configurationOf([0], [1, 2])) }).hold());
     const { node } = fixture;
     node.after(H).tick();
-    const { round, prevIndex, entries } = node.asked(1);
+    const { round, prevIndex, entries } = node.lastAppendTo(1);
     for (let ms = 0; ms < U; ms += H) node.after(H).tick();
     for (const late of [1, 2]) {
       node.receive(late, appendReply(1, { round, matchIndex: prevIndex + entries.length }));
@@ -253,7 +253,7 @@ describe("JoinRequests.reconcile", () => {
     expect(fixture.reconcile(fixture.node.nowMs + 3 * H)).toBeNull();
     expect(fixture.requests.wantsTiebreaker).toBe(true);
     expect(fixture.reconcile(fixture.node.nowMs + 4 * H), "the leader needs the tiebreaker first").toBeNull();
-    fixture.node.step({ kind: "namedAlone", leadership: fixture.node.core.pair?.leadership ?? null });
+    fixture.node.step({ kind: "tiebreaker", leadership: fixture.node.core.pair?.leadership ?? null });
     expect(fixture.reconcile(fixture.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
   });
 

@@ -17,9 +17,9 @@ async function isFirstPod(
   addresses = () => Promise.resolve(LISTED),
   afterMs = 0,
 ): Promise<boolean> {
-  const transport: Pick<Transport, "address" | "ask"> = {
+  const transport: Pick<Transport, "address" | "probe"> = {
     address: "10.0.0.1:7400",
-    ask: () => Promise.resolve(result),
+    probe: () => Promise.resolve(result),
   };
   const roundFinished = Promise.withResolvers<void>();
   const search: PeerSearch = new PeerSearch({
@@ -74,9 +74,9 @@ it("probes only a slow leader at first, so that starting pods do not overload ea
     let nowMs = 0;
     const probes: number[] = [0];
     const finished = Promise.withResolvers<void>();
-    const transport: Pick<Transport, "address" | "ask"> = {
+    const transport: Pick<Transport, "address" | "probe"> = {
       address: "10.0.0.1:7400",
-      ask: () => {
+      probe: () => {
         probes.push((probes.pop() ?? 0) + 1);
         return Promise.resolve({ kind: "unclear" });
       },

@@ -24,7 +24,7 @@ const dead = noContactFor(MINUTE + 1);
 const unresponsive = noContactFor(RESPONSE_TIMEOUT_MS + 1);
 const leaving: Peer = { leaving: true, eligible: false };
 const ineligible: Peer = { eligible: false };
-const legacy: Peer = { isEarlier: true };
+const legacy: Peer = { isLegacy: true };
 
 /** A case without steps expects no change. */
 type Cases = readonly (readonly [name: string, scenario: Scenario, steps?: string])[];

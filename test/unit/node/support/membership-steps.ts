@@ -41,7 +41,7 @@ export interface Peer {
   readonly eligible?: boolean;
   readonly priority?: number;
   /** The peer runs a version without the rules for two voters. */
-  readonly isEarlier?: boolean;
+  readonly isLegacy?: boolean;
 }
 
 export interface Scenario {
@@ -80,7 +80,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
     current: null,
     currentUntil: null,
     groupLeaseEnd: null,
-    leaseRuns: true,
+    isLeaseValid: true,
     revoked,
     leaderSeenAt: ago(leaderForMs),
     leaderLeaseMs: D,
@@ -93,20 +93,20 @@ export function inputOf(scenario: Scenario): MembershipInput {
     // The core's order of peers can differ from that of the configuration.
     peers: others.toReversed().map((member): PeerView => {
       const { sinceContactMs = 0, behind = 0, ...rest } = peers[idOf(member)] ?? {};
-      const heardAt = sinceContactMs === null ? null : ago(sinceContactMs);
+      const lastContactAt = sinceContactMs === null ? null : ago(sinceContactMs);
       const matchIndex = logIndex(COMMIT - behind);
       return {
         member,
         matchIndex,
-        heardAt,
-        answeredAt: heardAt === null ? null : holderMs(heardAt),
-        isUpToNow: sinceContactMs !== null && sinceContactMs < H,
+        lastContactAt,
+        ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
+        hasAckedLatestRound: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
         asking: true,
         named: false,
         priority: 0,
         leaving: false,
-        isEarlier: false,
+        isLegacy: false,
         ...rest,
       };
     }),

@@ -67,7 +67,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
     groupLeaseEnd: FOREVER,
     promisedUntil: null,
     observe: () => undefined,
-    after: () => undefined,
+    afterBatch: () => undefined,
     changed: () => undefined,
     fail: raise,
   });
@@ -107,7 +107,7 @@ function recordingTransport(sent: ReplicaFixture["sent"]): Transport {
   return {
     address: "10.0.0.1:7400",
     start: () => Promise.resolve(),
-    ask: () => Promise.resolve(null),
+    probe: () => Promise.resolve(null),
     setLocal: () => undefined,
     setPeers: () => undefined,
     sendTo: record,

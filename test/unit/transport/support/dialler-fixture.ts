@@ -6,7 +6,7 @@ import type { PeerTransport } from "../../../../src/transport/peer-transport.ts"
 import { rawListener } from "../../../support/raw-peer.ts";
 import type { RawListener, RawPeer } from "../../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
-import { SocketWorld } from "../../../support/transport-world.ts";
+import { TransportFixture } from "../../../support/transport-fixture.ts";
 
 export const APP_0 = localPeer("app-0", 1);
 export const APP_1 = peerAt("app-1", 2);
@@ -23,7 +23,7 @@ export function membersAt(addresses: readonly PeerAddress[]): readonly Member[] 
 }
 
 export class DiallerFixture {
-  readonly world = new SocketWorld(null);
+  readonly world = new TransportFixture(null);
   readonly seen = new Recorder();
   /** The value that app-0 receives from its random source. */
   random = 0.5;

@@ -3,14 +3,14 @@
  * characters are visible and cannot affect the terminal.
  */
 import type { ErrorCode } from "../base/errors.ts";
-import { MAX_GIVEN_LENGTH } from "../base/limits.ts";
+import { MAX_QUOTED_VALUE_LENGTH } from "../base/limits.ts";
 import type { ConfigError } from "../config/read-settings.ts";
 import { printable } from "./format.ts";
 
 const CODE: ErrorCode = "config_invalid";
 
 /** The result has no trailing newline. */
-export function renderFaults(errors: readonly ConfigError[]): string {
+export function renderConfigErrors(errors: readonly ConfigError[]): string {
   const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
   return [`tenure: ${CODE}: the configuration has ${count}`, ...errors.flatMap(linesOf)].join("\n");
 }
@@ -23,5 +23,5 @@ function linesOf({ name, given, problem, allowed }: ConfigError): readonly strin
 }
 
 function truncate(text: string): string {
-  return text.length > MAX_GIVEN_LENGTH ? `${text.slice(0, MAX_GIVEN_LENGTH)}…` : text;
+  return text.length > MAX_QUOTED_VALUE_LENGTH ? `${text.slice(0, MAX_QUOTED_VALUE_LENGTH)}…` : text;
 }

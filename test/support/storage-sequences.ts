@@ -1,7 +1,7 @@
 /** Valid sequences of storage calls: samples of every stored value, fixed member lifecycles, and random sequences. */
 import fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
-import type { LockState } from "../../src/lease/register.ts";
+import type { TenureHistory } from "../../src/lease/register.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../../src/ports/storage.ts";
 import type { Entry, Member } from "../../src/raft/entry.ts";
 import { EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "./storage-model.ts";
@@ -29,7 +29,7 @@ export function snapshotAt(index: number, atTerm: number): Snapshot {
   };
 }
 
-function tenureOf(claim: number, atTerm: number, released: boolean): LockState[number] {
+function tenureOf(claim: number, atTerm: number, released: boolean): TenureHistory[number] {
   const token = fencingToken(TOKEN_BASE + claim);
   return { claim: logIndex(claim), term: term(atTerm), holder: SECOND, token, released };
 }
@@ -66,7 +66,7 @@ export function hardState(atTerm: number, vote: 0 | 1 | 2 | null = null, largest
 }
 
 /** A member's lifecycle that uses every call except `wipe`, in an order that a node could produce. */
-export const LIFE: readonly StorageCall[] = [
+export const MEMBER_LIFECYCLE: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
   { kind: "append", batch: { hardState: hardState(1, 0, 0), entries: [] } },
@@ -86,22 +86,22 @@ export function appendOf(batch: Append): StorageCall {
 }
 
 /** The calls of a node that bootstraps a group. */
-export const FOUNDED: readonly StorageCall[] = [
+export const BOOTSTRAPPED: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
 ];
 
-export const REBORN: Identity = { id: memberId("e".repeat(32)), name: FIRST.name, podUid: null };
+export const NEXT_IDENTITY: Identity = { id: memberId("e".repeat(32)), name: FIRST.name, podUid: null };
 
 /** The calls of a new incarnation that joins a group. It first saves a snapshot of a later term than its own. */
 export const JOINED: readonly StorageCall[] = [
-  { kind: "saveIdentity", identity: REBORN },
+  { kind: "saveIdentity", identity: NEXT_IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(40, 7) },
 ];
 
 /** A member that is removed, rejoins as a new incarnation in the same directory, and is removed again. */
-export const LIVES: readonly StorageCall[] = [
-  ...LIFE,
+export const REJOIN_LIFECYCLE: readonly StorageCall[] = [
+  ...MEMBER_LIFECYCLE,
   { kind: "wipe" },
   ...JOINED,
   { kind: "append", batch: { hardState: hardState(8), entries: [noop(41, 7), noop(42, 8)] } },
@@ -126,7 +126,7 @@ export const anyMove: fc.Arbitrary<Move> = fc.record({
 
 /** A valid sequence of calls that starts with `saveIdentity`. */
 export function callsOf(moves: readonly Move[]): readonly StorageCall[] {
-  const calls = [...FOUNDED];
+  const calls = [...BOOTSTRAPPED];
   let state = statesOf(calls).at(-1) ?? EMPTY_STATE;
   for (const move of moves) {
     for (const call of callsFor(state, move)) {

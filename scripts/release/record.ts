@@ -1,6 +1,6 @@
 /**
  * Records a release for the compatibility tests of later versions. Once a version is final, run
- * `node scripts/release.ts --write` to write test/compat/released/<version> and regenerate
+ * `node scripts/release/record.ts --write` to write test/compat/released/<version> and regenerate
  * docs/playground.html.
  *
  * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
@@ -12,13 +12,13 @@ import { copyFile, cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
-import { PLAYGROUND, writePlayground } from "../playground/build.ts";
-import { LocalGroup } from "../test/support/local-group.ts";
-import { readTree } from "../test/tidy/support/tree.ts";
-import { buildDist } from "./build.ts";
+import { PLAYGROUND, writePlayground } from "../../playground/build.ts";
+import { LocalGroup } from "../../test/support/local-group.ts";
+import { readTree } from "../../test/tidy/support/tree.ts";
+import { buildDist } from "../build.ts";
 import { surfaceOf } from "./surface.ts";
 
-const ROOT = dirname(fileURLToPath(new URL("../package.json", import.meta.url)));
+const ROOT = dirname(fileURLToPath(new URL("../../package.json", import.meta.url)));
 export const RELEASED = join(ROOT, "test/compat/released");
 const CHECKSUMS = join(RELEASED, "checksums.json");
 const MAIN = join(ROOT, "dist/main.js");
@@ -66,10 +66,10 @@ async function writeRelease(folder: string): Promise<void> {
 async function recordDataDirectory(into: string): Promise<void> {
   const group = await LocalGroup.start({ size: 3 });
   try {
-    let holder = await group.whole();
+    let holder = await group.untilFormed();
     for (let round = 0; round < 2; round += 1) {
-      await holder.ask("POST", "/resign");
-      holder = await group.agreed(holder.name);
+      await holder.request("POST", "/resign");
+      holder = await group.untilAgreed(holder.name);
     }
     await Promise.all(group.members.map((member) => member.crash()));
     await cp(group.dataDir("app-0"), into, { recursive: true });

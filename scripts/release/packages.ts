@@ -1,6 +1,6 @@
 /**
  * Builds the client packages for PyPI, npm and Maven Central into dist/packages:
- * `node scripts/packages.ts https://github.com/OWNER/tenure`
+ * `node scripts/release/packages.ts https://github.com/OWNER/tenure`
  *
  * Registries display each README outside the repository, so relative links are rewritten to this version at the given
  * URL. Without a URL, they become plain text.
@@ -10,12 +10,12 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const ROOT = dirname(fileURLToPath(new URL("../package.json", import.meta.url)));
+const ROOT = dirname(fileURLToPath(new URL("../../package.json", import.meta.url)));
 const PACKAGES = join(ROOT, "dist", "packages");
 const LINK = /\[(?<text>[^\]]+)\]\((?<target>(?!https?:|#)[^)\s]+)\)/gu;
 
 /** Rewrites the relative links of a page in `folder`, so that the page can be published outside the repository. */
-export function linkedFrom(folder: string, page: string, version: string, repository: string | null): string {
+export function rewriteLinks(folder: string, page: string, version: string, repository: string | null): string {
   return page.replaceAll(LINK, (_, text: string, target: string) => {
     if (repository === null) return text;
     return `[${text}](${new URL(target, `${repository}/blob/v${version}/${folder}/`).href})`;
@@ -41,7 +41,7 @@ function copyOf(client: string, version: string, repository: string | null): str
     !/\/(?:node_modules|dist|build|target|__pycache__|[^/]+\.egg-info)$/u.test(path);
   cpSync(join(ROOT, folder), copy, { recursive: true, filter: isSource });
   const page = join(copy, "README.md");
-  writeFileSync(page, linkedFrom(folder, readFileSync(page, "utf8"), version, repository));
+  writeFileSync(page, rewriteLinks(folder, readFileSync(page, "utf8"), version, repository));
   return copy;
 }
 

@@ -19,12 +19,20 @@ import {
 } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import { isExpired, validateCertificate, chainErrorOf } from "./certificate.ts";
-import { decodeAcceptorFrame, decodeAnswer, encode } from "./codec.ts";
+import { decodeAcceptorFrame, decodeHandshakeResponse, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
 import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import { agreedGroupId, introduce, isSelf, validateHandshake, programOf, refusalOf, revisionOf } from "./handshake.ts";
-import type { PeerIdentity, Introduced } from "./handshake.ts";
+import {
+  agreedGroupId,
+  createHandshake,
+  isSelf,
+  validateHandshake,
+  releaseOf,
+  createRefusal,
+  revisionOf,
+} from "./handshake.ts";
+import type { PeerIdentity, LocalIdentity } from "./handshake.ts";
 import { Pings } from "./pings.ts";
 import type { TlsFiles } from "./tls-files.ts";
 import type { AcceptorFrame, Refusal, Welcome } from "./wire.ts";
@@ -57,7 +65,7 @@ export interface OutboundOptions {
   readonly address: PeerAddress;
   /** The expected pod name, or null for a probe. */
   readonly name: string | null;
-  readonly local: Introduced;
+  readonly local: LocalIdentity;
   readonly tls: PeerTls | null;
   readonly events: OutboundEvents;
 }
@@ -178,7 +186,7 @@ export class OutboundConnection {
     this.#timer = this.#startTimeout(PEER_HANDSHAKE_TIMEOUT_MS, "the handshake did not complete");
     const tlsSocket = tls === null ? null : startTls(socket, address.host, tls, name !== null);
     const connection = new Connection<AcceptorFrame>(tlsSocket ?? socket, MAX_HANDSHAKE_FRAME_BYTES, {
-      decode: (body) => (this.#state.phase === "ready" ? decodeAcceptorFrame(body) : decodeAnswer(body)),
+      decode: (body) => (this.#state.phase === "ready" ? decodeAcceptorFrame(body) : decodeHandshakeResponse(body)),
       frame: (frame) => this.#onFrame(frame),
       violation: (error) => connection.endWith(error, null),
       closed: (error) => this.#onClose(error),
@@ -199,7 +207,7 @@ export class OutboundConnection {
       return;
     }
     this.#state = { phase: "awaitingWelcome", connection, tlsSocket };
-    connection.write(encode(introduce("hello", this.#options.local, this.#options.name)));
+    connection.write(encode(createHandshake("hello", this.#options.local, this.#options.name)));
   }
 
   #fail(error: TenureError | null): void {
@@ -237,13 +245,13 @@ export class OutboundConnection {
     }
     const certificate = state.tlsSocket?.getPeerX509Certificate();
     const rejection = this.#validateWelcome(welcome, certificate);
-    if (rejection !== null) return connection.endWith(rejection, encode(refusalOf(rejection)));
+    if (rejection !== null) return connection.endWith(rejection, encode(createRefusal(rejection)));
     clearTimeout(this.#timer);
     tls?.rateLimiter.refund(address.host);
     const { from: member, groupId, version, waitMs } = welcome;
     const agreed = {
       agreedGroupId: agreedGroupId(local, welcome),
-      version: programOf(version),
+      version: releaseOf(version),
       revision: revisionOf(version),
     };
     const peer = { member, groupId, ...agreed, waitMs };

@@ -15,7 +15,7 @@ export interface RecordedResponse {
 }
 
 /** A write, as received by the store. */
-export interface Wrote {
+export interface RecordedWrite {
   readonly worker: string;
   readonly atMs: number;
   readonly token: number;
@@ -31,19 +31,19 @@ export interface RecordedResignation {
   readonly status: number;
 }
 
-export class ActingRecord {
-  readonly told: RecordedResponse[] = [];
-  readonly wrote: Wrote[] = [];
-  readonly resigned: RecordedResignation[] = [];
+export class WorkerJournal {
+  readonly responses: RecordedResponse[] = [];
+  readonly writes: RecordedWrite[] = [];
+  readonly resignations: RecordedResignation[] = [];
 
   /** Describes each violation. `slackMs` allows for socket latency and a busy machine. */
-  faults(slackMs: number): readonly string[] {
-    return this.wrote.flatMap((write) => this.#violationsOf(write, slackMs));
+  violations(slackMs: number): readonly string[] {
+    return this.writes.flatMap((write) => this.#violationsOf(write, slackMs));
   }
 
-  #violationsOf(write: Wrote, slackMs: number): readonly string[] {
+  #violationsOf(write: RecordedWrite, slackMs: number): readonly string[] {
     const { worker, token, atMs } = write;
-    const before = this.told.filter((response) => response.worker === worker && response.atMs <= atMs);
+    const before = this.responses.filter((response) => response.worker === worker && response.atMs <= atMs);
     const position = before.findLastIndex((response) => response.isLeader && response.token === token);
     const grant = before[position];
     if (grant === undefined) return [`${worker} wrote with token ${token}, which it was not given`];
@@ -58,7 +58,7 @@ export class ActingRecord {
       reportIfLate(atMs - deadlineMs, "wrote after its deadline");
       if (write.endedMs !== null) reportIfLate(write.endedMs - deadlineMs, "held on to a write after its deadline");
     }
-    for (const { worker: resigner, atMs: resignedMs } of this.resigned) {
+    for (const { worker: resigner, atMs: resignedMs } of this.resignations) {
       if (resigner !== worker || resignedMs < grant.atMs) continue;
       if (atMs > resignedMs) violations.push(`${worker} wrote after it had said that it stopped, with token ${token}`);
       else reportIfLate((write.endedMs ?? Infinity) - resignedMs, "ended a write after it had said that it stopped");

@@ -1,7 +1,7 @@
 /** Creates metrics that are registered in one registry instead of prom-client's global one. */
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 
-export class MetricMaker {
+export class MetricFactory {
   readonly #registers: Registry[];
 
   constructor(registry: Registry) {

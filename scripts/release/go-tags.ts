@@ -1,6 +1,6 @@
 /**
  * Tags the Go modules of this version for `go get`. Run it in a clone:
- * `node scripts/go-tags.ts github.com/OWNER/tenure`
+ * `node scripts/release/go-tags.ts github.com/OWNER/tenure`
  *
  * Go requires a module's path to match its repository, so the tags point to a separate commit that rewrites the module
  * paths. Publish the tags with `git push`.

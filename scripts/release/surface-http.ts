@@ -1,7 +1,7 @@
 /**
  * Extracts the facts of the HTTP API from openapi.yaml: paths, parameters, and the fields of requests and responses.
  */
-import { at, entriesOf, type Fact, textOf } from "./surface-parts.ts";
+import { at, entriesOf, type Fact, textOf } from "./facts.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["get", "put", "post", "delete", "patch"]);
 

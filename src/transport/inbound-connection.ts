@@ -7,14 +7,19 @@
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TenureError } from "../base/errors.ts";
-import { MAX_FRAME_BYTES, MAX_HANDSHAKE_FRAME_BYTES, PEER_PING_INTERVAL_MS, PEER_SILENCE_MS } from "../base/limits.ts";
+import {
+  MAX_FRAME_BYTES,
+  MAX_HANDSHAKE_FRAME_BYTES,
+  PEER_PING_INTERVAL_MS,
+  PEER_PING_TIMEOUT_MS,
+} from "../base/limits.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
 import { isExpired, validateCertificate } from "./certificate.ts";
 import { decodeDiallerFrame, decodeHello, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
-import { agreedGroupId, isSelf, validateHandshake, refusalOf, revisionOf, welcomeTo } from "./handshake.ts";
-import type { Introduced } from "./handshake.ts";
+import { agreedGroupId, isSelf, validateHandshake, createRefusal, revisionOf, createWelcome } from "./handshake.ts";
+import type { LocalIdentity } from "./handshake.ts";
 import type { DiallerFrame, Hello, Refusal } from "./wire.ts";
 
 export interface InboundEvents {
@@ -40,13 +45,13 @@ export interface InboundOptions {
   /** Null for plain TCP. */
   readonly tls: InboundTls | null;
   /** Returns this node's current identity. */
-  readonly local: () => Introduced;
+  readonly local: () => LocalIdentity;
   readonly events: InboundEvents;
 }
 
 const PONG = encode({ kind: "pong" });
 /** In ticks of PEER_PING_INTERVAL_MS. The limit is doubled because an idle dialler pings only on every second tick. */
-const MAX_IDLE_TICKS = 2 * Math.ceil(PEER_SILENCE_MS / PEER_PING_INTERVAL_MS) + 1;
+const MAX_IDLE_TICKS = 2 * Math.ceil(PEER_PING_TIMEOUT_MS / PEER_PING_INTERVAL_MS) + 1;
 
 export class InboundConnection {
   readonly #options: InboundOptions;
@@ -79,7 +84,7 @@ export class InboundConnection {
   tick(): void {
     if (isExpired(this.#options.tls?.certificate)) this.end();
     if (this.#connection.tick() < MAX_IDLE_TICKS) return;
-    this.fail(new TenureError("peer_timeout", `no message or ping received for ${2 * PEER_SILENCE_MS} ms`));
+    this.fail(new TenureError("peer_timeout", `no message or ping received for ${2 * PEER_PING_TIMEOUT_MS} ms`));
   }
 
   end(): void {
@@ -126,11 +131,11 @@ export class InboundConnection {
     this.#groupId = agreedGroupId(local, hello);
     this.#revision = revisionOf(hello.version);
     this.#connection.setLimit(MAX_FRAME_BYTES);
-    this.#connection.write(encode(welcomeTo(hello, local)));
+    this.#connection.write(encode(createWelcome(hello, local)));
   }
 
-  #welcomeAndEnd(local: Introduced, hello: Hello): void {
-    this.#connection.write(encode(welcomeTo(hello, local)));
+  #welcomeAndEnd(local: LocalIdentity, hello: Hello): void {
+    this.#connection.write(encode(createWelcome(hello, local)));
     this.#connection.end();
   }
 
@@ -148,6 +153,6 @@ export class InboundConnection {
   }
 
   #refuse(error: TenureError): void {
-    this.#connection.endWith(error, encode(refusalOf(error)));
+    this.#connection.endWith(error, encode(createRefusal(error)));
   }
 }

@@ -15,7 +15,7 @@ export interface Sides {
   readonly two: Recorder;
 }
 
-export class SocketWorld {
+export class TransportFixture {
   readonly #transports: PeerTransport[] = [];
   readonly #directories: string[] = [];
   readonly #tlsDir: string | null;
@@ -74,11 +74,11 @@ export class SocketWorld {
 }
 
 /** A fixture whose transports share one valid certificate. */
-export async function tlsWorld(): Promise<SocketWorld> {
+export async function tlsFixture(): Promise<TransportFixture> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-tls-"));
   const ca = await makeCa();
   await writeTlsDir(directory, ca, await issue(ca, { dnsNames: [`*.${SERVICE}`] }));
-  const world = new SocketWorld(directory);
+  const world = new TransportFixture(directory);
   const close = world.close.bind(world);
   world.close = async (): Promise<void> => {
     await close();

@@ -2,12 +2,12 @@
  * Extracts the public interface of a version as a list of facts. The sources are the reference pages, openapi.yaml, the
  * chart and its alerting rules, the Dockerfile and the clients, all of which other tests compare with the code.
  *
- * scripts/release.ts records the facts of each release, and test/compat/released checks the current
+ * scripts/release/record.ts records the facts of each release, and test/compat/released checks the current
  * version against them. The wording of each subject is therefore a stored format and must not change.
  */
 import { parse } from "yaml";
 import { httpFacts } from "./surface-http.ts";
-import { at, entriesOf, type Fact, fact, textOf } from "./surface-parts.ts";
+import { at, entriesOf, type Fact, fact, textOf } from "./facts.ts";
 
 /** The contents of all files in the repository, keyed by path. */
 type Tree = ReadonlyMap<string, string>;

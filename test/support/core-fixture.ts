@@ -3,7 +3,7 @@
  */
 import { assert, present } from "../../src/base/assert.ts";
 import type { HolderMs, Member, MemberId } from "../../src/base/types.ts";
-import type { LockState } from "../../src/lease/register.ts";
+import type { TenureHistory } from "../../src/lease/register.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { Core } from "../../src/raft/core.ts";
 import type { CoreEvent, Effects, HardState, Input, MemberChange } from "../../src/raft/effect.ts";
@@ -16,7 +16,7 @@ import { baseOf, hardStateOf, nowOf, votersOf } from "./entries.ts";
 import { type AppendReplyFields, appendReply, preVoteReply, voteReply, voteRequest } from "./messages.ts";
 import { FOREVER, TIMING } from "./timing.ts";
 
-export interface SoloOptions {
+export interface CoreFixtureOptions {
   /** The number of voters, at positions from 0. Ignored if `base` is given. */
   readonly voters?: number;
   readonly self?: number;
@@ -25,7 +25,7 @@ export interface SoloOptions {
   readonly priority?: number;
   readonly seed?: number;
   readonly tokenBase?: number;
-  readonly lock?: LockState;
+  readonly lock?: TenureHistory;
   readonly removed?: readonly MemberId[];
   readonly hardState?: HardState;
   readonly entries?: readonly Entry[];
@@ -34,7 +34,7 @@ export interface SoloOptions {
   readonly tokenCeiling?: number;
 }
 
-export class Solo {
+export class CoreFixture {
   readonly core: Core;
   readonly self: number;
   readonly configuration: Configuration;
@@ -49,7 +49,7 @@ export class Solo {
   readonly #base: LogBase;
   readonly #lastAppends = new Map<string, AppendRequest>();
 
-  constructor(options: SoloOptions = {}) {
+  constructor(options: CoreFixtureOptions = {}) {
     this.self = options.self ?? 0;
     this.nowMs = options.bootedAtMs ?? 0;
     const base = options.base ?? baseOf(votersOf(options.voters ?? 3));
@@ -127,18 +127,18 @@ export class Solo {
   /** Proposes a membership change. In a group of two voters, it first grants this node the tiebreaker. */
   change(change: MemberChange): Effects {
     const { pair } = this.core;
-    if (pair !== null) this.step({ kind: "namedAlone", leadership: pair.leadership });
+    if (pair !== null) this.step({ kind: "tiebreaker", leadership: pair.leadership });
     return this.step({ kind: "change", change });
   }
 
   /** The last append that was sent to a member. */
-  asked(position: number): AppendRequest {
+  lastAppendTo(position: number): AppendRequest {
     return present(this.#lastAppends.get(memberAt(position).name), `m${position} was sent an append`);
   }
 
   /** Acknowledges the last append that was sent to a member. */
   ack(position: number, fields: AppendReplyFields = {}): Effects {
-    const { round, prevIndex, entries } = this.asked(position);
+    const { round, prevIndex, entries } = this.lastAppendTo(position);
     const echo = { round, matchIndex: prevIndex + entries.length };
     return this.receive(position, appendReply(this.view.term, { ...echo, ...fields }));
   }
@@ -196,11 +196,11 @@ export class Solo {
   }
 
   /** A process that starts from what is on the disk now. */
-  restarted(): Solo {
+  restarted(): CoreFixture {
     const { self, nowMs, hardState, entries, snapshot } = this;
     const start = snapshot ?? { lock: [], removed: [] };
     const base = snapshot ?? this.#base;
-    return new Solo({ ...start, base, self, hardState, entries, bootedAtMs: nowMs });
+    return new CoreFixture({ ...start, base, self, hardState, entries, bootedAtMs: nowMs });
   }
 
   #persist({ persist, snapshot }: Effects): void {
@@ -223,8 +223,8 @@ export function entriesAfter(entries: readonly Entry[], { index, term }: CoreSna
 }
 
 /** A node without a group lease. As leader it appends no claim, so its log matches the Raft paper. */
-export function raftNode(options: SoloOptions = {}): Solo {
-  return new Solo({ groupLeaseEnd: null, ...options });
+export function raftNode(options: CoreFixtureOptions = {}): CoreFixture {
+  return new CoreFixture({ groupLeaseEnd: null, ...options });
 }
 
 export function positionOf(member: Member): number {

@@ -4,7 +4,7 @@
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cablesFrom, NOWHERE } from "../test/support/cables.ts";
+import { redirectEnv, REDIRECT_NOWHERE } from "../test/support/redirect-connections.ts";
 import { Link } from "../test/support/link.ts";
 
 const HOST = "127.0.0.1";
@@ -15,7 +15,7 @@ interface Route {
   readonly link: Link;
 }
 
-export class Links {
+export class ProxyNetwork {
   readonly #routes: readonly Route[];
   readonly #directory: string;
   readonly #isolated = new Set<string>();
@@ -29,27 +29,30 @@ export class Links {
   }
 
   /** Creates proxies between all members. The sidecars read their routes from files in `directory`. */
-  static async create(names: readonly string[], directory: string): Promise<Links> {
+  static async create(names: readonly string[], directory: string): Promise<ProxyNetwork> {
     const pairs = names.flatMap((from) => names.filter((to) => to !== from).map((to) => ({ from, to })));
-    return new Links(await Promise.all(pairs.map(async (pair) => ({ ...pair, link: await Link.open() }))), directory);
+    return new ProxyNetwork(
+      await Promise.all(pairs.map(async (pair) => ({ ...pair, link: await Link.open() }))),
+      directory,
+    );
   }
 
   /** The environment variables that make a sidecar connect through its proxies. */
   environment(name: string): Record<string, string> {
-    return cablesFrom(this.#fileOf(name));
+    return redirectEnv(this.#fileOf(name));
   }
 
   /** Records the peer port of a sidecar, which changes with each restart. */
-  listens(name: string, port: number): void {
+  setPeerPort(name: string, port: number): void {
     this.#ports.set(name, port);
     this.#applyRoutes();
   }
 
-  isCutOff(name: string): boolean {
+  isIsolated(name: string): boolean {
     return this.#isolated.has(name);
   }
 
-  cutOff(name: string): void {
+  isolate(name: string): void {
     this.#isolated.add(name);
     this.#applyRoutes();
   }
@@ -71,7 +74,7 @@ export class Links {
     for (const [name, routes] of Map.groupBy(this.#routes, ({ from }) => from)) {
       const proxyPorts = routes.map(({ to, link }) => [`${HOST}:${this.#ports.get(to)}`, link.port] as const);
       const file = this.#fileOf(name);
-      writeFileSync(`${file}.new`, JSON.stringify({ ...NOWHERE, ...Object.fromEntries(proxyPorts) }));
+      writeFileSync(`${file}.new`, JSON.stringify({ ...REDIRECT_NOWHERE, ...Object.fromEntries(proxyPorts) }));
       renameSync(`${file}.new`, file);
     }
     for (const { from, to, link } of this.#routes) {

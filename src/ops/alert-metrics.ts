@@ -6,27 +6,27 @@ import type { Now } from "../base/types.ts";
 import type { ClusterMember } from "../ports/application.ts";
 import type { NodeEvent, NodeSample, Observer } from "../ports/observer.ts";
 import type { Counter, Gauge } from "prom-client";
-import type { MetricMaker } from "./metric-maker.ts";
+import type { MetricFactory } from "./metric-factory.ts";
 
-export interface WatchOptions {
+export interface AlertMetricsOptions {
   readonly leaseDurationMs: number;
   /** The largest rate error of a clock that the lease allows for, as a fraction. */
   readonly clockDrift: number;
   /** Reads both clocks. Called at creation and at each scrape. */
   readonly now: () => Now;
   /** Returns the given quantile of the recent timer lag, in ms. Quantile 1 is the maximum. */
-  readonly lateMs: (quantile: number) => number;
+  readonly timerLagMs: (quantile: number) => number;
   /** The members of this node's configuration; empty before it has a group. Called once per scrape. */
   readonly members: () => readonly Pick<ClusterMember, "voter" | "connected">[];
   /** In ms since the Unix epoch, or null without TLS. Called once per scrape. */
   readonly certificateNotAfterMs: () => number | null;
 }
 
-export interface WatchMetrics extends Observer {
+export interface AlertMetrics extends Observer {
   set(sample: Pick<NodeSample, "isLeader" | "token">): void;
 }
 
-export function createWatchMetrics(factory: MetricMaker, options: WatchOptions): WatchMetrics {
+export function createAlertMetrics(factory: MetricFactory, options: AlertMetricsOptions): AlertMetrics {
   const gauge = (name: string, help: string): Gauge => factory.gauge(`tenure_${name}`, help);
   const { leaseDurationMs, clockDrift } = options;
   gauge("lease_duration_seconds", "Configured leader lease duration (TENURE_LEASE_DURATION).").set(
@@ -65,8 +65,8 @@ export function createWatchMetrics(factory: MetricMaker, options: WatchOptions):
       // Compare tokens, so that a new tenure whose event has not arrived yet does not get the previous start time.
       since.set(isLeader && token === tenureStart.token ? tenureStart.atSeconds : 0);
       voters.set(options.members().filter(({ voter, connected }) => voter && connected).length);
-      delayP99.set(options.lateMs(0.99) / 1_000);
-      delayMax.set(options.lateMs(1) / 1_000);
+      delayP99.set(options.timerLagMs(0.99) / 1_000);
+      delayMax.set(options.timerLagMs(1) / 1_000);
       setCertificate(options.certificateNotAfterMs());
       setClocks(options.now());
     },
@@ -74,7 +74,7 @@ export function createWatchMetrics(factory: MetricMaker, options: WatchOptions):
 }
 
 /** The series exists only with TLS, because a value of 0 would look like a certificate that expired in 1970. */
-function certificateExpiry(factory: MetricMaker): (notAfterMs: number | null) => void {
+function certificateExpiry(factory: MetricFactory): (notAfterMs: number | null) => void {
   const expiry = factory.gauge(
     "tenure_certificate_expiry_timestamp_seconds",
     "Expiry time of the peer certificate in use, in seconds since the Unix epoch. Absent without TLS.",
@@ -90,7 +90,7 @@ function certificateExpiry(factory: MetricMaker): (notAfterMs: number | null) =>
  * Exposes the clocks for comparison with an external one. Prometheus timestamps each scrape with its own clock, so the
  * slope of the monotonic counter over a few minutes is the rate of this machine's clock.
  */
-function clockMetrics(factory: MetricMaker, start: Now): (now: Now) => void {
+function clockMetrics(factory: MetricFactory, start: Now): (now: Now) => void {
   const monotonic = factory.counter(
     "tenure_clock_monotonic_seconds_total",
     "Time elapsed on CLOCK_MONOTONIC since the process started. Its rate should be 1.",

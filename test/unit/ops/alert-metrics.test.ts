@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { fencingToken, holderMs, monotonicMs, term } from "../../../src/base/types.ts";
 import { createMetrics, type Metrics } from "../../../src/ops/metrics.ts";
-import type { WatchOptions } from "../../../src/ops/watch-metrics.ts";
+import type { AlertMetricsOptions } from "../../../src/ops/alert-metrics.ts";
 import type { NodeSample } from "../../../src/ports/observer.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
@@ -11,8 +11,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function start(change: Partial<WatchOptions>, sample: () => NodeSample = nodeSample): Metrics {
-  return createMetrics({ sample, ready: () => true, version: "1.2.3", watch: watchOptions(change) });
+function start(change: Partial<AlertMetricsOptions>, sample: () => NodeSample = nodeSample): Metrics {
+  return createMetrics({ sample, ready: () => true, version: "1.2.3", alerting: watchOptions(change) });
 }
 
 /** The value of a metric without labels; null when it has no sample. */
@@ -33,7 +33,7 @@ describe("settings metrics", () => {
 describe("tenure_voters_connected", () => {
   it("counts the voters that are connected at the time of the scrape", async () => {
     let connected = true;
-    const members = (): ReturnType<WatchOptions["members"]> => [
+    const members = (): ReturnType<AlertMetricsOptions["members"]> => [
       { voter: true, connected: true },
       { voter: true, connected },
       { voter: true, connected: false },
@@ -48,7 +48,7 @@ describe("tenure_voters_connected", () => {
 
 describe("event loop delay", () => {
   it("reports the maximum and the 99th percentile", async () => {
-    const metrics = start({ lateMs: (quantile) => (quantile === 1 ? 700 : 3) });
+    const metrics = start({ timerLagMs: (quantile) => (quantile === 1 ? 700 : 3) });
     expect(await read(metrics, "tenure_event_loop_delay_max_seconds")).toBe(0.7);
     expect(await read(metrics, "tenure_event_loop_delay_seconds")).toBe(0.003);
   });

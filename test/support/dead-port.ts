@@ -4,7 +4,7 @@
 import { createServer } from "node:net";
 import { onTestFinished } from "vitest";
 
-export async function portOfNobody(): Promise<number> {
+export async function reserveDeadPort(): Promise<number> {
   const server = createServer((socket) => void socket.destroy());
   const listening = new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());

@@ -8,10 +8,10 @@ import { Socket } from "node:net";
 export type Redirects = Readonly<Record<string, number>>;
 
 /** Redirects every connection to loopback port 1, where no server listens. */
-export const NOWHERE: Redirects = { else: 1 };
+export const REDIRECT_NOWHERE: Redirects = { else: 1 };
 
 /** The environment variables that preload this module into a sidecar. */
-export function cablesFrom(file: string): Record<string, string> {
+export function redirectEnv(file: string): Record<string, string> {
   return { NODE_OPTIONS: `--import=${import.meta.url}`, CABLES: file };
 }
 
