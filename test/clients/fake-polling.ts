@@ -90,7 +90,8 @@ export class FakePolling {
     const encodedName = lock ?? set;
     const name = encodedName === undefined ? null : decodeURIComponent(encodedName);
     check(name === null || isLockName(name), "the name is invalid");
-    check(name === null || !this.#supportsSessions, "named locks and shares must use the session");
+    // This fails a scenario, but the request is valid and is served.
+    if (name !== null && this.#supportsSessions) this.#state.violations.push(`${path} must use the session`);
     const query = new URLSearchParams(search);
     const client = query.get("client") ?? "";
     check(!query.has("client") || CLIENT_ID.test(client), "the client ID is invalid");

@@ -73,7 +73,7 @@ class Player {
     this.#earlyMs = earlyMs;
   }
 
-  async execute({ times = 1, transport: _, ...template }: Line): Promise<void> {
+  async execute({ times = 1, ...template }: Line): Promise<void> {
     const { requests } = this.#sidecar;
     for (let count = 0; count < times; count += 1) {
       await this.#executeOnce(JSON.parse(JSON.stringify(template).replaceAll("$N", String(count))) as Line);

@@ -67,8 +67,8 @@ async function contend(language: string, driver: Driver, sections: Section[]): P
     section.endMs = monotonicMs();
     driver.order("returns", { call });
   };
-  while (started < CALLERS_PER_PROCESS) startCall();
-  for (let returned = 0; returned < total; ) {
+  for (let caller = 0; caller < CALLERS_PER_PROCESS; caller += 1) startCall();
+  for (let returned = 0; returned < total;) {
     const event = await driver.next(60_000);
     if (event === null) throw new Timeout(`${language} completed only ${returned} calls\n${driver.stderr}`);
     // Events are read while a body runs, so that an overlap within one process is recorded too.
@@ -90,31 +90,35 @@ function findExclusionViolations(sections: readonly Section[]): readonly string[
 }
 
 describe("with real sidecars", () => {
-  it.for(LANGUAGES)("the client for $name balances a share", { timeout: 240_000 }, async ({ needs, command }, context) => {
-    const missing = missingProgram(needs);
-    context.skip(missing !== null, `needs ${missing}`);
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
-    const program = command(directory.path);
-    const group = await startGroup({ size: 3 });
-    const drivers = group.members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
-    onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
-    const shares = drivers.map(startShare);
-    let running = shares;
-    checkSafetyAtEnd(() => {
-      const held = running.flatMap((share) => [...share]);
-      return held.filter((lock, index) => held.indexOf(lock) !== index).map((lock) => `two processes hold ${lock}`);
-    });
-    const areBalanced = (live: readonly ReadonlySet<string>[]): true | null => {
-      const sizes = live.map(({ size }) => size);
-      const isComplete = new Set(live.flatMap((share) => [...share])).size === 64;
-      return (isComplete && Math.max(...sizes) - Math.min(...sizes) <= 1) || null;
-    };
-    await group.until("the shares to be balanced", () => areBalanced(shares));
-    drivers[0]?.kill("SIGKILL");
-    running = shares.slice(1);
-    await group.until("the survivors to hold all partitions", () => areBalanced(running));
-  });
+  it.for(LANGUAGES)(
+    "the client for $name balances a share",
+    { timeout: 240_000 },
+    async ({ needs, command }, context) => {
+      const missing = missingProgram(needs);
+      context.skip(missing !== null, `needs ${missing}`);
+      const directory = await createTemporaryDirectory();
+      onTestFinished(() => directory.remove());
+      const program = command(directory.path);
+      const group = await startGroup({ size: 3 });
+      const drivers = group.members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
+      onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
+      const shares = drivers.map(startShare);
+      let running = shares;
+      checkSafetyAtEnd(() => {
+        const held = running.flatMap((share) => [...share]);
+        return held.filter((lock, index) => held.indexOf(lock) !== index).map((lock) => `two processes hold ${lock}`);
+      });
+      const areBalanced = (live: readonly ReadonlySet<string>[]): true | null => {
+        const sizes = live.map(({ size }) => size);
+        const isComplete = new Set(live.flatMap((share) => [...share])).size === 64;
+        return (isComplete && Math.max(...sizes) - Math.min(...sizes) <= 1) || null;
+      };
+      await group.until("the shares to be balanced", () => areBalanced(shares));
+      drivers[0]?.kill("SIGKILL");
+      running = shares.slice(1);
+      await group.until("the survivors to hold all partitions", () => areBalanced(running));
+    },
+  );
 
   it.for(LANGUAGES)("the client for $name fails over", { timeout: 240_000 }, async ({ needs, command }, context) => {
     const missing = missingProgram(needs);
@@ -136,7 +140,9 @@ describe("with real sidecars", () => {
       const silent = await Promise.all(group.members.map((each) => each.metric("tenure_application_silent_seconds")));
       return silent.every((seconds) => seconds === 0) || null;
     });
-    const nextHolder = async (previous: string | null): Promise<{ readonly sidecar: Sidecar; readonly token: number }> => {
+    const nextHolder = async (
+      previous: string | null,
+    ): Promise<{ readonly sidecar: Sidecar; readonly token: number }> => {
       const sidecar = await group.until("an application to hold the lock", async () => {
         const responses = await group.leaderResponses();
         const holder = responses.find(({ isLeader, client, self }) => isLeader && client !== null && self !== previous);
