@@ -223,6 +223,10 @@ function categoryOf({ kind }: PeerMessage): MessageCategory | null {
     case "lockAsk":
     case "lockTell":
     case "lockTable":
+    case "jobRequest":
+    case "jobReply":
+    case "snapshotPart":
+    case "snapshotPartAck":
       return null;
   }
 }

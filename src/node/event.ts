@@ -28,6 +28,9 @@ export function toNodeEvent(event: CoreEvent, core: Core): NodeEvent | null {
     case "tenureCommitted":
       // HolderWatch reports a tenure once it is known to be current. This event also fires when an old log is replayed.
       return null;
+    case "jobsDecided":
+      // The pod that requested the run reports the outcome.
+      return null;
     case "transferStarted":
       return { kind: "transferStarted", target: event.target.name, term: event.term };
     case "configurationChanged": {

@@ -7,21 +7,28 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
+import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/job-limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
-import { MIN_REVISION_TWO_VOTERS, type PeerMessage, type TransportHandlers } from "../ports/transport.ts";
+import {
+  MIN_REVISION_JOBS,
+  MIN_REVISION_TWO_VOTERS,
+  type PeerMessage,
+  type TransportHandlers,
+} from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import type { LocalState } from "./group-lease/policy.ts";
+import { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
-import type { NodeOptions } from "./options.ts";
+import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 
 const SEED_RANGE = 2 ** 32;
@@ -32,6 +39,7 @@ export class TenureNode {
   readonly pod: PodState;
   readonly #leaseManager: GroupLeaseManager;
   readonly #search: PeerSearch;
+  readonly #snapshots: SnapshotTransfer;
   readonly replicas: ReplicaManager;
   readonly #listeners = new Set<(now?: Now) => void>();
   #failed = false;
@@ -42,9 +50,21 @@ export class TenureNode {
     const { clock, name, transport, entropy, groupLease, addresses, timing } = options;
     this.pod = new PodState(clock, options.applicationTimeoutMs, timing.leaseDurationMs);
     this.peers = new Peers(name, transport, () => this.replicas.membership());
+    const supportsJobs = (peer: Member): boolean => this.peers.supportsRevision(MIN_REVISION_JOBS, peer);
+    this.#snapshots = new SnapshotTransfer({
+      clock,
+      // Scaled with the capacity, so that a simulation with a small table also transfers it in parts.
+      recordsPerPart: Math.ceil((SNAPSHOT_PART_RECORDS * capacityLimits(options).maxJobs) / MAX_JOB_RECORDS),
+      newId: () => entropy.seed(),
+      supportsJobs,
+      // A pod that is joining has no group yet, so `send` would drop the message.
+      send: ({ name, id }, message) => transport.connectedId(name) === id && transport.sendTo(name, message),
+    });
     this.replicas = new ReplicaManager({
       node: options,
       pod: this.pod,
+      snapshots: this.#snapshots,
+      supportsJobs,
       observe: (event) => this.observe(event),
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
       changed: (now) => this.notifyChange(now),
@@ -247,6 +267,12 @@ export class TenureNode {
           : undefined;
       case "joinAccepted":
         return this.#onJoinAccepted(message.snapshot);
+      case "snapshotPart": {
+        const whole = this.#snapshots.onPart(from, message);
+        return whole === null ? undefined : this.#onMessage(from, whole, groupId, revision);
+      }
+      case "snapshotPartAck":
+        return this.#snapshots.onAck(from, message);
       case "removed":
         if (message.member === this.self?.id && (replica === null || replica.groupId === message.groupId))
           this.#onRemoved();
@@ -257,6 +283,7 @@ export class TenureNode {
         // brings newer ones.
         this.peers.addTransient(from, clock.monotonic());
         if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+        if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
         if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
         if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
         this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });

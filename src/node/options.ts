@@ -1,4 +1,5 @@
 /** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
+import { MAX_JOB_RECORDS } from "../base/job-limits.ts";
 import { MAX_LOCKS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
@@ -25,12 +26,15 @@ export interface CapacityLimits {
   readonly maxLockRequests: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
   readonly tokenHeadroom: number;
+  /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
+  readonly maxJobs: number;
 }
 
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
   const maxLocks = limits?.maxLocks ?? MAX_LOCKS;
   const tokenHeadroom = limits?.tokenHeadroom ?? TOKEN_HEADROOM;
-  return { maxLocks, maxLockRequests: limits?.maxLockRequests ?? 2 * maxLocks, tokenHeadroom };
+  const maxJobs = limits?.maxJobs ?? MAX_JOB_RECORDS;
+  return { maxLocks, maxLockRequests: limits?.maxLockRequests ?? 2 * maxLocks, tokenHeadroom, maxJobs };
 }
 
 export interface NodeOptions {

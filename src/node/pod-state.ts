@@ -5,6 +5,7 @@
  * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
 import type { Clock } from "../ports/clock.ts";
+import { JobOperations } from "./jobs/operations.ts";
 import { PendingRequests } from "./named-locks/pending-requests.ts";
 import { ApplicationActivity, ClientSessions } from "./client-sessions.ts";
 
@@ -12,11 +13,13 @@ export class PodState {
   readonly activity: ApplicationActivity;
   /** Requests for named locks. They have their own client sessions, and do not count as demand for the default lock. */
   readonly lockRequests: PendingRequests;
+  readonly jobs: JobOperations;
   #eligible = true;
   #stopping = false;
 
   constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number) {
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
+    this.jobs = new JobOperations(clock, leaseDurationMs / 4);
     const sessions = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
     this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs);
   }

@@ -13,9 +13,10 @@ import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
+import type { JobRecord } from "../raft/job-table.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
 import type { Validity } from "./group-lease/tracker.ts";
-import { Replica } from "./replica.ts";
+import { Replica, type ReplicaOptions } from "./replica.ts";
 import type { PodState } from "./pod-state.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
@@ -25,7 +26,7 @@ type LogState = Pick<StoredState, "hardState" | "entries">;
 const INITIAL_HARD_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 const EMPTY_LOG: LogState = { hardState: INITIAL_HARD_STATE, entries: [] };
 
-export interface ReplicaManagerOptions {
+export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "snapshots" | "supportsJobs"> {
   readonly node: NodeOptions;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
@@ -43,6 +44,8 @@ export class ReplicaManager {
   #legacyGroup: LegacyGroup | null = null;
   #identity: Identity | null = null;
   #replica: Replica | null = null;
+  /** The job records of the group that this pod has left, until it enters another (J5). */
+  #carriedJobs: readonly JobRecord[] = [];
   #isInTransition = false;
   #lastTransition: Promise<void> = Promise.resolve();
 
@@ -160,8 +163,9 @@ export class ReplicaManager {
       const hardState = { ...INITIAL_HARD_STATE, largestPromiseMs };
       if (largestPromiseMs > 0) await storage.append({ hardState, entries: [] });
       const configuration = { voters: [{ ...this.requireSelf(), address: transport.address }], learners: [] };
+      const jobs = this.#carriedJobs;
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
-      const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration };
+      const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...(jobs.length > 0 && { jobs }) };
       await storage.saveSnapshot(snapshot);
       this.#enterGroup(snapshot, validity, { hardState, entries: [] }, promise?.until ?? clock.monotonic());
       this.#options.observe({ kind: "founded", groupId, tokenBase });
@@ -193,6 +197,7 @@ export class ReplicaManager {
     const { changed, onGroupChanged, fail } = this.#options;
     try {
       await this.#replica?.stop();
+      this.#carriedJobs = this.#replica?.core.latestJobRecords() ?? this.#carriedJobs;
       this.#replica = null;
       changed();
       await change();
@@ -236,6 +241,8 @@ export class ReplicaManager {
     this.#options.onGroupChanged();
     this.#options.node.transport.setLocal(this.localPeer());
     replica.start();
+    this.#options.pod.jobs.restore(this.#carriedJobs);
+    this.#carriedJobs = [];
     this.#options.changed();
   }
 

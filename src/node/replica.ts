@@ -20,6 +20,8 @@ import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import { type LocalGroup, localPairOf } from "./group-lease/policy.ts";
 import { HolderWatch } from "./holder-watch.ts";
+import { JobDriver } from "./jobs/driver.ts";
+import type { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
 import { JoinRequests } from "./membership/join-requests.ts";
 import { NamedLockDriver } from "./named-locks/driver.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
@@ -58,6 +60,8 @@ type NodeDependencies = Pick<
 export interface ReplicaOptions {
   readonly node: ReplicaDependencies;
   readonly pod: PodState;
+  readonly snapshots: Pick<SnapshotTransfer, "prepare">;
+  readonly supportsJobs: (peer: Member) => boolean;
   readonly self: Member;
   /** The snapshot that precedes the log in `state`. */
   readonly snapshot: Snapshot;
@@ -83,6 +87,7 @@ export class Replica {
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly namedLocks: NamedLockDriver;
+  readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
   readonly #options: ReplicaOptions;
   readonly #clock: Clock;
@@ -97,7 +102,7 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     const { node, pod, self, snapshot, state, groupLeaseEnd, promisedUntil, observe, changed, fail } = options;
     const { clock, storage, timing, priority, entropy, drainTimeoutMs, transport } = node;
-    const { groupId, tokenBase, index, term, configuration, lock, removed } = snapshot;
+    const { groupId, tokenBase, index, term, configuration, lock, jobs, removed } = snapshot;
     this.groupId = groupId;
     this.tokenBase = tokenBase;
     this.#options = options;
@@ -106,7 +111,7 @@ export class Replica {
     this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
     const base = { index, term, configuration };
     const [bootedAt, seed] = [clock.now(), entropy.seed()];
-    const start = { ...state, base, tokenBase, lock, removed, bootedAt, groupLeaseEnd, promisedUntil };
+    const start = { ...state, base, tokenBase, lock, jobs, removed, bootedAt, groupLeaseEnd, promisedUntil };
     const core = new Core({ self, timing, priority, seed, ...start, tokenCeiling: options.tokenCeiling });
     this.core = core;
     this.joinRequests = new JoinRequests({
@@ -114,7 +119,8 @@ export class Replica {
       self,
       timing,
       groupId,
-      acceptanceOf: (committed) => ({ kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
+      acceptanceOf: (committed, to) =>
+        options.snapshots.prepare(to, { kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
       sendTo: (name, message) => {
         transport.sendTo(name, message);
       },
@@ -126,7 +132,8 @@ export class Replica {
       storage,
       saveSnapshot: (committed) => storage.saveSnapshot({ ...committed, groupId, tokenBase }),
       send: (to, message) => {
-        transport.send(to, message);
+        const whole = message.kind === "installSnapshot" ? options.snapshots.prepare(to, message) : message;
+        if (whole !== null) transport.send(to, whole);
       },
       onAcquired: changed,
       afterBatch: (batch, now) => this.#afterBatch(batch, now),
@@ -134,6 +141,18 @@ export class Replica {
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
     this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, pod, observe, changed });
+    this.jobs = new JobDriver({
+      core,
+      self,
+      clock,
+      maxJobs: capacityLimits(node).maxJobs,
+      operations: pod.jobs,
+      supportsJobs: options.supportsJobs,
+      send: (to, message) => {
+        transport.send(to, message);
+      },
+      offer: (input) => this.offer(input),
+    });
     this.namedLocks = new NamedLockDriver({
       core,
       self,
@@ -163,6 +182,7 @@ export class Replica {
   start(): void {
     const { pod } = this.#options;
     this.#runner.start();
+    pod.jobs.attach(this.jobs);
     pod.lockRequests.attach(this.namedLocks);
     this.#statusTimer.rearm(this.#clock.now());
   }
@@ -297,11 +317,12 @@ export class Replica {
   }
 
   stop(): Promise<void> {
-    const { lockRequests } = this.#options.pod;
+    const { lockRequests, jobs } = this.#options.pod;
     this.lock.stop();
     this.#statusTimer.stop();
     this.namedLocks.stop();
     if (lockRequests.driver === this.namedLocks) lockRequests.attach(null);
+    if (jobs.driver === this.jobs) jobs.attach(null);
     return this.#runner.stop();
   }
 
@@ -319,6 +340,7 @@ export class Replica {
       }
     }
     this.#watchHolder(now);
+    this.jobs.afterBatch(batch);
     this.#shutdown.wake();
     // After a handover, this sends the lock table directly behind the handover message.
     this.namedLocks.step({ kind: "tick" });

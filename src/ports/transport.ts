@@ -11,6 +11,7 @@ import type { LockMessage } from "../lock-protocol/message.ts";
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
+import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./job-messages.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**
@@ -27,7 +28,7 @@ export type MembershipMessage =
   /** A notice from any member that a committed configuration of the group has removed this incarnation. */
   | { readonly kind: "removed"; readonly groupId: string; readonly member: MemberId };
 
-export type PeerMessage = Message | LockMessage | MembershipMessage;
+export type PeerMessage = Message | LockMessage | JobMessage | MembershipMessage;
 
 /** The identity that this node presents in handshakes. */
 export interface LocalPeer {
@@ -44,6 +45,8 @@ export const MIN_REVISION_TWO_VOTERS = 2;
 /** The first protocol revisions that support named locks and shares, respectively. */
 export const MIN_REVISION_LOCKS = 2;
 export const MIN_REVISION_SHARES = 3;
+/** The first protocol revision that supports job records. */
+export const MIN_REVISION_JOBS = 4;
 
 export interface TransportHandlers {
   /**
@@ -100,12 +103,12 @@ export interface Transport {
    */
   probe(address: PeerAddress): Promise<ProbeResult | null>;
   /** Sends to whichever incarnation is connected under that name. Returns false if the message was dropped. */
-  sendTo(name: string, message: MembershipMessage): boolean;
+  sendTo(name: string, message: MembershipMessage | SnapshotPart | SnapshotPartAck): boolean;
   /**
    * Sends only if the connected peer is that exact incarnation. Returns false if the message was dropped. A named-lock
    * message is also dropped if the peer does not support it or has a long send queue.
    */
-  send(to: Member, message: Message | LockMessage): boolean;
+  send(to: Member, message: Message | LockMessage | JobRequest | JobReply): boolean;
   /** The incarnation connected under that name, or null. */
   connectedId(name: string): MemberId | null;
   close(): Promise<void>;

@@ -36,6 +36,7 @@ function apply(state: CoreState, entry: Entry, out: Outbox): void {
     case "config":
       return configurationCommitted(state, entry.configuration, out);
     case "noop":
+      if (entry.job !== undefined) state.jobs.apply(entry.job);
       return;
     default:
       unreachable(entry);

@@ -23,6 +23,8 @@ import type { Effects, Input, MemberChange } from "./effect.ts";
 import { onAppendRequest, replyToLeader } from "./follower.ts";
 import { checkState, checkTransition, captureBaseline } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
+import type { JobRecord, JobTable } from "./job-table.ts";
+import { latestJobRecords, LatestJobs, recordJobs } from "./jobs.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
 import { leaseEnd, quorumDeadline } from "./leadership.ts";
 import type { Configuration, CoreSnapshot } from "./entry.ts";
@@ -138,11 +140,8 @@ export class Core {
   /** Whether the local log records that the holder released the tenure with this claim. */
   wasReleased(claim: LogIndex): boolean {
     const { lock, log } = this.#state;
-    const last = log.lastOf("release");
-    return (
-      (last?.kind === "release" && last.claim === claim) ||
-      lock.state.some((tenure) => tenure.claim === claim && tenure.released)
-    );
+    const last = log.lastRelease;
+    return last?.claim === claim || lock.state.some((tenure) => tenure.claim === claim && tenure.released);
   }
 
   /** The members of the latest configuration, including this node. */
@@ -204,6 +203,21 @@ export class Core {
     return { until: this.#state.promise.deadline, largestMs: this.#state.largestPromiseMs };
   }
 
+  /** The committed job records. */
+  get jobs(): Pick<JobTable, "get" | "records" | "size"> {
+    return this.#state.jobs;
+  }
+
+  /** Returns the job records including uncommitted entries. The result is valid until the next step. */
+  latestJobs(): Pick<LatestJobs, "get"> {
+    return new LatestJobs(this.#state);
+  }
+
+  /** Returns the records that this pod takes with it when it leaves the group (J5). */
+  latestJobRecords(): readonly JobRecord[] {
+    return latestJobRecords(this.#state);
+  }
+
   /** Returns the committed state, from which a new member starts. */
   snapshot(): CoreSnapshot {
     return snapshotOf(this.#state);
@@ -232,6 +246,8 @@ export class Core {
         return reclaim(state, out);
       case "reserve":
         return reserveTokens(state, input.entries, now, out);
+      case "recordJobs":
+        return recordJobs(state, input, now, out);
       case "groupLease":
         return state.extendGroupLease(input.end, ceilingOf({ ...input, tokenBase: state.tokenBase }));
       case "tiebreaker":

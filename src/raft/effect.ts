@@ -9,6 +9,7 @@
 import type { HolderMs, LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
+import type { JobOperation, JobResult } from "./job-rules.ts";
 import type { Message } from "./message.ts";
 
 export type Input =
@@ -31,6 +32,7 @@ export type Input =
   | { readonly kind: "reclaim" }
   /** Appends up to MAX_APPEND_ENTRIES no-ops, whose indexes become fencing tokens of named locks. */
   | { readonly kind: "reserve"; readonly entries: number }
+  | JobBatch
   /** Until `end`, this node's group is the only one that may have a holder (docs/internals/group-lease.md#g4). */
   | { readonly kind: "groupLease"; readonly end: HolderMs; readonly tokenCeiling?: number }
   /**
@@ -49,6 +51,20 @@ export type Input =
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
   | { readonly kind: "change"; readonly change: MemberChange };
+
+/** Operations on job records from one pod. They are ignored unless the given leadership is still current. */
+export interface JobBatch {
+  readonly kind: "recordJobs";
+  /** Echoed in the `jobsDecided` event. */
+  readonly id: number;
+  readonly term: Term;
+  readonly firstRound: number;
+  readonly pod: string;
+  readonly operations: readonly JobOperation[];
+  /** The leader's wall clock, in milliseconds since the Unix epoch. */
+  readonly wallMs: number;
+  readonly maxJobs: number;
+}
 
 /** A single-server membership change (dissertation, 4.1 and 4.2.1). */
 export type MemberChange =
@@ -93,6 +109,13 @@ export type CoreEvent =
   | { readonly kind: "lapsed"; readonly claim: LogIndex; readonly term: Term }
   | { readonly kind: "released"; readonly claim: LogIndex; readonly term: Term }
   | { readonly kind: "tenureCommitted"; readonly tenure: Tenure }
+  /** The results of a `JobBatch`. They are final once this leadership has committed `index`. */
+  | {
+      readonly kind: "jobsDecided";
+      readonly id: number;
+      readonly results: readonly JobResult[];
+      readonly index: LogIndex;
+    }
   | { readonly kind: "transferStarted"; readonly target: Member; readonly term: Term }
   | { readonly kind: "transferFailed"; readonly term: Term }
   | { readonly kind: "configurationChanged"; readonly configuration: Configuration }
@@ -110,7 +133,7 @@ export interface Effects {
   readonly snapshot: CoreSnapshot | null;
   /** Messages to send in this order, after `persist`. Any of them may be lost. */
   readonly send: readonly Outgoing[];
-  /** The entries that this step committed, in log order. Only the simulator uses them, to check commits. */
+  /** The entries that this step committed, in log order. */
   readonly apply: readonly Entry[];
   /** Notifications for observers. They do not affect the core. */
   readonly events: readonly CoreEvent[];

@@ -6,6 +6,7 @@
  */
 import type { LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { TenureHistory } from "../lease/register.ts";
+import type { JobChange, JobRecord } from "./job-table.ts";
 
 export type { Member } from "../base/types.ts";
 
@@ -29,9 +30,13 @@ interface EntryPosition {
   readonly term: Term;
 }
 
-/** Appended by every new leader, so that it can commit in its own term (Raft paper, 5.4.2 and 8). */
+/**
+ * Appended by every new leader, so that it can commit in its own term (Raft paper, 5.4.2 and 8). It also carries job
+ * records, because versions before 0.6.0 ignore an unknown field but reject an unknown kind of entry.
+ */
 export interface NoopEntry extends EntryPosition {
   readonly kind: "noop";
+  readonly job?: JobChange;
 }
 
 /** A leader's claim on the default lock. The fencing token is the token base plus this entry's index (L6). */
@@ -61,6 +66,8 @@ export interface CoreSnapshot {
   readonly removed: readonly MemberId[];
   /** The tenures up to `index`, newest first. */
   readonly lock: TenureHistory;
+  /** The job records, least recently changed first. Absent if there are none. */
+  readonly jobs?: readonly JobRecord[];
 }
 
 export type Entry = NoopEntry | ClaimEntry | ReleaseEntry | ConfigEntry;

@@ -7,7 +7,7 @@
 import { assert, present } from "../base/assert.ts";
 import { MAX_NAME_LENGTH } from "../base/limits.ts";
 import { type LogIndex, logIndex, type Member, type MemberId, type Term } from "../base/types.ts";
-import { allMembers, type Configuration, type Entry } from "./entry.ts";
+import { allMembers, type Configuration, type Entry, type ReleaseEntry } from "./entry.ts";
 
 export interface LogBase {
   readonly index: LogIndex;
@@ -18,6 +18,7 @@ export interface LogBase {
 export class RaftLog {
   #base: LogBase;
   #entries: Entry[] = [];
+  #lastRelease: ReleaseEntry | null = null;
   #configuration: Configuration;
   #configurationIndex: LogIndex;
   #votersIndex: LogIndex;
@@ -102,12 +103,14 @@ export class RaftLog {
     assert(entry.index === this.lastIndex + 1, "entries are contiguous");
     assert(entry.term >= this.lastTerm, "terms in the log never decrease");
     this.#entries.push(entry);
+    if (entry.kind === "release") this.#lastRelease = entry;
     if (entry.kind === "config") this.#configure(entry.configuration, entry.index);
   }
 
   truncateAfter(index: LogIndex): void {
     assert(index >= this.#base.index, "a truncation does not reach into the snapshot");
     this.#entries.length = index - this.#base.index;
+    this.#lastRelease = this.#entries.findLast((entry) => entry.kind === "release") ?? null;
     const latest = this.configurationAt(this.lastIndex);
     this.#configure(latest.configuration, latest.index);
   }
@@ -122,19 +125,21 @@ export class RaftLog {
   compactTo(base: LogBase): void {
     assert(this.termAt(base.index) === base.term, "a log is compacted at one of its own entries");
     this.#entries = this.#entries.slice(base.index - this.#base.index);
+    if (this.#lastRelease !== null && this.#lastRelease.index <= base.index) this.#lastRelease = null;
     this.#base = base;
   }
 
   /** Discards the whole log in favor of a snapshot that does not match it (Raft paper, figure 13, step 7). */
   resetTo(base: LogBase): void {
     this.#entries = [];
+    this.#lastRelease = null;
     this.#base = base;
     this.#configure(base.configuration, base.index);
   }
 
-  /** Returns the newest uncompacted entry of one of these kinds, or null. */
-  lastOf(...kinds: readonly Entry["kind"][]): Entry | null {
-    return this.#entries.findLast((entry) => kinds.includes(entry.kind)) ?? null;
+  /** The newest uncompacted release, or null. It is cached, because the log grows with the number of job records. */
+  get lastRelease(): ReleaseEntry | null {
+    return this.#lastRelease;
   }
 
   /** Returns the first index with the same term as `index`, for the hint in a rejected append (Raft paper, 5.3). */

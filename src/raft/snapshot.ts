@@ -5,9 +5,10 @@
  * still be rolled back (canonical/raft#250). Installing a snapshot never moves the commit index or the lock register
  * backwards.
  *
- * A snapshot is at most a few tens of KiB, so it is sent in a single message.
+ * The core sends a snapshot as a single message. The node splits one that has many job records into parts.
  */
 import { assert, present } from "../base/assert.ts";
+import { COMPACT_ENTRIES_PER_JOB } from "../base/job-limits.ts";
 import { COMPACT_AFTER_ENTRIES } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import { type CoreSnapshot, isMemberOf } from "./entry.ts";
@@ -27,12 +28,14 @@ export function snapshotOf(state: CoreState): CoreSnapshot {
     configuration: state.committedConfiguration,
     removed: state.removed,
     lock: state.lock.state,
+    ...(state.jobs.size > 0 && { jobs: state.jobs.records }),
   };
 }
 
-/** Compacts the log once it holds COMPACT_AFTER_ENTRIES committed entries. Runs at the end of every step. */
+/** Compacts the log once its committed entries outweigh the cost of a snapshot. Runs at the end of every step. */
 export function compactWhenDue(state: CoreState, out: Outbox): void {
-  if (state.commitIndex - state.log.baseIndex < COMPACT_AFTER_ENTRIES) return;
+  if (state.commitIndex - state.log.baseIndex < COMPACT_AFTER_ENTRIES + COMPACT_ENTRIES_PER_JOB * state.jobs.size)
+    return;
   const snapshot = snapshotOf(state);
   state.log.compactTo(snapshot);
   out.snapshotTaken(snapshot);
@@ -76,6 +79,7 @@ function install(state: CoreState, snapshot: CoreSnapshot, out: Outbox): void {
   else state.log.resetTo(snapshot);
   state.commitIndex = snapshot.index;
   state.lock.install(snapshot.lock);
+  state.jobs.install(snapshot.jobs ?? []);
   const wasMember = isMemberOf(state.committedConfiguration, state.self.id);
   state.committedConfiguration = snapshot.configuration;
   state.removed = snapshot.removed;

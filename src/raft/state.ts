@@ -23,6 +23,7 @@ import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
 import type { Configuration, Entry } from "./entry.ts";
+import { type JobRecord, JobTable } from "./job-table.ts";
 import { type LogBase, RaftLog } from "./log.ts";
 import type { LeaseTerms, OriginTimestamp } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
@@ -38,6 +39,7 @@ export interface CoreOptions {
   readonly base: LogBase;
   readonly tokenBase: number;
   readonly lock: TenureHistory;
+  readonly jobs?: readonly JobRecord[] | undefined;
   /** The removed incarnations recorded in the snapshot. */
   readonly removed: readonly MemberId[];
   readonly hardState: HardState;
@@ -126,6 +128,7 @@ export class CoreState {
   readonly log: RaftLog;
   readonly tokenBase: number;
   readonly lock: LockRegister;
+  readonly jobs: JobTable;
   readonly promise: VoterPromise;
   readonly bootedAt: Now;
   /** Distinguishes this process from previous processes of the same member. */
@@ -189,6 +192,7 @@ export class CoreState {
     this.prng = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);
     this.lock = new LockRegister(options.tokenBase, options.lock);
+    this.jobs = new JobTable(options.jobs);
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;

@@ -7,12 +7,15 @@
 import { isIP } from "node:net";
 import * as v from "valibot";
 import { parseHostPort } from "../base/host-port.ts";
+import { MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS } from "../base/job-limits.ts";
 import { MAX_HISTORY, MAX_MEMBERS, MAX_NAME_LENGTH, MAX_REMOVED, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { isMemberId } from "../base/types.ts";
 import type { FencingToken, LogIndex, MemberId, Term } from "../base/types.ts";
 import type { TenureHistory } from "../lease/register.ts";
+import { isLockName } from "../lock-protocol/name.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.ts";
+import type { JobChange, JobRecord } from "../raft/job-table.ts";
 
 export type Schema<T> = v.GenericSchema<unknown, T>;
 
@@ -89,13 +92,32 @@ const configuration: Schema<Configuration> = v.pipe(
   ),
 );
 
+export const jobName = v.custom<string>(
+  (value) => typeof value === "string" && isLockName(value),
+  "must be a valid job name",
+);
+export const jobTime = v.custom<number>(isCount, "must be a time in milliseconds since the Unix epoch");
+
+export const jobRecord: Schema<JobRecord> = v.object({
+  name: jobName,
+  run: v.nullable(count),
+  pod: nameSchema,
+  startedAt: jobTime,
+  keepUntil: jobTime,
+  dueAt: v.nullable(jobTime),
+  occurrences: list(v.tuple([jobTime, count]), 0, MAX_JOB_OCCURRENCES),
+  floor: v.nullable(jobTime),
+});
+const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });
+const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));
+
 const position = { index: entryIndex, term: liveTerm };
 
 /** Unlike an unknown field, an unknown entry kind is an error: members that skipped an entry would diverge. */
 export const entry: Schema<Entry> = v.variant(
   "kind",
   [
-    v.object({ kind: v.literal("noop"), ...position }),
+    v.object({ kind: v.literal("noop"), ...position, job: v.exactOptional(jobChange) }),
     v.object({ kind: v.literal("claim"), ...position, holder: memberSchema }),
     v.object({ kind: v.literal("release"), ...position, claim: entryIndex }),
     v.object({ kind: v.literal("config"), ...position, configuration }),
@@ -108,7 +130,7 @@ const lock: Schema<TenureHistory> = v.pipe(
   v.check(isNewestFirst, "must list tenures in decreasing order of claim and token"),
 );
 
-const coreSnapshotFields = { index, term, configuration, removed: list(memberId, 0, MAX_REMOVED), lock };
+const coreSnapshotFields = { index, term, configuration, removed: list(memberId, 0, MAX_REMOVED), lock, jobs };
 export const coreSnapshot: Schema<CoreSnapshot> = v.pipe(
   v.object(coreSnapshotFields),
   v.check(coversItsTenures, "must not contain a tenure beyond the snapshot's index or term"),

@@ -5,7 +5,14 @@
 import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
 import { isLockMessage, withoutShares } from "../lock-protocol/message.ts";
-import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES, type LocalPeer, type PeerMessage } from "../ports/transport.ts";
+import { isJobMessage, withJobs } from "../ports/job-messages.ts";
+import {
+  MIN_REVISION_JOBS,
+  MIN_REVISION_LOCKS,
+  MIN_REVISION_SHARES,
+  type LocalPeer,
+  type PeerMessage,
+} from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
@@ -58,9 +65,19 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
     return revision < MIN_REVISION_SHARES ? withoutShares(message) : message;
   }
   if (revision >= REVISION) return message;
-  const downgraded = { ...message };
+  if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
+  const downgraded = { ...(revision < MIN_REVISION_JOBS ? withoutJobs(message) : message) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;
+}
+
+function withoutJobs(message: PeerMessage): PeerMessage {
+  if (message.kind === "installSnapshot" || message.kind === "joinAccepted") return withJobs(message, []);
+  if (message.kind !== "appendRequest") return message;
+  const entries = message.entries.map((entry) =>
+    entry.kind === "noop" ? { kind: entry.kind, index: entry.index, term: entry.term } : entry,
+  );
+  return { ...message, entries };
 }
 
 /** Builds the response to a hello. Omits `waitMs` for revision 0, which rejects unknown fields. */

@@ -9,6 +9,7 @@ import type { PeerMessage } from "../ports/transport.ts";
 import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
+import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
 import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock-schemas.ts";
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
@@ -79,6 +80,8 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
   ),
 );
 
+const joinAccepted = v.object({ kind: v.literal("joinAccepted"), snapshot });
+
 /** The mapped type makes it a compile error to add a message kind without a schema. */
 export const MESSAGE_SCHEMAS: {
   readonly [Kind in PeerMessage["kind"]]: Schema<Extract<PeerMessage, { readonly kind: Kind }>>;
@@ -107,9 +110,13 @@ export const MESSAGE_SCHEMAS: {
   lockAsk: lockReportSchema,
   lockTell: lockUpdateSchema,
   lockTable: lockTableChunkSchema,
+  jobRequest,
+  jobReply,
+  snapshotPart: snapshotPartOf(v.union([installSnapshot, joinAccepted])),
+  snapshotPartAck,
   joinRequest: v.object({ kind: v.literal("joinRequest") }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
-  joinAccepted: v.object({ kind: v.literal("joinAccepted"), snapshot }),
+  joinAccepted,
   removed: v.object({ kind: v.literal("removed"), groupId: groupIdSchema, member: memberId }),
 };
 

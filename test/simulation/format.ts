@@ -18,6 +18,8 @@ export function formatInput(input: Input): string {
       return "reclaim";
     case "reserve":
       return `reserve ${input.entries}`;
+    case "recordJobs":
+      return `${input.operations.map(({ kind }) => kind).join(", ")} on job records from ${input.pod}`;
     case "setEligible":
       return input.eligible ? "eligible" : "ineligible";
     case "groupLease":

@@ -23,7 +23,8 @@ export interface JoinRequestsOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly groupId: string;
-  readonly acceptanceOf: (snapshot: CoreSnapshot) => MembershipMessage;
+  /** Returns null if the acceptance is too large for one message, and is being sent in parts. */
+  readonly acceptanceOf: (snapshot: CoreSnapshot, to: Member) => MembershipMessage | null;
   readonly sendTo: (name: string, message: MembershipMessage) => void;
 }
 
@@ -141,7 +142,8 @@ export class JoinRequests {
 
   #accept(member: Member): void {
     const { core, sendTo, acceptanceOf } = this.#options;
-    sendTo(member.name, acceptanceOf(core.snapshot()));
+    const acceptance = acceptanceOf(core.snapshot(), member);
+    if (acceptance !== null) sendTo(member.name, acceptance);
   }
 
   #isCommitted(id: MemberId): boolean {

@@ -32,9 +32,10 @@ describe("dfe0d0e", () => {
 
   const isSent = ({ value }: GoldenFrame): boolean => downgradeMessage(0, value as unknown as PeerMessage) !== null;
 
-  it("is sent no named-lock messages", () => {
+  it("is sent no named-lock or job messages", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
-    expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(["lockAsk", "lockTell", "lockTable"]));
+    const expected = ["lockAsk", "lockTell", "lockTable", "jobRequest", "jobReply", "snapshotPart", "snapshotPartAck"];
+    expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
     for (const { value } of withheld) expect(downgradeMessage(1, value as unknown as PeerMessage)).toBeNull();
   });
 
@@ -101,12 +102,12 @@ describe("0.5.0", () => {
   const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
   const unknownFieldsSentTo = (revision: number): readonly string[] =>
     goldenFrames()
-      .flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage)))
+      .flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage) ?? {}))
       .filter((field) => !known.has(field));
 
   it("is sent none of the fields that revision 4 added", () => {
     expect(unknownFieldsSentTo(3)).toEqual([]);
-    expect(unknownFieldsSentTo(4)).toEqual(expect.arrayContaining([".longGrantsMs", ".tokenCeiling"]));
+    expect(unknownFieldsSentTo(4)).toEqual(expect.arrayContaining([".longGrantsMs", ".tokenCeiling", ".entries.job"]));
   });
 });
 

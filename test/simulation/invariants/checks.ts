@@ -137,6 +137,10 @@ export class InvariantChecker {
       case "lockAsk":
       case "lockTell":
       case "lockTable":
+      case "jobRequest":
+      case "jobReply":
+      case "snapshotPart":
+      case "snapshotPartAck":
         return;
       default:
         this.votes.onSend(sidecar, to, message);

@@ -19,7 +19,7 @@ import {
   type Transport,
   type TransportHandlers,
   MIN_REVISION_TWO_VOTERS,
-  MIN_REVISION_SHARES,
+  MIN_REVISION_JOBS,
 } from "../../../src/ports/transport.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
@@ -235,7 +235,7 @@ export class SimulatedTransport implements Transport {
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
-    handlers.connected(peer, groupId, other.version, MIN_REVISION_SHARES);
+    handlers.connected(peer, groupId, other.version, MIN_REVISION_JOBS);
     to.#afterLatency(() => to.#onInbound(this));
     return true;
   }

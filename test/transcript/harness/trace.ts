@@ -115,6 +115,8 @@ export function describeInput(input: Input): string {
       return input.eligible ? "eligible" : "ineligible";
     case "groupLease":
       return `group lease until ${ms(input.end)}`;
+    case "recordJobs":
+      return `job operations from ${input.pod}`;
     case "setAsking":
       return input.named ? "asking by name" : input.asking ? "asking" : "not asking";
     case "tiebreaker":
@@ -188,6 +190,8 @@ export function describeEvent(event: CoreEvent): string {
       return `committed configuration ${describeConfiguration(event.configuration)}`;
     case "removed":
       return "removed";
+    case "jobsDecided":
+      return `job operations decided at ${event.index}`;
     case "snapshotTaken":
       return `snapshot at ${event.index} from ${event.from}`;
     default:

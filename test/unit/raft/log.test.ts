@@ -140,14 +140,25 @@ describe("firstIndexOfTermAt (Raft paper, 5.3)", () => {
   });
 });
 
-describe("lastOf", () => {
-  it("finds the newest entry of the given kinds, ignoring truncated entries", () => {
-    const log = logWith([noop(1, 1), claim(2, 1, 0), noop(3, 2), claim(4, 2, 0)]);
-    expect(log.lastOf("noop")).toEqual(noop(3, 2));
-    expect(log.lastOf("noop", "claim")).toEqual(claim(4, 2, 0));
-    expect(log.lastOf("config", "release")).toBeNull();
-    log.truncateAfter(logIndex(2));
-    expect(log.lastOf("noop")).toEqual(noop(1, 1));
+describe("lastRelease", () => {
+  const release = (index: number): Entry => ({ ...noop(index, 1), kind: "release", claim: logIndex(index - 1) });
+  const entries = [claim(1, 1, 0), release(2), claim(3, 1, 0), release(4), noop(5, 1)];
+
+  it("is the newest release that has not been truncated", () => {
+    const log = logWith(entries);
+    expect(log.lastRelease).toEqual(release(4));
+    log.truncateAfter(logIndex(3));
+    expect(log.lastRelease).toEqual(release(2));
+    log.resetTo(baseOf(THREE, 9, 2));
+    expect(log.lastRelease).toBeNull();
+  });
+
+  it("is null once that release has been compacted", () => {
+    const log = logWith(entries);
+    log.compactTo(baseOf(THREE, 3, 1));
+    expect(log.lastRelease).toEqual(release(4));
+    log.compactTo(baseOf(THREE, 4, 1));
+    expect(log.lastRelease).toBeNull();
   });
 });
 

@@ -87,9 +87,11 @@ describe("frame validation", () => {
         if (wrong === "" && (field === "version" || field === "client")) continue;
         // Unknown kinds are ignored rather than rejected.
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
-        if (wrong === -1 && field === "priority") continue;
+        if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;
         // These fields are optional, because earlier releases do not send them.
-        const isNew = ["ineligible", "seat", "shares", "wanted", "tokenCeiling"].includes(String(field));
+        const isNew = ["ineligible", "seat", "shares", "wanted", "tokenCeiling", "job", "evicts"].includes(
+          String(field),
+        );
         if (wrong === undefined && isNew) continue;
         // An address is optional except in the handshake.
         if (wrong === undefined && field === "address" && at[0] !== "from") continue;

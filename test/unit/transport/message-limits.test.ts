@@ -6,6 +6,13 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import {
+  MAX_JOB_OCCURRENCES,
+  MAX_JOB_OPERATIONS,
+  MAX_JOB_RECORDS,
+  SNAPSHOT_PART_RECORDS,
+} from "../../../src/base/job-limits.ts";
+import {
+  MAX_WAL_RECORD_BYTES,
   MAX_TOKEN_BASE,
   MAX_APPEND_CHARACTERS,
   MAX_APPEND_ENTRIES,
@@ -27,6 +34,7 @@ import type { TenureHistory } from "../../../src/lease/register.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
+import type { JobRecord } from "../../../src/raft/job-table.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 
 const MAX = Number.MAX_SAFE_INTEGER;
@@ -97,6 +105,18 @@ const lockNames = (): string[] =>
 
 const LONGEST_TIMESTAMP = { life: MAX, at: holderMs(-Number.MAX_VALUE) };
 
+const jobRecords = (count: number): JobRecord[] =>
+  Array.from({ length: count }, (_, at) => ({
+    name: String(at).padStart(MAX_LOCK_NAME_BYTES, '"'),
+    run: MAX,
+    pod: memberAt(at).name,
+    startedAt: MAX,
+    keepUntil: MAX,
+    dueAt: MAX,
+    occurrences: Array.from({ length: MAX_JOB_OCCURRENCES }, () => [MAX, MAX]),
+    floor: MAX,
+  }));
+
 const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
   preVoteRequest: { kind: "preVoteRequest", term: TERM, lastIndex: INDEX, lastTerm: TERM, priority: -MAX },
   preVoteReply: { kind: "preVoteReply", term: TERM, granted: false },
@@ -120,6 +140,29 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     word: LONGEST_TIMESTAMP,
   },
   installSnapshot: install(),
+  jobRequest: {
+    kind: "jobRequest",
+    term: TERM,
+    round: MAX,
+    bootId: MAX,
+    seq: MAX,
+    operations: jobRecords(MAX_JOB_OPERATIONS).map((record) => ({ kind: "restore", record })),
+  },
+  jobReply: {
+    kind: "jobReply",
+    bootId: MAX,
+    seq: MAX,
+    results: jobRecords(MAX_JOB_OPERATIONS).map(({ pod }) => ({ kind: "duplicate", pod })),
+    isMixed: false,
+  },
+  snapshotPart: {
+    kind: "snapshotPart",
+    transfer: MAX,
+    offset: MAX,
+    jobs: jobRecords(SNAPSHOT_PART_RECORDS),
+    message: { kind: "joinAccepted", snapshot: snapshot() },
+  },
+  snapshotPartAck: { kind: "snapshotPartAck", transfer: MAX, offset: MAX },
   handover: {
     kind: "handover",
     term: TERM,
@@ -201,6 +244,22 @@ describe("largest valid message", () => {
   });
 });
 
+describe("the largest job records", () => {
+  it("fit in an append", () => {
+    const entries = jobRecords(MAX_APPEND_ENTRIES).map((record, at): Entry => ({
+      kind: "noop",
+      ...entryAt(at),
+      job: { record, evicts: record.name },
+    }));
+    expect(bytesOf(append(entries))).toBeLessThan(MAX_APPEND_CHARACTERS);
+  });
+
+  it("fit in the first record of the WAL, with room for the identity and the hard state", () => {
+    const full: Snapshot = { ...snapshot(), jobs: jobRecords(MAX_JOB_RECORDS) };
+    expect(JSON.stringify(full).length).toBeLessThan(MAX_WAL_RECORD_BYTES - 65_536);
+  });
+});
+
 describe("list limits", () => {
   it.each<[string, PeerMessage]>([
     ["entries of an append", append(noops(MAX_APPEND_ENTRIES + 1))],
@@ -214,7 +273,7 @@ describe("list limits", () => {
   ])("rejects too many %s", (_what, message) => {
     const body = encode(message).subarray(4);
     expect(() => decodeDiallerFrame(body)).toThrow(TenureError);
-    expect(() => decodeDiallerFrame(body)).toThrow(/must (be a list of|not have more members)/);
+    expect(() => decodeDiallerFrame(body)).toThrow(/must (be a list of|not have more than)/);
   });
 });
 
@@ -250,7 +309,7 @@ describe("snapshot validation", () => {
       Buffer.from(JSON.stringify({ kind: "joinAccepted", snapshot: { ...whole, index, groupId: GROUP, tokenBase } }));
     const [token, last] = [newest.token, whole.index];
     expect(decodeDiallerFrame(joinAccepted(0, Math.max(token, last)))).toMatchObject({ kind: "joinAccepted" });
-    expect(() => decodeDiallerFrame(joinAccepted(MAX_TOKEN_BASE + 1, last))).toThrow("room for tokens");
+    expect(() => decodeDiallerFrame(joinAccepted(MAX_TOKEN_BASE + 1, last))).toThrow("space for tokens");
     const small = { ...newest, claim: 5, token: 1_000 };
     const state = { ...whole, index: 10, lock: [small], groupId: GROUP, tokenBase: 989 };
     const poisoned = { kind: "joinAccepted", snapshot: state };

@@ -61,6 +61,8 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
   const replica = new Replica({
     node,
     pod: new PodState(clock, 0, 1_000),
+    snapshots: { prepare: (_to, message) => message },
+    supportsJobs: () => true,
     self: memberOf(0),
     snapshot: { ...defaults, tokenBase: TOKEN_BASE, ...snapshot },
     state: { hardState: hardStateOf(0), entries: [], ...state },

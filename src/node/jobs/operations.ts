@@ -1,0 +1,119 @@
+/**
+ * This pod's operations on job records. They outlive a group, and are sent to the leader of the next one.
+ *
+ * Operations are sent in order, one batch at a time, and a batch is retransmitted unchanged until a leader replies
+ * (J4). No timer is needed, because the core processes a heartbeat whenever there is a leader.
+ */
+import { MAX_JOB_OPERATIONS } from "../../base/job-limits.ts";
+import type { Member, MonotonicMs, Term } from "../../base/types.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobReply } from "../../ports/job-messages.ts";
+import { hasExpired, type JobOperation, type JobResult, mergeRecords } from "../../raft/job-rules.ts";
+import type { JobRecord } from "../../raft/job-table.ts";
+import type { JobDriver } from "./driver.ts";
+import { unixMs } from "./wall-clock.ts";
+
+/** `unsupported` means that the Raft leader runs a version without job records. */
+export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & { readonly isMixed: boolean };
+
+interface Submission {
+  /** Evaluated at every transmission, so that a duration can reflect the time that has passed. */
+  readonly operation: () => JobOperation;
+  readonly done: ((outcome: JobOutcome) => void) | undefined;
+}
+
+interface Transmission {
+  readonly leader: Member;
+  readonly term: Term;
+  readonly at: MonotonicMs;
+}
+
+export class JobOperations {
+  readonly #clock: Clock;
+  readonly #retransmitMs: number;
+  #driver: JobDriver | null = null;
+  readonly #queue: Submission[] = [];
+  #batch: readonly Submission[] = [];
+  #seq = 0;
+  #sent: Transmission | null = null;
+  readonly #watchers = new Map<string, Set<() => void>>();
+
+  constructor(clock: Clock, retransmitMs: number) {
+    this.#clock = clock;
+    this.#retransmitMs = retransmitMs;
+  }
+
+  /** Null while this pod is not in a group. */
+  get driver(): JobDriver | null {
+    return this.#driver;
+  }
+
+  attach(driver: JobDriver | null): void {
+    this.#driver = driver;
+    this.#sent = null;
+  }
+
+  /** `done` is never called before this method has returned. */
+  submit(operation: () => JobOperation, done?: (outcome: JobOutcome) => void): void {
+    this.#queue.push({ operation, done });
+    if (this.#queue.length === 1 && this.#batch.length === 0) queueMicrotask(() => this.flush());
+  }
+
+  /** Submits those records of an earlier group that would add something to the current group's table (J5). */
+  restore(records: readonly JobRecord[]): void {
+    const wallMs = unixMs(this.#clock);
+    for (const record of records) {
+      const current = this.#driver?.committed(record.name);
+      if (hasExpired(record, wallMs) || mergeRecords(current, record) === current) continue;
+      this.submit(() => ({ kind: "restore", record }));
+    }
+  }
+
+  /** Calls `listener` whenever a change of the job's record is committed, until the returned function is called. */
+  watch(name: string, listener: () => void): () => void {
+    const listeners = this.#watchers.get(name) ?? new Set();
+    this.#watchers.set(name, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#watchers.delete(name);
+    };
+  }
+
+  onRecordChanged(name: string): void {
+    for (const listener of this.#watchers.get(name) ?? []) listener();
+  }
+
+  /** Sends the current batch if it is new, the leader has changed, or the reply is overdue. */
+  flush(): void {
+    const driver = this.#driver;
+    if (driver === null || (this.#batch.length === 0 && this.#queue.length === 0)) return;
+    const { leader, term, round, bootId } = driver.leadership();
+    if (leader === null) return;
+    if (!driver.supportsJobs(leader)) return this.#failAll();
+    if (this.#batch.length === 0) {
+      this.#batch = this.#queue.splice(0, MAX_JOB_OPERATIONS);
+      this.#seq += 1;
+      this.#sent = null;
+    }
+    const [sent, now] = [this.#sent, this.#clock.monotonic()];
+    if (sent?.leader.id === leader.id && sent.term === term && now - sent.at < this.#retransmitMs) return;
+    this.#sent = { leader, term, at: now };
+    const operations = this.#batch.map(({ operation }) => operation());
+    driver.send(leader, { kind: "jobRequest", term, round, bootId, seq: this.#seq, operations });
+  }
+
+  onReply(from: Member, { bootId, seq, results, isMixed }: JobReply): void {
+    const batch = this.#batch;
+    if (bootId !== this.#driver?.leadership().bootId || seq !== this.#seq || results.length !== batch.length) return;
+    // Once the batch has been sent to another leader, only that leader's reply shows that it is no longer pending.
+    if (from.id !== this.#sent?.leader.id) return;
+    this.#batch = [];
+    for (const [position, result] of results.entries()) batch[position]?.done?.({ ...result, isMixed });
+    this.flush();
+  }
+
+  #failAll(): void {
+    const all = [...this.#batch, ...this.#queue.splice(0)];
+    this.#batch = [];
+    for (const { done } of all) done?.({ kind: "unsupported", isMixed: true });
+  }
+}

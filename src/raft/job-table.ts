@@ -1,0 +1,79 @@
+/**
+ * The replicated table of job records (docs/internals/jobs.md).
+ *
+ * The log carries finished records rather than operations, so applying an entry involves no decision, and members of
+ * different versions cannot disagree about its outcome. The field names are part of the disk format and the peer
+ * protocol. All times are wall-clock milliseconds since the Unix epoch.
+ */
+import { MAX_JOB_RECORDS } from "../base/job-limits.ts";
+
+/** An occurrence that has started, and the run that claimed it. */
+export type Occurrence = readonly [dueAt: number, run: number];
+
+export interface JobRecord {
+  readonly name: string;
+  /** A hash of the last run's ID, or null if the record is the keep time of a lock that was released. */
+  readonly run: number | null;
+  readonly pod: string;
+  readonly startedAt: number;
+  /** The end of the keep time, or 0 if there is none. */
+  readonly keepUntil: number;
+  /** The occurrence of the last run, if it named one. */
+  readonly dueAt: number | null;
+  /** The latest occurrences that have started, in ascending order. At most MAX_JOB_OCCURRENCES. */
+  readonly occurrences: readonly Occurrence[];
+  /** Every occurrence up to this time counts as started. Null until one has been dropped from `occurrences`. */
+  readonly floor: number | null;
+}
+
+/** The payload of a log entry. */
+export interface JobChange {
+  readonly record: JobRecord;
+  /** The name of the record that is removed to make room. */
+  readonly evicts?: string;
+}
+
+export class JobTable {
+  /** In the order of their last change. */
+  readonly #byName = new Map<string, JobRecord>();
+  #records: readonly JobRecord[] | null = null;
+
+  constructor(records: readonly JobRecord[] = []) {
+    this.install(records);
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  /** Least recently changed first. Cached, because a lagging member is offered a snapshot in every round. */
+  get records(): readonly JobRecord[] {
+    return (this.#records ??= [...this.#byName.values()]);
+  }
+
+  get(name: string): JobRecord | undefined {
+    return this.#byName.get(name);
+  }
+
+  values(): Iterable<JobRecord> {
+    return this.#byName.values();
+  }
+
+  apply({ record, evicts }: JobChange): void {
+    this.#records = null;
+    if (evicts !== undefined) this.#byName.delete(evicts);
+    this.#byName.delete(record.name);
+    this.#byName.set(record.name, record);
+    if (this.#byName.size <= MAX_JOB_RECORDS) return;
+    // The leader has fewer records than this member, because it has run a version that discards them. The limit still
+    // applies here, or the snapshot could not be stored.
+    const [oldest = ""] = this.#byName.keys();
+    this.#byName.delete(oldest);
+  }
+
+  install(records: readonly JobRecord[]): void {
+    this.#records = null;
+    this.#byName.clear();
+    for (const record of records) this.#byName.set(record.name, record);
+  }
+}

@@ -1,0 +1,64 @@
+/** The schemas of the messages in src/ports/job-messages.ts. */
+import * as v from "valibot";
+import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, SNAPSHOT_PART_RECORDS } from "../base/job-limits.ts";
+import { MAX_LOCK_KEEP_MS } from "../base/limits.ts";
+import type { JobReply, JobRequest, SnapshotMessage, SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
+import type { JobOperation, JobResult } from "../raft/job-rules.ts";
+import { count, jobName, jobRecord, jobTime, list, liveTerm, nameSchema, type Schema } from "../schemas/state.ts";
+
+const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
+const wholeMsUpTo = (maxMs: number): Schema<number> => v.pipe(count, v.maxValue(maxMs));
+
+const operation: Schema<JobOperation> = v.variant("kind", [
+  v.object({
+    kind: v.literal("claim"),
+    name: jobName,
+    run: count,
+    calledAt: jobTime,
+    startedAt: jobTime,
+    keepMs: wholeMsUpTo(MAX_JOB_KEEP_MS),
+    dueAt: v.nullable(jobTime),
+  }),
+  v.object({ kind: v.literal("amend"), name: jobName, run: count, keepUntil: jobTime }),
+  v.object({ kind: v.literal("keep"), name: jobName, keepMs: wholeMsUpTo(MAX_LOCK_KEEP_MS) }),
+  v.object({ kind: v.literal("restore"), record: jobRecord }),
+]);
+
+const result: Schema<JobResult> = v.variant("kind", [
+  v.object({ kind: v.literal("recorded") }),
+  v.object({ kind: v.literal("duplicate"), pod: nameSchema }),
+  v.object({ kind: v.literal("full") }),
+]);
+
+export const jobRequest: Schema<JobRequest> = v.object({
+  kind: v.literal("jobRequest"),
+  term: liveTerm,
+  round: count,
+  bootId: integer,
+  seq: count,
+  operations: list(operation, 1, MAX_JOB_OPERATIONS),
+});
+
+export const jobReply: Schema<JobReply> = v.object({
+  kind: v.literal("jobReply"),
+  bootId: integer,
+  seq: count,
+  results: list(result, 1, MAX_JOB_OPERATIONS),
+  isMixed: v.boolean(),
+});
+
+export function snapshotPartOf(message: Schema<SnapshotMessage>): Schema<SnapshotPart> {
+  return v.object({
+    kind: v.literal("snapshotPart"),
+    transfer: integer,
+    offset: count,
+    jobs: list(jobRecord, 1, SNAPSHOT_PART_RECORDS),
+    message: v.exactOptional(message),
+  });
+}
+
+export const snapshotPartAck: Schema<SnapshotPartAck> = v.object({
+  kind: v.literal("snapshotPartAck"),
+  transfer: integer,
+  offset: count,
+});
