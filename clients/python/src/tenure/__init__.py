@@ -8,10 +8,27 @@ def work(hold):
 tenure.run(work)
 """
 
-from ._aio import AsyncHold, run_async
-from ._lock import Hold, LockLostError, Step
-from ._run import run, stop
-from ._try import LockUnknownError, try_run
+from ._election import Election, elect
+from ._errors import LockLostError, LockTimeoutError, LockUnknownError
+from ._hold import AsyncHold, Hold, Step
+from ._jobs import try_run
+from ._leader_loop import run, run_async, stop
+from ._mutex import Lock, lock
 
 __version__ = "0.6.0"
-__all__ = ["AsyncHold", "Hold", "LockLostError", "LockUnknownError", "Step", "run", "run_async", "stop", "try_run"]
+__all__ = [
+    "AsyncHold",
+    "Election",
+    "Hold",
+    "Lock",
+    "LockLostError",
+    "LockTimeoutError",
+    "LockUnknownError",
+    "Step",
+    "elect",
+    "lock",
+    "run",
+    "run_async",
+    "stop",
+    "try_run",
+]

@@ -6,11 +6,10 @@ from celery.beat import ScheduleEntry
 from celery.beat import Scheduler as CeleryScheduler
 from celery.schedules import schedule, schedstate
 
-from ._lock import logger
-from ._try import try_run
-
-#: For so many seconds, a beat whose clock is late does not send the task again.
-KEEP = 20
+from ._beat_occurrence import occurrence_of
+from ._jobs import scheduled_as, try_run
+from ._names import fit_name
+from ._reactor import logger
 
 
 class Entry(ScheduleEntry):
@@ -38,8 +37,10 @@ class Scheduler(CeleryScheduler):
         self.install_default_entries(self.schedule)  # after it, because that would remove them
 
     def apply_entry(self, entry: Entry, producer: Any = None) -> None:
-        keep = min(KEEP, entry.interval / 2 or KEEP)
         try:
-            try_run(f"celery-beat/{entry.name}", lambda _: super(Scheduler, self).apply_entry(entry, producer), keep=keep)
+            # Celery reserves the entry before it connects to the broker, so a broker stall does not shift this time.
+            with scheduled_as(occurrence_of(entry, self.schedule[entry.name].last_run_at)):
+                name = fit_name(f"celery-beat/{entry.name}")
+                try_run(name, lambda _: super(Scheduler, self).apply_entry(entry, producer))
         except Exception as error:  # without it, the beat would end
             logger.error("this beat does not send %s: %s", entry.name, error)

@@ -1,0 +1,111 @@
+"""A sidecar's address, and the parts of connecting and error reporting that both transports share."""
+
+import json
+import logging
+import socket
+from contextlib import suppress
+from functools import lru_cache
+from math import inf
+from time import monotonic
+from urllib.parse import urlsplit
+
+from ._reactor import log_later, mutex, reactor
+
+DEFAULT_PORT = 4040
+#: How long the sidecar may take for a response that it can send immediately, in seconds.
+RESPONSE_TIMEOUT = 3.0
+#: The pause before a failed connection or request is retried, in seconds.
+RETRY_DELAY = 0.1
+#: How often a persistent problem is logged, in seconds.
+_LOG_INTERVAL = 60.0
+
+
+class RejectedError(Exception):
+    """The sidecar responded with an error code."""
+
+    def __init__(self, code: str, explanation: str) -> None:
+        super().__init__(f"the sidecar rejected the request: {code}: {explanation}")
+        self.code = code
+
+    @property
+    def is_temporary(self) -> bool:
+        return self.code in ("too_many_locks", "too_many_waiters", "too_many_jobs")
+
+
+def response_error(status: int, body: bytes) -> Exception:
+    """Returns a RejectedError for a capacity limit or a permanent error, and otherwise an error that is retried."""
+    with suppress(ValueError, LookupError, TypeError):
+        details = json.loads(body)["error"]
+        error = RejectedError(details["code"], details["message"])
+        if error.is_temporary or (400 <= status < 500 and status not in (404, 408, 429)):
+            return error
+    return ValueError(f"unexpected response: {status} {body[:200].decode(errors='replace')}")
+
+
+@lru_cache(maxsize=64)
+def parse_address(url: str) -> tuple[str, int]:
+    """Returns the host and port. The default port is 80 if the address has a scheme, and 4040 otherwise."""
+    url = url.strip()
+    default_port = 80 if "://" in url else DEFAULT_PORT
+    try:
+        parts = urlsplit(url if "://" in url else f"http://{url}")
+        port = default_port if parts.port is None else parts.port
+    except ValueError as error:
+        raise ValueError(f"the address of the sidecar, {url!r}, is invalid: {error}") from None
+    if parts.scheme != "http" or not parts.hostname or not port:
+        raise ValueError(f"the address of the sidecar must look like http://127.0.0.1:{DEFAULT_PORT}, not {url!r}")
+    return parts.hostname, port
+
+
+class Endpoint:
+    """Callers must hold the mutex, except for `connect`."""
+
+    def __init__(self, host: str, port: int) -> None:
+        self.host = host
+        self.port = port
+        self.authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        self.url = f"http://{self.authority}"
+        #: Why the sidecar is currently unreachable.
+        self.failure: str | None = None
+        self._log_failure_at = inf
+        self._rejected_at: dict[str, float] = {}
+
+    def connect(self) -> socket.socket:
+        failure = OSError(f"{self.host} has no address")
+        for family, _, _, _, address in socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM):
+            try:
+                with mutex:
+                    sock = reactor.new_socket(family)
+            except OSError as error:
+                failure = error
+                continue
+            try:
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                sock.settimeout(RESPONSE_TIMEOUT)
+                sock.connect(address)
+            except OSError as error:
+                sock.close()
+                failure = error
+            else:
+                return sock
+        raise failure
+
+    def record_response(self) -> None:
+        self.failure = None
+
+    def record_failure(self, error: Exception) -> None:
+        now = monotonic()
+        if self.failure is None:
+            # A timeout has already waited as long as other failures are tolerated.
+            self._log_failure_at = now if isinstance(error, TimeoutError) else now + RESPONSE_TIMEOUT
+        self.failure = str(error) or repr(error)
+        if now >= self._log_failure_at:
+            self._log_failure_at = now + _LOG_INTERVAL
+            log_later(logging.WARNING, f"no valid response from the sidecar at {self.url}: {self.failure}. Retrying.")
+
+    def record_rejection(self, error: RejectedError) -> None:
+        # Rejections can alternate with successes, so only a minute without any ends an episode.
+        now = monotonic()
+        if now - self._rejected_at.get(error.code, -inf) > _LOG_INTERVAL:
+            log_later(logging.WARNING, f"{error}. Retrying.")
+        self._rejected_at[error.code] = now

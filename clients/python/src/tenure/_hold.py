@@ -1,0 +1,244 @@
+"""The application's handle on a lock that it holds.
+
+Members with a leading underscore are internal to this package, and require the mutex unless noted.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from math import inf
+from threading import get_ident
+from time import monotonic
+from types import TracebackType
+from typing import TYPE_CHECKING
+
+from ._errors import LockLostError
+from ._reactor import Timer, mutex, reactor, spawn
+from ._waiting import Notifier, Operation, Wait, block, suspend, until
+
+if TYPE_CHECKING:
+    from ._request import Request
+
+#: How often the interruption of a step is repeated while the main thread is inside this package, in seconds.
+_INTERRUPT_INTERVAL = 0.01
+
+
+class StepInterrupt(BaseException):
+    """Interrupts a step in the main thread. It is not an Exception, so that libraries do not catch it and retry."""
+
+
+class Hold:
+    """A lock that this process holds."""
+
+    #: The fencing token, which is larger than that of every earlier holder of this lock.
+    token: int = 0
+    #: The name of the lock, or None for the default lock.
+    name: str | None = None
+    #: In a share: whether this partition should move to another process. Return when it is convenient.
+    wanted: bool = False
+
+    def __init__(self, request: Request, name: str | None, token: int, deadline: float) -> None:
+        self.token = token
+        self.name = name
+        self._request = request
+        self._changed = Notifier()
+        #: When another holder may start.
+        self._first_deadline = self._deadline = deadline
+        #: When the work must stop. It is 0 once the loss has been signalled, and stays 0.
+        self._stop_at = deadline - request.stop_time
+        self._abandon_at = inf
+        self._grace_until = 0.0
+        #: The sidecar no longer renews the lock. The deadline remains valid.
+        self._is_revoked = False
+        self._is_expired = False
+        self._has_returned = False
+        self._timer = Timer(inf, None)
+        #: The end times of the steps in progress. Steps modify these lists without the mutex.
+        self._steps: list[float] = []
+        self._interruptible_steps: list[float] = []
+        #: The main thread, if SIGALRM can interrupt its steps.
+        self._interruptible_thread = 0
+        self._latest_step: Step | None = None
+
+    @property
+    def lost(self) -> bool:
+        """Whether the work must stop. Every read compares the clock, and a True result is final."""
+        if monotonic() < self._stop_at:
+            return False
+        with mutex:
+            if monotonic() >= self._stop_at:
+                self._signal_loss()
+            return not self._stop_at
+
+    def wait(self, seconds: float | None = None) -> bool:
+        """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
+        return block(self._wait(seconds))
+
+    def step(self, *, at_least: float = 0) -> Step:
+        """Returns a context manager for one unit of work, which raises LockLostError if the lock is lost.
+
+        :param at_least: waits for a renewal if the step would have less than this many seconds
+        """
+        step = self._latest_step
+        if step is None or step.end - monotonic() <= at_least:
+            return block(self._next_step(at_least))
+        return step
+
+    def _wait(self, seconds: float | None) -> Operation[bool]:
+        yield from until(self._changed, lambda: not self._stop_at, inf if seconds is None else monotonic() + seconds)
+        # After a process pause, the pending renewal decides whether the lock is lost.
+        while self._stop_at and monotonic() >= self._stop_at:
+            self._check()
+            if self._stop_at:
+                yield Wait(self._changed)
+        return not self._stop_at
+
+    def _next_step(self, at_least: float) -> Operation[Step]:
+        while self._stop_at and not self._request.has_time(self, at_least):
+            yield Wait(self._changed)
+        self._latest_step = Step(self)
+        return self._latest_step
+
+    def _has_overrun(self) -> Operation[bool]:
+        """Returns whether the last deadline has passed. After a process pause, the pending renewal decides."""
+        while not self._is_expired and monotonic() >= self._deadline:
+            self._check()
+            if not self._is_expired:
+                yield Wait(self._changed)
+        return self._is_expired
+
+    def _start(self) -> None:
+        max_hold = self._request.spec.max_hold
+        self._abandon_at = inf if max_hold is None else monotonic() + max_hold
+        self._schedule_check()
+
+    def _extend(self, deadline: float) -> None:
+        if deadline <= self._deadline or self._is_expired:
+            return
+        self._deadline, self._grace_until, self._latest_step = deadline, 0.0, None
+        if self._stop_at:
+            self._stop_at = max(self._stop_at, deadline - self._request.stop_time)
+        if self._interruptible_steps:
+            self._schedule_check()
+        self._changed.notify()
+
+    def _signal_loss(self) -> None:
+        self._stop_at = 0
+        self._changed.notify()
+
+    def _revoke(self) -> None:
+        self._is_revoked = True
+        self._signal_loss()
+
+    def _expire(self) -> None:
+        self._is_expired = True
+        self._signal_loss()
+
+    def _has_steps(self) -> bool:
+        return bool(self._steps or self._interruptible_steps)
+
+    def _check(self) -> None:
+        """Enforces the maximum hold time, the stop time, the deadline and the timeouts of interruptible steps."""
+        now = monotonic()
+        if now >= self._abandon_at:
+            self._abandon_at = inf
+            self._request.abandon(self)
+        if not self._is_expired and now >= (self._stop_at or self._deadline):
+            if not self._grace_until and not self._is_revoked and (grace_until := reactor.pause_grace()) > now:
+                self._grace_until = grace_until
+                self._request.channel.renew()
+            if self._is_revoked or now >= self._grace_until:
+                self._signal_loss()
+                if now >= self._deadline:
+                    self._expire()
+                    if on_overrun := self._request.spec.on_overrun:
+                        spawn("tenure-overrun", on_overrun)
+        if now >= min(self._interruptible_steps, default=inf):
+            signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
+        self._schedule_check()
+
+    def _schedule_check(self) -> None:
+        """A renewal does not reschedule the timer: the timer fires early and then schedules itself again."""
+        when = inf if self._is_expired else max(self._stop_at or self._deadline, self._grace_until)
+        interrupt_at = max(min(self._interruptible_steps, default=inf), monotonic() + _INTERRUPT_INTERVAL)
+        when = min(when, interrupt_at, self._abandon_at)
+        if when < self._timer.when:
+            self._timer.cancel()
+            self._timer = reactor.call_at(when, self._check)
+
+
+class Step:
+    """One unit of work. Steps that start between two renewals share one instance."""
+
+    token: int = 0
+
+    def __init__(self, hold: Hold) -> None:
+        #: The fencing token. Send it with every write, to a store that rejects older tokens.
+        self.token = hold.token
+        #: When the step times out, on the clock of `time.monotonic()`.
+        self.end = hold._stop_at
+        self._hold = hold
+
+    @property
+    def left(self) -> float:
+        """The time until the step times out, in seconds."""
+        return max(0, self.end - monotonic())
+
+    def __enter__(self) -> Step:
+        hold = self._hold
+        (hold._interruptible_steps if get_ident() == hold._interruptible_thread else hold._steps).append(self.end)
+        # The step is registered before this check, so that the lock cannot be released in between.
+        if not hold._stop_at:
+            self.__exit__(None, None, None)
+            raise LockLostError("the lock is lost, or the process is stopping")
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        hold = self._hold
+        (hold._interruptible_steps if get_ident() == hold._interruptible_thread else hold._steps).pop()
+        if not hold._stop_at:
+            with mutex:
+                hold._changed.notify()
+        if kind is StepInterrupt:
+            raise TimeoutError("the step timed out") from None
+
+
+class AsyncHold:
+    """A lock that this process holds, for use with asyncio."""
+
+    #: The fencing token, which is larger than that of every earlier holder of this lock.
+    token: int = 0
+    #: The name of the lock, or None for the default lock.
+    name: str | None = None
+
+    def __init__(self, hold: Hold) -> None:
+        self.token = hold.token
+        self.name = hold.name
+        self._hold = hold
+
+    @property
+    def lost(self) -> bool:
+        """Whether the work must stop. Every read compares the clock, and a True result is final."""
+        return self._hold.lost
+
+    @property
+    def wanted(self) -> bool:
+        """In a share: whether this partition should move to another process. Return when it is convenient."""
+        return self._hold.wanted
+
+    async def wait(self, seconds: float | None = None) -> bool:
+        """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
+        await asyncio.sleep(0)  # A loop around this call must let other tasks run, even if it never has to wait.
+        return await suspend(self._hold._wait(seconds))
+
+    @asynccontextmanager
+    async def step(self, *, at_least: float = 0) -> AsyncIterator[Step]:
+        """Like `Hold.step`. A step that times out is cancelled and raises TimeoutError."""
+        with await suspend(self._hold._next_step(at_least)) as step:
+            async with asyncio.timeout(step.left):
+                yield step

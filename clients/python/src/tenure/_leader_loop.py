@@ -1,0 +1,232 @@
+"""`run` and `run_async`: acquire the lock, call the function, and start over after a loss."""
+
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from inspect import iscoroutinefunction
+from typing import TypeVar
+
+from ._client import check_spec, endpoint_for, open_request
+from ._hold import AsyncHold, Hold
+from ._reactor import mutex, reactor, spawn
+from ._request import Request, Spec, open_requests
+from ._signals import SharedHandler, call_interruptibly
+from ._waiting import block, suspend
+
+T = TypeVar("T")
+
+#: The active calls, by sidecar address, name, and whether the name is that of a set.
+_runs: dict[tuple[str, str | None, bool], Request] = {}
+os.register_at_fork(after_in_child=_runs.clear)
+
+
+def run(
+    work: Callable[[Hold], T],
+    *,
+    lock: str | None = None,
+    share: str | None = None,
+    of: int | None = None,
+    stop_time: float | None = None,
+    max_hold: float | None = None,
+    on_overrun: Callable[[], None] | None = None,
+    url: str | None = None,
+) -> T | None:
+    """Waits for the lock, and calls `work` while this process holds it.
+
+    When the lock is lost, `work` must return. `run` then releases the lock, acquires it again, and calls `work` again.
+
+    Returns the result of `work` if it returns while the lock is held, or None after SIGTERM or `tenure.stop()`. An
+    exception from `work` is raised unless the lock was already lost. In each case, the lock has been released.
+
+    :param lock: the name of the lock; by default, the default lock is used
+    :param share: the name of a set of partitions, which are divided evenly among all processes that request the set.
+        `work` runs in one thread per partition, which is released when `work` returns. `run` ends when the process is
+        stopping, or with the first exception
+    :param of: the number of partitions in the set, which must be the same in all pods
+    :param stop_time: how many seconds before the deadline `hold.lost` becomes true; by default a quarter of the lease
+    :param max_hold: the number of seconds after which the lock is no longer renewed, even if `work` is still running
+    :param on_overrun: called instead of exiting the process if `work` is still running at the deadline
+    :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
+    """
+    if iscoroutinefunction(work):
+        raise TypeError("run() does not accept an async function: use asyncio.run(tenure.run_async(work))")
+    with _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+        if share is not None:
+            _serve_share(request, work)
+            return None
+        try:
+            while hold := block(request.next_hold()):
+                try:
+                    result = call_interruptibly(work, hold)
+                except Exception:
+                    if not hold.wait(0):
+                        raise
+                else:
+                    if not hold.wait(0):
+                        return result
+                _finish(hold)
+            return None
+        finally:
+            block(request.close(confirm=True))
+
+
+async def run_async(
+    work: Callable[[AsyncHold], Awaitable[T]],
+    *,
+    lock: str | None = None,
+    share: str | None = None,
+    of: int | None = None,
+    stop_time: float | None = None,
+    max_hold: float | None = None,
+    on_overrun: Callable[[], None] | None = None,
+    url: str | None = None,
+) -> T | None:
+    """Like `run`, for a coroutine function. Cancelling it cancels `work`, waits for `work`, and releases the lock."""
+    with _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+        if share is not None:
+            await _serve_share_async(request, work)
+            return None
+        try:
+            while hold := await suspend(request.next_hold()):
+                try:
+                    result = await work(AsyncHold(hold))
+                except Exception:
+                    if not await suspend(hold._wait(0)):
+                        raise
+                else:
+                    if not await suspend(hold._wait(0)):
+                        return result
+                _finish(hold)
+            return None
+        finally:
+            await suspend(request.close(confirm=True), shield=True)
+
+
+def stop() -> None:
+    """Stops every `run` and `try_run` of this process. It can be called from any thread or from a signal handler."""
+    _stop([*_runs.values(), *(request for request in list(open_requests) if request.spec.job)])
+
+
+def _stop(requests: list[Request]) -> None:
+    # A signal handler may have interrupted code that holds the mutex, so it only sets flags. The background thread does
+    # the rest.
+    with mutex:
+        for request in requests:
+            request.is_stopping = True
+            for hold in list(request.running.values()):
+                hold._stop_at = 0
+            reactor.call_soon(request.stop)
+
+
+_sigterm = SharedHandler(signal.SIGTERM, lambda _number, _frame: _stop(list(_runs.values())))
+
+
+def _make_spec(
+    lock: str | None,
+    share: str | None,
+    of: int | None,
+    stop_time: float | None,
+    max_hold: float | None,
+    on_overrun: Callable[[], None] | None,
+) -> Spec:
+    if (share is None) != (of is None) or (share is not None and lock is not None):
+        raise ValueError('share and of must be used together, and without lock: for example, share="orders", of=64')
+    name = lock if share is None else share
+    spec = Spec(name, of, repeats=True, stop_time=stop_time, max_hold=max_hold, on_overrun=on_overrun or _exit_process)
+    check_spec(spec)
+    return spec
+
+
+@contextmanager
+def _open_run(spec: Spec, url: str | None) -> Iterator[Request]:
+    key = (endpoint_for(url).url, spec.name, spec.of is not None)
+    with _sigterm.installed():
+        with mutex:
+            if key in _runs:
+                raise RuntimeError("run() is already active for this lock; a process can run one function per lock")
+            request = _runs[key] = open_request(spec, url)
+        try:
+            yield request
+        finally:
+            with mutex:
+                if _runs.get(key) is request:
+                    del _runs[key]
+
+
+def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
+    errors: list[BaseException] = []
+
+    def serve(hold: Hold) -> None:
+        try:
+            work(hold)
+        except Exception as error:
+            if not hold.wait(0):
+                _fail_share(request, errors, error)
+        finally:
+            _finish(hold)
+
+    try:
+        while hold := block(request.next_hold()):
+            try:
+                spawn(f"tenure {hold.name}", partial(serve, hold))
+            except RuntimeError:  # No more threads can be started.
+                _finish(hold)
+                raise
+    finally:
+        block(request.close(confirm=True))
+    if errors:
+        raise errors[0]
+
+
+async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Awaitable[object]]) -> None:
+    errors: list[BaseException] = []
+    tasks: dict[asyncio.Task[None], Hold] = {}
+
+    async def serve(hold: Hold) -> None:
+        try:
+            await work(AsyncHold(hold))
+        except Exception as error:
+            if not await suspend(hold._wait(0)):
+                _fail_share(request, errors, error)
+
+    try:
+        while hold := await suspend(request.next_hold()):
+            task = asyncio.create_task(serve(hold), name=f"tenure {hold.name}")
+            tasks[task] = hold
+            # A `finally` block would not run in a task that is cancelled before it starts.
+            task.add_done_callback(lambda done: _finish(tasks.pop(done)))
+    except asyncio.CancelledError:
+        for task in tasks:
+            task.cancel()
+        raise
+    finally:
+        await suspend(request.close(confirm=True), shield=True)
+    if errors:
+        raise errors[0]
+
+
+def _finish(hold: Hold) -> None:
+    with mutex:
+        hold._request.finish(hold)
+
+
+def _fail_share(request: Request, errors: list[BaseException], error: BaseException) -> None:
+    with mutex:
+        errors.append(error)
+        request.stop()
+
+
+def _exit_process() -> None:
+    try:
+        print(
+            "tenure: the function was still running when the lease expired. Exiting, because another holder may be "
+            "starting. Sleep with hold.wait(), and use step.left as the timeout of every blocking call in a step.",
+            file=sys.stderr,
+            flush=True,
+        )
+    finally:
+        os._exit(1)

@@ -1,0 +1,146 @@
+"""`tenure.lock`: a distributed mutex or semaphore for a block of code."""
+
+import asyncio
+from math import inf
+from threading import get_ident
+from time import monotonic
+from types import TracebackType
+
+from ._client import check_spec, open_request
+from ._errors import LockLostError, LockTimeoutError
+from ._hold import AsyncHold, Hold
+from ._names import check_name
+from ._reactor import mutex
+from ._request import TRY_TIMEOUT, Request, Spec
+from ._waiting import Notifier, Operation, Wait, block, suspend
+
+MAX_PERMITS = 64
+
+
+def lock(
+    name: str,
+    *,
+    timeout: float | None = None,
+    permits: int = 1,
+    max_hold: float | None = None,
+    stop_time: float | None = None,
+    url: str | None = None,
+) -> "Lock":
+    """Returns a context manager that holds the named lock, for `with` or `async with`.
+
+        with tenure.lock(f"orders/{order_id}", timeout=2) as hold:
+            charge(order_id, hold.token)
+
+    The block runs at most once, and the lock is not reentrant. Entering raises LockTimeoutError after the timeout, and
+    LockUnknownError if the sidecar has reached a limit. Leaving raises LockLostError if the block outlasted the lock,
+    unless the block raised an exception of its own.
+
+    :param name: 1 to 128 bytes of UTF-8 without control characters
+    :param timeout: how long to wait for the lock, in seconds. None waits indefinitely, and 0 does not queue
+    :param permits: how many callers may hold the lock at once, from 1 to 64. `hold.name` identifies the slot
+    :param max_hold: the number of seconds after which the lock is no longer renewed, even if the block is still running
+    :param stop_time: how many seconds before the deadline `hold.lost` becomes true; by default a quarter of the lease
+    :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
+    """
+    check_name(name)
+    if not isinstance(permits, int) or not 1 <= permits <= MAX_PERMITS:
+        raise ValueError(f"permits must be an integer from 1 to {MAX_PERMITS}, not {permits!r}")
+    if timeout is not None and not timeout >= 0:
+        raise ValueError(f"timeout must be None or at least 0 seconds, not {timeout!r}")
+    names = [name] if permits == 1 else [f"{name}/{slot}" for slot in range(permits)]
+    slots = [Spec(slot, is_try=timeout == 0, stop_time=stop_time, max_hold=max_hold) for slot in names]
+    check_spec(slots[-1])
+    return Lock(name, slots, inf if timeout is None else timeout, url)
+
+
+class Lock:
+    """The context manager that `tenure.lock` returns. Several threads or tasks can share one instance."""
+
+    def __init__(self, name: str, slots: list[Spec], timeout: float, url: str | None) -> None:
+        self._name = name
+        self._slots = slots
+        self._timeout = timeout
+        self._url = url
+        #: The blocks in progress, each with the thread or task that entered it.
+        self._entered: list[tuple[object, Hold]] = []
+
+    def __enter__(self) -> Hold:
+        requests: list[Request] = []
+        try:
+            return block(self._acquire(get_ident(), requests))
+        except BaseException:
+            block(_cancel(requests))
+            raise
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        hold = self._leave(get_ident())
+        try:
+            if error is None:
+                block(_check_deadline(hold))
+        finally:
+            block(hold._request.close(confirm=False))
+
+    async def __aenter__(self) -> AsyncHold:
+        requests: list[Request] = []
+        try:
+            return AsyncHold(await suspend(self._acquire(asyncio.current_task(), requests)))
+        except BaseException:
+            await suspend(_cancel(requests), shield=True)
+            raise
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        hold = self._leave(asyncio.current_task())
+        try:
+            if error is None:
+                await suspend(_check_deadline(hold))
+        finally:
+            await suspend(hold._request.close(confirm=False), shield=True)
+
+    def _acquire(self, owner: object, requests: list[Request]) -> Operation[Hold]:
+        """Adds every request that it opens to `requests`, so that the caller can close them after an error."""
+        changed = Notifier()
+        deadline = monotonic() + (self._timeout or TRY_TIMEOUT)
+        # A try visits the slots one after another, so that it does not make a concurrent try fail.
+        for slot in self._slots if self._timeout else self._slots[:1]:
+            requests.append(open_request(slot, self._url, changed))
+        while True:
+            for request in requests:
+                if hold := request.take():
+                    for other in requests:
+                        if other is not request:
+                            other.begin_close(confirm=False)
+                    self._entered.append((owner, hold))
+                    return hold
+            last = requests[-1]
+            if last.is_denied and len(requests) < len(self._slots):
+                requests.append(open_request(self._slots[len(requests)], self._url, changed))
+            elif last.is_denied or monotonic() >= deadline:
+                raise LockTimeoutError(
+                    f"could not acquire lock {self._name!r} within {self._timeout:g} s: {last.describe_status()}"
+                )
+            else:
+                yield Wait(changed, deadline)
+
+    def _leave(self, owner: object) -> Hold:
+        with mutex:
+            for index in reversed(range(len(self._entered))):
+                # Frameworks may leave a context manager in another thread or task than the one that entered it.
+                if self._entered[index][0] == owner or len(self._entered) == 1:
+                    return self._entered.pop(index)[1]
+        raise RuntimeError(f"this thread or task has not entered lock {self._name!r}; call tenure.lock() for each use")
+
+
+def _check_deadline(hold: Hold) -> Operation[None]:
+    if (yield from hold._has_overrun()):
+        raise LockLostError(f"lock {hold.name!r} was lost before the block finished; another holder may have started")
+
+
+def _cancel(requests: list[Request]) -> Operation[None]:
+    for request in requests:
+        request.begin_close(confirm=False)
+    for request in requests:
+        yield from request.close(confirm=False)

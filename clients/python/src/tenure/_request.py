@@ -1,0 +1,275 @@
+"""A request for a lock or a share: the core on which every public call is built.
+
+A `Request` holds the state that is independent of the transport. Its `Channel` carries it to the sidecar, and reports
+back through the `on_*` methods. All methods require the mutex.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from math import inf
+from time import monotonic
+
+from ._endpoint import RESPONSE_TIMEOUT, Endpoint, RejectedError
+from ._errors import LockUnknownError
+from ._hold import Hold
+from ._waiting import Notifier, Operation, Wait, until
+
+#: How long a caller that never started its work waits for the release, in seconds.
+_CANCEL_TIMEOUT = 0.5
+#: How long a job waits for a sidecar that it cannot reach, in seconds.
+UNREACHABLE_JOB_TIMEOUT = 10.0
+#: How long a mutex with a timeout of 0 waits for the lock's state to be known, in seconds.
+TRY_TIMEOUT = 2.0
+
+open_requests: set["Request"] = set()
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    run_id: str
+    called_at_ms: int
+    keep_ms: int
+    due_at_ms: int | None
+
+
+@dataclass(slots=True)
+class Spec:
+    #: The name of the lock or set, or None for the default lock.
+    name: str | None
+    #: The number of partitions, if the request is for a share.
+    of: int | None = None
+    #: Whether the request is denied rather than queued if the lock is unavailable. This is true for every job.
+    is_try: bool = False
+    job: Job | None = None
+    #: Whether the request acquires the lock again after a loss, and retries after the sidecar has reached a limit.
+    repeats: bool = False
+    stop_time: float | None = None
+    max_hold: float | None = None
+    #: Called in a new thread if the work is still running at the deadline.
+    on_overrun: Callable[[], None] | None = None
+
+
+class Channel:
+    """Carries one request. This base class carries it nowhere, which is the state of a request in a forked child."""
+
+    def __init__(self, request: "Request") -> None:
+        self.request = request
+
+    def job_timeout(self) -> float:
+        """Returns how long a job waits for a result, in seconds from the start of the request."""
+        return UNREACHABLE_JOB_TIMEOUT
+
+    def renew(self) -> None:
+        """Requests a new deadline as soon as possible."""
+
+    def decline(self) -> None:
+        """Keeps the current partitions of a share and declines further ones."""
+
+    def abandon(self, hold: Hold) -> None:
+        """Stops renewing a hold whose work may still be running."""
+
+    def give_back(self, hold: Hold) -> None:
+        """Releases one hold whose work has stopped, and continues the request."""
+
+    def release(self, confirm: bool) -> None:
+        """Ends the request and calls `on_released`. With `confirm`, that call waits for the sidecar's response."""
+        self.request.on_released()
+
+
+class Request:
+    def __init__(self, spec: Spec, endpoint: Endpoint, changed: Notifier | None = None) -> None:
+        self.spec = spec
+        self.endpoint = endpoint
+        self.changed = changed or Notifier()
+        self.channel = Channel(self)
+        self.created_at = monotonic()
+        #: The latest grant of each lock, whether or not its work has started.
+        self.holds: dict[str | None, Hold] = {}
+        #: The holds whose function or steps are running. A newer grant of the same lock has to wait for them.
+        self.running: dict[str | None, Hold] = {}
+        #: The last token under which work has finished, for each lock. Work never starts twice under one token.
+        self.spent_tokens: dict[str | None, int] = {}
+        self.has_started = False
+        self.is_denied = False
+        self.is_stopping = False
+        self.error: Exception | None = None
+        self.stop_time = spec.stop_time or 0.0
+        self._status: str | None = None
+        self._longest_ttl = 0.0
+        #: The most time that a grant can have left, or infinity while that is unknown.
+        self._lease = inf
+        self._has_announced_lease = False
+        self._is_closing = False
+        self._is_released = False
+        open_requests.add(self)
+
+    def on_lease(self, lease: float) -> None:
+        self._lease, self._has_announced_lease = lease, True
+        if self.spec.stop_time is None:
+            self.stop_time = lease / 4
+
+    def on_granted(self, name: str | None, token: int, deadline: float, ttl: float) -> Hold:
+        """Records a grant or its renewal. `ttl` is the time that it had left when the sidecar issued it."""
+        if ttl > self._longest_ttl:
+            self._longest_ttl = ttl
+            if self.spec.stop_time is None and not self._has_announced_lease:
+                self.stop_time = ttl / 4
+        hold = self.holds.get(name)
+        if hold is None or hold.token != token:
+            if hold:
+                hold._revoke()
+            hold = self.holds[name] = Hold(self, name, token, deadline)
+            if self.spent_tokens.get(name) == token:
+                hold._revoke()
+        # The first grant may be the tail of a lease. Only a renewal after its deadline proves how long a lease is.
+        if ttl > 0 and deadline - ttl > hold._first_deadline:
+            self._lease = self._longest_ttl
+        hold._extend(deadline)
+        if name not in self.running:
+            self.changed.notify()
+        return hold
+
+    def on_lost(self, hold: Hold) -> None:
+        hold._revoke()
+        self.changed.notify()
+
+    def on_waiting(self, holder: str | None, reason: str) -> None:
+        self._status = f"it is held by {holder} ({reason})" if holder else f"the sidecar reports {reason!r}"
+
+    def on_denied(self, holder: str | None, reason: str) -> None:
+        self.on_waiting(holder, reason)
+        self.is_denied = True
+        self.changed.notify()
+
+    def on_rejected(self, error: RejectedError) -> bool:
+        """Returns whether the channel should retry."""
+        self._status = str(error)
+        if self.spec.repeats and error.is_temporary:
+            self.endpoint.record_rejection(error)
+            return True
+        if error.is_temporary and (self.running or (self.spec.job and error.code == "too_many_waiters")):
+            return True
+        self.error = (LockUnknownError if error.is_temporary or self.spec.job else ValueError)(str(error))
+        self.changed.notify()
+        return False
+
+    def on_released(self) -> None:
+        self._is_released = True
+        open_requests.discard(self)
+        self.changed.notify()
+
+    def describe_status(self) -> str:
+        """Explains why the lock has not been acquired."""
+        if self.endpoint.failure:
+            return f"the sidecar at {self.endpoint.url} is unreachable: {self.endpoint.failure}"
+        if self.holds:
+            return "it was granted with too little time left"
+        return self._status or f"the sidecar at {self.endpoint.url} is unreachable or has not responded yet"
+
+    def has_time(self, hold: Hold, seconds: float) -> bool:
+        """Returns whether the hold has more than `seconds` for work. Raises ValueError if it never will."""
+        if hold._stop_at - monotonic() > seconds:
+            return True
+        self._check_lease(self._lease, seconds)
+        self.channel.renew()
+        return False
+
+    def check_unused_grant(self) -> None:
+        """Raises ValueError if a grant is valid but too short to use. Waiting for its renewal would take too long."""
+        if any(hold._deadline > monotonic() for hold in self.holds.values()):
+            self._check_lease(self._longest_ttl, self.stop_time)
+
+    def take(self) -> Hold | None:
+        """Starts and returns a hold whose work can begin now. Raises the error that ended the request."""
+        if self.error:
+            raise self.error
+        for hold in list(self.holds.values()):
+            if hold.name in self.running or self.is_stopping:
+                continue
+            if hold._is_revoked:
+                self._give_back(hold)
+            elif self.has_time(hold, self.stop_time):
+                self.has_started = True
+                self.running[hold.name] = hold
+                hold._start()
+                return hold
+        return None
+
+    def next_hold(self) -> Operation[Hold | None]:
+        """Waits for a hold whose work can begin. Returns None when the request is stopping."""
+        while not self.is_stopping:
+            if hold := self.take():
+                return hold
+            yield Wait(self.changed)
+        return None
+
+    def abandon(self, hold: Hold) -> None:
+        if not hold._is_revoked:
+            hold._revoke()
+            self.channel.abandon(hold)
+
+    def finish(self, hold: Hold) -> None:
+        """Records that the function has returned. The hold is released as soon as its steps have ended too."""
+        if not hold._has_returned:
+            hold._has_returned = True
+            hold._signal_loss()
+            hold._changed.when(lambda: not hold._has_steps(), lambda: self._on_work_stopped(hold))
+
+    def stop(self) -> None:
+        """Signals a loss to all work, and starts no more. The locks are renewed until their work has stopped."""
+        self.is_stopping = True
+        if self.spec.of is not None:
+            self.channel.decline()
+        for hold in list(self.running.values()):
+            hold._signal_loss()
+        self.changed.notify()
+
+    def begin_close(self, *, confirm: bool) -> None:
+        """Ends the request once all work has stopped. Unless it is a share, its function must have returned."""
+        if self._is_closing:
+            return
+        self._is_closing = True
+        self.stop()
+        if self.spec.of is None:
+            for hold in list(self.running.values()):
+                self.finish(hold)
+        self.changed.when(lambda: not self.running, lambda: self.channel.release(confirm))
+
+    def close(self, *, confirm: bool) -> Operation[None]:
+        """Like `begin_close`, but waits for the work to stop and, for a limited time, for the release."""
+        self.begin_close(confirm=confirm)
+        yield from until(self.changed, lambda: not self.running)
+        timeout = RESPONSE_TIMEOUT if self.has_started or self.spec.repeats else _CANCEL_TIMEOUT
+        yield from until(self.changed, lambda: self._is_released, monotonic() + timeout)
+
+    def forget(self) -> None:
+        """In a forked child: the locks stay with the parent, and so do the threads that were waiting or working."""
+        self.channel = Channel(self)
+        self.is_stopping = self._is_closing = self._is_released = True
+        self.changed.clear()
+        for hold in self.running.values():
+            hold._changed.clear()
+            hold._has_returned = True
+            hold._expire()
+        self.running.clear()
+
+    def _check_lease(self, lease: float, seconds: float) -> None:
+        if lease - self.stop_time <= seconds:
+            raise ValueError(
+                f"the lease is too short: it lasts {lease:.1f} s, but {seconds:.1f} s are needed for work and "
+                f"{self.stop_time:.1f} s to stop. Lengthen TENURE_LEASE_DURATION, or reduce stop_time or at_least."
+            )
+
+    def _on_work_stopped(self, hold: Hold) -> None:
+        hold._timer.cancel()
+        del self.running[hold.name]
+        self.spent_tokens[hold.name] = hold.token
+        # A stopping request for a single lock must not queue again. Its final release covers the hold.
+        if self.spec.of is not None or not self.is_stopping:
+            self._give_back(hold)
+        self.changed.notify()
+
+    def _give_back(self, hold: Hold) -> None:
+        if self.holds.get(hold.name) is hold:
+            del self.holds[hold.name]
+        self.channel.give_back(hold)

@@ -1,0 +1,128 @@
+"""Waiting logic that is written once for both threads and asyncio.
+
+An *operation* is a generator that yields whenever it has to wait. `block` runs one in the calling thread, and `suspend`
+runs one in an asyncio task. Both hold the mutex while the generator runs and release it while it waits. An interrupted
+operation is discarded, so its caller is responsible for cleaning up.
+"""
+
+import asyncio
+from collections.abc import Callable, Generator
+from contextlib import suppress
+from functools import partial
+from math import inf
+from threading import TIMEOUT_MAX, Lock
+from time import monotonic
+from typing import NamedTuple, TypeVar, cast
+
+from ._reactor import mutex
+
+T = TypeVar("T")
+Condition = Callable[[], object]
+
+
+class Notifier:
+    """Runs each subscribed action once, at the first notification at which its condition is true."""
+
+    __slots__ = ("_subscriptions",)
+
+    def __init__(self) -> None:
+        self._subscriptions: dict[Callable[[], None], Condition] = {}
+
+    def subscribe(self, condition: Condition, action: Callable[[], None]) -> None:
+        self._subscriptions[action] = condition
+
+    def unsubscribe(self, action: Callable[[], None]) -> None:
+        self._subscriptions.pop(action, None)
+
+    def when(self, condition: Condition, action: Callable[[], None]) -> None:
+        """Like `subscribe`, but runs the action immediately if the condition is already true."""
+        if condition():
+            action()
+        else:
+            self.subscribe(condition, action)
+
+    def notify(self) -> None:
+        for action, condition in list(self._subscriptions.items()):
+            if condition() and self._subscriptions.pop(action, None):
+                action()
+
+    def clear(self) -> None:
+        self._subscriptions.clear()
+
+
+class Wait(NamedTuple):
+    """Without a condition, any notification ends the wait."""
+
+    notifier: Notifier
+    deadline: float = inf
+    condition: Condition = lambda: True
+
+
+Operation = Generator[Wait, None, T]
+
+
+def until(notifier: Notifier, condition: Condition, deadline: float = inf) -> Operation[bool]:
+    """Returns whether the condition became true by the deadline."""
+    while not condition():
+        if monotonic() >= deadline:
+            return False
+        yield Wait(notifier, deadline, condition)
+    return True
+
+
+def block(operation: Operation[T]) -> T:
+    while True:
+        with mutex:
+            try:
+                notifier, deadline, condition = next(operation)
+            except StopIteration as done:
+                return cast(T, done.value)
+            gate = Lock()
+            gate.acquire()
+            notifier.subscribe(condition, gate.release)
+        is_notified = False
+        try:
+            is_notified = gate.acquire(timeout=max(0, min(deadline - monotonic(), TIMEOUT_MAX)))
+        finally:
+            if not is_notified:
+                with mutex:
+                    notifier.unsubscribe(gate.release)
+
+
+async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
+    """With `shield`, a cancellation is raised only after the operation has completed."""
+    loop = asyncio.get_running_loop()
+    cancellation: asyncio.CancelledError | None = None
+    while True:
+        with mutex:
+            try:
+                notifier, deadline, condition = next(operation)
+            except StopIteration as done:
+                if cancellation:
+                    raise cancellation from None
+                return cast(T, done.value)
+            future: asyncio.Future[None] = loop.create_future()
+            wake = partial(_resolve_threadsafe, future)
+            notifier.subscribe(condition, wake)
+        timer = None if deadline == inf else loop.call_later(deadline - monotonic(), _resolve, future)
+        try:
+            await future
+        except asyncio.CancelledError as error:
+            if not shield:
+                raise
+            cancellation = error
+        finally:
+            if timer:
+                timer.cancel()
+            with mutex:
+                notifier.unsubscribe(wake)
+
+
+def _resolve(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
+
+
+def _resolve_threadsafe(future: asyncio.Future[None]) -> None:
+    with suppress(RuntimeError):  # The event loop has been closed.
+        future.get_loop().call_soon_threadsafe(_resolve, future)
