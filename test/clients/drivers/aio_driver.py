@@ -11,6 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[3] / "clients" / "python" / "src"))
 
+import background_calls  # noqa: E402
 import tenure  # noqa: E402
 
 logging.basicConfig(level=logging.INFO)
@@ -34,7 +35,9 @@ async def say_when_wanted(hold):
 async def main():
     loop = asyncio.get_running_loop()
     orders = defaultdict(asyncio.Queue)  # for the function of each lock
-    first = loop.create_future()
+    first = json.loads(sys.stdin.readline())
+    if first["program"] in background_calls.STARTING_COMMANDS:
+        await background_calls.serve_with_asyncio(first)
 
     async def work(hold):
         say("held", token=hold.token, lock=hold.name)
@@ -67,37 +70,37 @@ async def main():
         on_overrun = (lambda: say("overrun")) if order.get("tellsOverrun") else None
         try:
             stop_time = order["stopMs"] / 1_000 if "stopMs" in order else None
+            max_hold = background_calls.seconds(order, "maxHoldMs")
             if order["program"] == "tries":
-                job = tenure.try_run(order["lock"], keep=order.get("keepMs", 20_000) / 1_000, stop_time=stop_time)(work)
+                job = tenure.try_run(order["lock"], **background_calls.job_options(order), stop_time=stop_time, max_hold=max_hold)(work)
                 say("ran" if await job() else "skipped")
                 return
             if share := order.get("share"):
-                await tenure.run_async(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time)
+                await tenure.run_async(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
             else:
-                await tenure.run_async(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time)
+                await tenure.run_async(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
             say("ended")
         except tenure.LockUnknownError as error:
             print(error, file=sys.stderr, flush=True)
             say("unknown")
         except RuntimeError:
             say("refused")
-        except (OSError, ValueError):
-            say("failed")
+        except (OSError, ValueError) as error:
+            print(error, file=sys.stderr, flush=True)
+            say("invalid" if str(error).startswith("invalid") else "failed")
 
     def take(order):
         if order["program"] not in ("runs", "tries"):
             orders[order.get("lock")].put_nowait(order)
-        elif first.done():
-            asyncio.ensure_future(run(order))
         else:
-            first.set_result(order)
+            asyncio.ensure_future(run(order))
 
     def read_on():
         for line in sys.stdin:
             loop.call_soon_threadsafe(take, json.loads(line))
 
     threading.Thread(target=read_on, daemon=True).start()
-    await run(await first)
+    await run(first)
     os._exit(0)  # not sys.exit, which waits for the thread that reads
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[3] / "clients" / "python" / "src"))
 
+import background_calls  # noqa: E402
 import tenure  # noqa: E402
 
 logging.basicConfig(level=logging.INFO)
@@ -86,21 +87,23 @@ def run(order):
     on_overrun = (lambda: say("overrun")) if order.get("tellsOverrun") else None
     try:
         stop_time = order["stopMs"] / 1_000 if "stopMs" in order else None
+        max_hold = background_calls.seconds(order, "maxHoldMs")
         if order["program"] == "tries":
-            say("ran" if tenure.try_run(order["lock"], work, keep=order.get("keepMs", 20_000) / 1_000, stop_time=stop_time) else "skipped")
+            say("ran" if tenure.try_run(order["lock"], work, **background_calls.job_options(order), stop_time=stop_time, max_hold=max_hold) else "skipped")
             return
         if share := order.get("share"):
-            tenure.run(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time)
+            tenure.run(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
         else:
-            tenure.run(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time)
+            tenure.run(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
         say("ended")
     except tenure.LockUnknownError as error:
         print(error, file=sys.stderr, flush=True)
         say("unknown")
     except RuntimeError:
         say("refused")
-    except (OSError, ValueError):
-        say("failed")
+    except (OSError, ValueError) as error:
+        print(error, file=sys.stderr, flush=True)
+        say("invalid" if str(error).startswith("invalid") else "failed")
 
 
 def read_on():
@@ -113,6 +116,8 @@ def read_on():
 
 
 first = json.loads(sys.stdin.readline())
+if first["program"] in background_calls.STARTING_COMMANDS:
+    background_calls.serve_with_threads(first)
 threading.Thread(target=read_on, daemon=True).start()
 run(first)
 os._exit(0)  # not sys.exit, which waits for the thread that reads

@@ -16,7 +16,7 @@ from ._reactor import logger, mutex, spawn
 from ._request import Request, Spec
 from ._waiting import Operation, block, suspend, until
 
-#: The pause after a callback has raised an exception, in seconds, so that a persistent fault does not cause a busy loop.
+#: The pause after a callback has raised an exception, in seconds, so that a persistent fault causes no busy loop.
 _FAILURE_DELAY = 1.0
 
 

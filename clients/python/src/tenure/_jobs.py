@@ -117,7 +117,9 @@ def try_run(
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     check_name(lock)
-    log_overrun = partial(logger.warning, "job %r is still running after losing its lock; another pod may start it", lock)
+    log_overrun = partial(
+        logger.warning, "job %r is still running after losing its lock; another pod may start it", lock
+    )
     spec = Spec(lock, is_try=True, stop_time=stop_time, max_hold=max_hold, on_overrun=on_overrun or log_overrun)
     check_spec(spec)
     seconds = period.total_seconds() if isinstance(period, timedelta) else period
@@ -193,7 +195,9 @@ def _run_job(request: Request, function: Callable[..., object], args: tuple[Any,
         block(request.close(confirm=True))
 
 
-async def _run_job_async(request: Request, function: Callable[..., Awaitable[object]], args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
+async def _run_job_async(
+    request: Request, function: Callable[..., Awaitable[object]], args: tuple[Any, ...], kwargs: dict[str, Any]
+) -> bool:
     try:
         if hold := await suspend(_claim(request)):
             with scheduled_as(None):

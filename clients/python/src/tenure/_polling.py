@@ -132,9 +132,7 @@ class PollingChannel(Channel):
         return request.spec.repeats or not any(hold._is_revoked for hold in request.running.values())
 
     def _run(self) -> None:
-        if predecessor := self._predecessor:
-            block(until(predecessor._changed, lambda: predecessor._is_queued, monotonic() + RESPONSE_TIMEOUT))
-            self._predecessor = predecessor = None
+        block(self._await_predecessor())
         delay = 0.0
         while block(self._await_next_poll(delay)):
             delay = self._poll()
@@ -144,6 +142,11 @@ class PollingChannel(Channel):
             self._release_everything()
         with mutex:
             self.request.on_released()
+
+    def _await_predecessor(self) -> Operation[None]:
+        predecessor, self._predecessor = self._predecessor, None
+        if predecessor is not None:
+            yield from until(predecessor._changed, lambda: predecessor._is_queued, monotonic() + RESPONSE_TIMEOUT)
 
     def _await_next_poll(self, delay: float) -> Operation[bool]:
         if delay or self._is_closed:
@@ -250,7 +253,9 @@ class PollingChannel(Channel):
         request.on_waiting(holder, self._reason)
         if self._reason == "other-process" and spec.repeats and not self._has_logged_other_process:
             self._has_logged_other_process = True
-            log_later(logging.INFO, f"waiting for the lock, which another process in this pod holds: {response['client']}")
+            log_later(
+                logging.INFO, f"waiting for the lock, which another process in this pod holds: {response['client']}"
+            )
 
     def _read_deadline(self, response: Body, sent_at: float, ttl: float) -> float:
         """Uses the sidecar's timestamp only if it is plausible on this process's clock."""

@@ -29,7 +29,10 @@ class SharedHandler:
     @contextmanager
     def installed(self) -> Iterator[bool]:
         """Yields whether the handler is installed."""
-        if current_thread() is not main_thread() or signal.getsignal(self._number) not in (signal.SIG_DFL, self._handler):
+        if current_thread() is not main_thread() or signal.getsignal(self._number) not in (
+            signal.SIG_DFL,
+            self._handler,
+        ):
             yield False
             return
         self._users.add(user := object())

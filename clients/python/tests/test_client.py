@@ -1,0 +1,238 @@
+"""Tests the public API against the in-memory fake."""
+
+import asyncio
+import inspect
+import os
+import signal
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+from queue import Queue
+
+import tenure
+from tenure.testing import FakeSidecar
+
+TIMEOUT = 20
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError("the condition did not become true")
+        time.sleep(0.005)
+
+
+class ThreadTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sidecar = self.enterContext(FakeSidecar())
+
+    def test_threads_that_share_a_lock_object_exclude_each_other(self) -> None:
+        lock, tokens = tenure.lock("counter"), []
+        counter = 0
+
+        def increment(_: int) -> None:
+            nonlocal counter
+            with lock as hold:
+                value = counter
+                time.sleep(0)
+                counter = value + 1
+                tokens.append(hold.token)
+
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(increment, range(400)))
+        self.assertEqual(counter, 400)
+        self.assertEqual(tokens, sorted(set(tokens)))
+        self.assertEqual(self.sidecar.held, {})
+
+    def test_a_lock_can_be_left_in_another_thread(self) -> None:
+        lock = tenure.lock("a")
+        lock.__enter__()
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(lock.__exit__, None, None, None).result()
+        self.assertEqual(self.sidecar.held, {})
+
+    def test_a_denied_lock_times_out_until_it_is_granted(self) -> None:
+        self.sidecar.deny("a")
+        for timeout in (0, 0.01):
+            with self.assertRaisesRegex(tenure.LockTimeoutError, "'a'.*another-pod"), tenure.lock("a", timeout=timeout):
+                self.fail("the block ran")
+        self.sidecar.grant("a")
+        with tenure.lock("a", timeout=0) as hold:
+            self.assertEqual(self.sidecar.held, {"a": hold.token})
+
+    def test_a_revoked_lock_raises_unless_the_block_raises(self) -> None:
+        with self.assertRaises(tenure.LockLostError), tenure.lock("a") as hold:
+            self.sidecar.revoke("a")
+        with self.assertRaises(KeyError), tenure.lock("a") as hold:
+            self.sidecar.revoke("a")
+            self.assertTrue(hold.lost)
+            raise KeyError
+
+    def test_max_hold_frees_the_lock_of_a_blocked_holder(self) -> None:
+        with self.assertRaises(tenure.LockLostError), tenure.lock("a", max_hold=0.01) as first:  # noqa: SIM117
+            with tenure.lock("a", timeout=TIMEOUT):
+                self.assertTrue(first.lost)
+
+    def test_a_semaphore_admits_as_many_callers_as_it_has_permits(self) -> None:
+        with tenure.lock("a", permits=2), tenure.lock("a", permits=2):
+            self.assertEqual(set(self.sidecar.held), {"a/0", "a/1"})
+            with self.assertRaises(tenure.LockTimeoutError), tenure.lock("a", permits=2, timeout=0):
+                self.fail("the block ran")
+
+    def test_the_lock_is_held_until_a_step_in_another_thread_has_ended(self) -> None:
+        steps: Queue[tenure.Step] = Queue()
+
+        def start_step() -> None:
+            with tenure.lock("a") as hold:
+                steps.put(hold.step().__enter__())
+
+        with ThreadPoolExecutor(1) as pool:
+            call = pool.submit(start_step)
+            step = steps.get(timeout=TIMEOUT)
+            time.sleep(0.1)
+            held = set(self.sidecar.held)
+            step.__exit__(None, None, None)
+            call.result(TIMEOUT)
+        self.assertEqual((held, self.sidecar.held), ({"a"}, {}))
+
+    def test_run_starts_again_with_a_new_token_after_a_revocation(self) -> None:
+        tokens = []
+
+        def work(hold: tenure.Hold) -> str:
+            tokens.append(hold.token)
+            if len(tokens) == 1:
+                self.sidecar.revoke()
+            return "done"
+
+        self.assertEqual(tenure.run(work), "done")
+        self.assertEqual(tokens, [1, 2])
+
+    def test_sigterm_stops_every_run_and_the_handler_is_removed(self) -> None:
+        def terminate(hold: tenure.Hold) -> None:
+            wait_until(lambda: len(self.sidecar.held) == 4)
+            os.kill(os.getpid(), signal.SIGTERM)
+            hold.wait(TIMEOUT)
+
+        with ThreadPoolExecutor(1) as pool:
+            share = pool.submit(tenure.run, lambda hold: hold.wait(), share="orders", of=3)
+            self.addCleanup(tenure.stop)
+            tenure.run(terminate, lock="mails")
+            share.result(TIMEOUT)
+        self.assertEqual(self.sidecar.held, {})
+        self.assertIs(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+
+    def test_a_failing_callback_ends_the_term(self) -> None:
+        events: Queue[object] = Queue()
+
+        def on_elected(hold: tenure.Hold) -> None:
+            events.put(hold.token)
+            if hold.token == 1:
+                raise KeyError
+
+        with self.assertLogs("tenure"), tenure.elect(on_elected, lambda: events.put("revoked")) as election:
+            self.assertEqual([events.get(timeout=TIMEOUT) for _ in range(3)], [1, "revoked", 2])
+            self.assertTrue(election.is_leader)
+        self.assertEqual((events.get_nowait(), election.is_leader, self.sidecar.held), ("revoked", False, {}))
+
+    def test_a_callback_can_close_its_election(self) -> None:
+        self.sidecar.deny()
+        revoked = threading.Event()
+        election: tenure.Election = tenure.elect(lambda _: election.close(), revoked.set)
+        self.sidecar.grant()
+        self.assertTrue(revoked.wait(TIMEOUT))
+        wait_until(lambda: not self.sidecar.held)
+
+    def test_a_job_runs_once_per_occurrence(self) -> None:
+        first = datetime(2030, 1, 1, tzinfo=UTC)
+        dues = [first, first, first + timedelta(seconds=1), first]
+        self.assertEqual([tenure.try_run("a", id, due=due) for due in dues], [True, False, True, False])
+        self.assertEqual([tenure.try_run("b", id, keep=3600) for _ in range(2)], [True, False])
+
+    def test_the_decorator_passes_the_hold_after_self(self) -> None:
+        calls = []
+
+        class Reports:
+            @tenure.try_run("method")
+            def send(self, hold: tenure.Hold, month: int, *, copies: int) -> None:
+                calls.append((self, hold.name, month, copies))
+
+        reports = Reports()
+        self.assertTrue(reports.send(3, copies=2))
+        self.assertEqual(calls, [(reports, "method", 3, 2)])
+        self.assertEqual(list(inspect.signature(reports.send).parameters), ["month", "copies"])
+
+    def test_invalid_arguments_raise_immediately(self) -> None:
+        calls: list[Callable[[], object]] = [
+            lambda: tenure.lock("\ud800"),
+            lambda: tenure.lock("a", timeout=-1),
+            lambda: tenure.lock("a", permits=0),
+            lambda: tenure.lock("a", max_hold=0),
+            lambda: tenure.elect(lock=""),
+            lambda: tenure.run(id, share="a" * 126, of=64),
+            lambda: tenure.try_run("a", keep=32 * 86400),
+            lambda: tenure.try_run("a", period=0),
+            lambda: tenure.try_run("a", period=1, due=datetime.now()),
+        ]
+        for index, call in enumerate(calls):
+            with self.subTest(index):
+                self.assertRaises(ValueError, call)
+
+
+class AsyncioTest(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        self.sidecar = self.enterContext(FakeSidecar())
+        # Any use of the default executor now raises.
+        executor = ThreadPoolExecutor()
+        executor.shutdown()
+        asyncio.get_running_loop().set_default_executor(executor)
+
+    async def test_tasks_acquire_in_order(self) -> None:
+        order = []
+
+        async def enter(index: int) -> None:
+            async with tenure.lock("a") as hold, hold.step():
+                await hold.wait(0)
+                order.append(index)
+
+        await asyncio.gather(*map(enter, range(50)))
+        self.assertEqual(order, list(range(50)))
+
+    async def test_a_cancelled_call_holds_its_lock_until_it_has_cleaned_up(self) -> None:
+        started, may_finish = asyncio.Event(), asyncio.Event()
+
+        async def work(_: tenure.AsyncHold) -> None:
+            started.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await may_finish.wait()
+
+        for call in (tenure.try_run("a")(work)(), tenure.run_async(work), tenure.run_async(work, share="s", of=1)):
+            started.clear()
+            may_finish.clear()
+            task = asyncio.create_task(call)
+            await started.wait()
+            task.cancel()
+            await asyncio.sleep(0.05)
+            held = len(self.sidecar.held)
+            may_finish.set()
+            with self.assertRaises(asyncio.CancelledError):
+                await task
+            self.assertEqual((held, self.sidecar.held), (1, {}))
+
+    async def test_coroutine_callbacks_run_in_the_event_loop(self) -> None:
+        events: asyncio.Queue[object] = asyncio.Queue()
+
+        async def on_elected(hold: tenure.AsyncHold) -> None:
+            events.put_nowait((hold.name, asyncio.get_running_loop()))
+
+        async def on_revoked() -> None:
+            events.put_nowait(set(self.sidecar.held))
+
+        async with tenure.elect(on_elected, on_revoked, lock="a"):
+            self.assertEqual(await events.get(), ("a", asyncio.get_running_loop()))
+        self.assertEqual((events.get_nowait(), self.sidecar.held), ({"a"}, {}))

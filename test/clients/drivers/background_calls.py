@@ -1,0 +1,200 @@
+"""The driver commands for the mutex and elections, with threads and with asyncio: clients/scenarios/README.md."""
+
+import asyncio
+import json
+import os
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from queue import Queue
+from threading import Event, Semaphore, Thread
+from typing import Any
+
+import tenure
+
+Command = dict[str, Any]
+
+#: The commands with which a driver starts in this mode.
+STARTING_COMMANDS = ("locks", "elects")
+
+
+class BodyError(Exception):
+    """The error of the `fails` command."""
+
+
+def emit(seen: str, **fields: object) -> None:
+    os.write(1, f"{json.dumps({'seen': seen, **fields})}\n".encode())
+
+
+def seconds(command: Command, field: str) -> float | None:
+    return command[field] / 1000 if field in command else None
+
+
+def job_options(command: Command) -> dict[str, Any]:
+    return {
+        "keep": seconds(command, "keepMs"),
+        "period": seconds(command, "periodMs"),
+        "due": datetime.fromtimestamp(command["dueAt"] / 1000, UTC) if "dueAt" in command else None,
+    }
+
+
+def make_lock(command: Command) -> tenure.Lock:
+    return tenure.lock(
+        command["lock"],
+        timeout=seconds(command, "timeoutMs"),
+        permits=command.get("permits", 1),
+        max_hold=seconds(command, "maxHoldMs"),
+    )
+
+
+OUTCOMES: dict[type[BaseException], str] = {
+    BodyError: "failed",
+    tenure.LockTimeoutError: "timed out",
+    tenure.LockLostError: "lock lost",
+    tenure.LockUnknownError: "unknown",
+    asyncio.CancelledError: "cancelled",
+    ValueError: "invalid",
+}
+
+
+@contextmanager
+def reporting_outcome(call: str) -> Iterator[None]:
+    try:
+        yield
+    except tuple(OUTCOMES) as error:
+        print(repr(error), file=sys.stderr, flush=True)
+        emit(OUTCOMES[type(error)], call=call)
+    else:
+        emit("returned", call=call)
+
+
+class ThreadedCalls:
+    election: tenure.Election
+
+    def __init__(self) -> None:
+        self.endings: dict[str, Queue[str]] = defaultdict(Queue)
+        self.continues = Semaphore(0)
+
+    def execute(self, command: Command) -> None:
+        call = command.get("call", "a")
+        match command["program"]:
+            case "locks":
+                Thread(target=self.lock, args=(command, call, self.endings[call]), daemon=True).start()
+            case "returns" | "fails":
+                self.endings[call].put(command["program"])
+            case "elects":
+                self.elect(command)
+            case "continues":
+                self.continues.release()
+            case "checks":
+                emit("leading" if self.election.is_leader else "not leading")
+            case "closes":
+                Thread(target=self.close, daemon=True).start()
+
+    def lock(self, command: Command, call: str, endings: Queue[str]) -> None:
+        has_ended = Event()
+
+        def report_loss() -> None:
+            if hold.wait() and not has_ended.is_set():
+                emit("lost", call=call, lock=hold.name)
+
+        with reporting_outcome(call), make_lock(command) as hold:
+            emit("held", call=call, token=hold.token, lock=hold.name)
+            Thread(target=report_loss, daemon=True).start()
+            ending = endings.get()
+            has_ended.set()
+            if ending == "fails":
+                raise BodyError
+
+    def elect(self, command: Command) -> None:
+        def on_revoked() -> None:
+            emit("revoked")
+            if command.get("blocks"):
+                self.continues.acquire()
+
+        self.election = tenure.elect(
+            lambda hold: emit("elected", token=hold.token),
+            on_revoked,
+            lock=command.get("lock"),
+            max_hold=seconds(command, "maxHoldMs"),
+        )
+
+    def close(self) -> None:
+        self.election.close()
+        emit("closed")
+
+
+class AsyncCalls:
+    election: tenure.Election
+
+    def __init__(self) -> None:
+        self.endings: dict[str, asyncio.Queue[str]] = defaultdict(asyncio.Queue)
+        self.continues = asyncio.Semaphore(0)
+        self.tasks: dict[str, asyncio.Task[None]] = {}
+
+    def execute(self, command: Command) -> None:
+        call = command.get("call", "a")
+        match command["program"]:
+            case "locks":
+                self.tasks[call] = asyncio.create_task(self.lock(command, call))
+            case "returns" | "fails":
+                self.endings[call].put_nowait(command["program"])
+            case "cancels":
+                self.tasks[call].cancel()
+            case "elects":
+                self.elect(command)
+            case "continues":
+                self.continues.release()
+            case "checks":
+                emit("leading" if self.election.is_leader else "not leading")
+            case "closes":
+                self.closing = asyncio.create_task(self.close())
+
+    async def lock(self, command: Command, call: str) -> None:
+        async def report_loss() -> None:
+            await hold.wait()
+            emit("lost", call=call, lock=hold.name)
+
+        with reporting_outcome(call):
+            async with make_lock(command) as hold:
+                emit("held", call=call, token=hold.token, lock=hold.name)
+                reporter = asyncio.create_task(report_loss())
+                ending = await self.endings[call].get()
+                reporter.cancel()
+                if ending == "fails":
+                    raise BodyError
+
+    def elect(self, command: Command) -> None:
+        async def on_elected(hold: tenure.AsyncHold) -> None:
+            emit("elected", token=hold.token)
+
+        async def on_revoked() -> None:
+            emit("revoked")
+            if command.get("blocks"):
+                await self.continues.acquire()
+
+        self.election = tenure.elect(
+            on_elected, on_revoked, lock=command.get("lock"), max_hold=seconds(command, "maxHoldMs")
+        )
+
+    async def close(self) -> None:
+        await self.election.aclose()
+        emit("closed")
+
+
+def serve_with_threads(first: Command) -> None:
+    calls = ThreadedCalls()
+    calls.execute(first)
+    for line in sys.stdin:
+        calls.execute(json.loads(line))
+    os._exit(0)
+
+
+async def serve_with_asyncio(first: Command) -> None:
+    calls = AsyncCalls()
+    calls.execute(first)
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        calls.execute(json.loads(line))
+    os._exit(0)
