@@ -1,10 +1,10 @@
-/** What only the Python client has to take care of. */
+/** Behavior that is specific to the Python client: forking, and cancellation with asyncio. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { Driver, PATIENCE_MS } from "./driver.ts";
-import { FakeSidecar } from "./fake-sidecar.ts";
+import { FakeSidecar, type Transport } from "./fake-sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
@@ -12,7 +12,7 @@ retryTimeouts();
 
 const SOURCES = join(import.meta.dirname, "..", "..", "clients", "python", "src");
 
-/** How a program with this text fails, beside this sidecar. */
+/** Runs a Python program, and returns the last line of its standard error. */
 function errorOf(text: string, sidecar: FakeSidecar): string | undefined {
   const env = { ...process.env, PYTHONPATH: SOURCES, TENURE_URL: sidecar.url };
   const { stderr } = spawnSync("python3", ["-c", text], { env, encoding: "utf8", timeout: 10_000 });
@@ -25,9 +25,12 @@ async function startSidecar(): Promise<FakeSidecar> {
   return sidecar;
 }
 
-/** Starts cancels.py beside a sidecar that grants token 7. */
-async function startCancelling(point: string): Promise<{ readonly sidecar: FakeSidecar; readonly driver: Driver }> {
-  const sidecar = await FakeSidecar.start((resignation) => driver.add({ seen: "resign", ...resignation }));
+/** Starts cancels.py with a sidecar that grants token 7. */
+async function startCancelling(
+  point: string,
+  transport: Transport,
+): Promise<{ readonly sidecar: FakeSidecar; readonly driver: Driver }> {
+  const sidecar = await FakeSidecar.start((resignation) => driver.add({ seen: "resign", ...resignation }), transport);
   onTestFinished(() => sidecar.close());
   if (point === "share") {
     sidecar.set = "orders";
@@ -57,7 +60,7 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     expect(await driver.next()).toEqual({ seen: "held", token: 7 });
     expect(await driver.next()).toEqual({ seen: "lost" });
     expect(await driver.next()).toEqual({ seen: "no step" });
-    // The child asks for itself. When the parent dies, its connection ends, so the child has no copy of it.
+    // The child opens its own connection. The parent's closes when the parent dies, so the child has no copy of it.
     await connections(2);
     driver.kill("SIGKILL");
     await connections(1);
@@ -65,28 +68,51 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     expect(await driver.next()).toEqual({ seen: "held", token: 8 });
   });
 
-  it("releases the lock when run_async is cancelled just after the function has returned", async () => {
-    const { driver } = await startCancelling("return");
-    expect(await driver.next()).toMatchObject({ seen: "resign", token: 7 });
-  });
+  it("does not share its session with a forked child", async () => {
+    const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "release", ...release }));
+    onTestFinished(() => sidecar.close());
+    sidecar.play("grants all", 7);
+    const program = join(import.meta.dirname, "drivers", "forks_in_session.py");
+    const driver: Driver = new Driver(["python3", program], sidecar.url);
+    onTestFinished(() => driver.kill("SIGKILL"));
 
-  it.for(["share", "try"])("holds the lock of a cancelled %s until the function has cleaned up", async (point) => {
-    const { driver } = await startCancelling(point);
-    expect(await driver.next()).toEqual({ seen: "cleaning up" });
-    expect(await driver.next(1_000)).toBeNull();
+    expect(await driver.next()).toEqual({ seen: "lock lost" });
+    expect(await driver.next()).toEqual({ seen: "held", lock: "child" });
+    expect(sidecar.counts).toMatchObject({ sessionRequests: 2, holds: 2 });
     driver.order("returns");
-    expect(await driver.next()).toMatchObject({ seen: "resign", token: 7 });
+    const events = [await driver.next(), await driver.next()];
+    expect(events).toContainEqual(expect.objectContaining({ seen: "release", lock: "child" }));
+    expect(events).toContainEqual({ seen: "child exited", isLost: false });
+    driver.order("returns");
+    expect(await driver.next()).toMatchObject({ seen: "release", lock: "parent" });
+    expect(await driver.next()).toEqual({ seen: "exit", status: 0 });
+    expect(sidecar.violations).toEqual([]);
   });
 
-  it("releases the lock without a keep time when try_run is cancelled during its request", async () => {
-    const { sidecar, driver } = await startCancelling("request");
-    await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true), PATIENCE_MS);
-    driver.order("cancels");
-    expect(await driver.next()).toMatchObject({ seen: "resign", token: 7, kept: false });
+  describe.each(["session", "polling"] as const)("with the %s transport", (transport) => {
+    it("releases the lock when run_async is cancelled just after the function has returned", async () => {
+      const { driver } = await startCancelling("return", transport);
+      expect(await driver.next()).toMatchObject({ seen: "resign", token: 7 });
+    });
+
+    it.for(["share", "try"])("holds the lock of a cancelled %s until the function has cleaned up", async (point) => {
+      const { driver } = await startCancelling(point, transport);
+      expect(await driver.next()).toEqual({ seen: "cleaning up" });
+      expect(await driver.next(1_000)).toBeNull();
+      driver.order("returns");
+      expect(await driver.next()).toMatchObject({ seen: "resign", token: 7 });
+    });
+
+    it("releases the lock without a keep time when try_run is cancelled during its request", async () => {
+      const { sidecar, driver } = await startCancelling("request", transport);
+      await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true), PATIENCE_MS);
+      driver.order("cancels");
+      expect(await driver.next()).toMatchObject({ seen: "resign", token: 7, kept: false });
+    });
   });
 
   it.for(["https://127.0.0.1:PORT", "127.0.0.1:PORTS", "127.0.0.1:9PORT"])(
-    "refuses the address %s",
+    "rejects the address %s",
     async (address) => {
       const sidecar = await startSidecar();
       const url = address.replace("PORT", String(sidecar.port));
@@ -95,7 +121,7 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     },
   );
 
-  it("refuses an async function where nobody would wait for it", async () => {
+  it("rejects an async function in the synchronous run", async () => {
     const text = "import tenure\nasync def work(hold): pass\ntenure.run(work)";
     expect(errorOf(text, await startSidecar())).toContain("asyncio.run(tenure.run_async(work))");
   });

@@ -6,12 +6,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest.mock import patch
 
+import tenure
 from apscheduler.events import EVENT_JOB_ERROR, EVENT_JOB_EXECUTED
 from apscheduler.schedulers.asyncio import AsyncIOScheduler
 from celery import Celery
 from celery.schedules import crontab
-
-import tenure
 from tenure._beat import Scheduler
 from tenure.apscheduler import AsyncIOExecutor, ThreadPoolExecutor
 from tenure.testing import FakeSidecar

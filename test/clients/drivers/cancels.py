@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[3] / "clients" / "python" / "src"))
 
-import tenure  # noqa: E402
+import tenure
 
 
 def say(seen: str) -> None:

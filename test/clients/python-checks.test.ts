@@ -1,0 +1,58 @@
+/** The static checks of Python files, and the unit tests of the Python client. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../process/support/python-packages.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..");
+const CONFIG = "clients/python/pyproject.toml";
+const SOURCES = "clients/python/src";
+const PACKAGES = ["ruff==0.17.8", "mypy==2.5.0", "celery==5.7.0", "apscheduler==3.11.4"];
+const TIMEOUT_MS = 240_000;
+
+/** The files that predate the static checks. Do not add to this list. */
+const exempt = readFileSync(join(import.meta.dirname, "python-exempt.txt"), "utf8")
+  .trim()
+  .split("\n");
+
+function checkedFiles(): readonly string[] {
+  const args = ["ls-files", "--cached", "--others", "--exclude-standard", "*.py"];
+  const files = execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim().split("\n");
+  return files.filter((file) => !exempt.includes(file) && existsSync(join(ROOT, file)));
+}
+
+/** Runs a Python module. Returns its output if it fails, or null on success. */
+function failureOf(module: string, ...args: readonly string[]): string | null {
+  const env = { ...process.env, PYTHONPATH: join(ROOT, SOURCES) };
+  const options = { cwd: ROOT, env, encoding: "utf8", timeout: TIMEOUT_MS } as const;
+  const { status, stdout, stderr } = spawnSync(pythonWith(PACKAGES), ["-m", module, ...args], options);
+  return status === 0 ? null : `exit status ${status}\n${stdout}${stderr}`;
+}
+
+describe("Python", { timeout: TIMEOUT_MS }, () => {
+  let skipReason: string | null = null;
+  beforeAll(async () => {
+    skipReason = await installPython(PACKAGES);
+  }, 2 * INSTALL_TIMEOUT_MS);
+  beforeEach((context) => context.skip(skipReason !== null, skipReason ?? ""));
+
+  it("exempts only files that exist", () => {
+    expect(exempt.filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
+  });
+
+  it("passes ruff's linter and formatter", () => {
+    const args = ["--no-cache", "--config", CONFIG, ...checkedFiles()];
+    expect(failureOf("ruff", "check", ...args)).toBeNull();
+    expect(failureOf("ruff", "format", "--diff", ...args)).toBeNull();
+  });
+
+  it("passes mypy --strict in the client library", () => {
+    const files = checkedFiles().filter((file) => file.startsWith(SOURCES));
+    expect(failureOf("mypy", "--cache-dir=.cache/mypy", "--config-file", CONFIG, ...files)).toBeNull();
+  });
+
+  it("passes the unit tests of the client library", () => {
+    expect(failureOf("unittest", "discover", "--start-directory", "clients/python/tests")).toBeNull();
+  });
+});
