@@ -425,6 +425,29 @@ paths:
         "200": { $ref: "#/components/responses/NoBody" }
         "403": { $ref: "#/components/responses/NoBody" }
         "500": { $ref: "#/components/responses/NoBody" }
+  /jobs:
+    get:
+      operationId: getJobs
+      tags: [group]
+      summary: List when and where each scheduled job last started
+      responses:
+        "200":
+          description: The job records in this pod's replica, most recently started first.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Jobs" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "500": { $ref: "#/components/responses/Internal" }
+    head:
+      operationId: headJobs
+      tags: [group]
+      summary: Same as GET, without the response body
+      responses:
+        "200": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
   /init:
     post:
       operationId: init
@@ -1206,6 +1229,44 @@ components:
             end: current
             firstSeenMs: 3723000
             lastSeenMs: 17
+    Jobs:
+      type: object
+      additionalProperties: false
+      description: All times are in milliseconds since the Unix epoch.
+      required: [group, self, now, jobs]
+      properties:
+        group: { type: string }
+        self: { type: string }
+        now: { type: integer, description: The wall clock of this pod. }
+        jobs:
+          type: array
+          maxItems: 8192
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, pod, startedAt, dueAt, keepUntil]
+            properties:
+              name: { type: string }
+              pod: { type: string, description: The pod in which the job last started. }
+              startedAt:
+                type: integer
+                description: When the job last started. For a lock that was released with a keep time, the time of the release.
+              dueAt:
+                type: [integer, "null"]
+                description: The occurrence of the last run, if the scheduler named one.
+              keepUntil:
+                type: [integer, "null"]
+                description: The end of the keep time, if there is one. It may have passed.
+      example:
+        group: app
+        self: app-1
+        now: 1767236400000
+        jobs:
+          - name: nightly-report
+            pod: app-2
+            startedAt: 1767225600012
+            dueAt: 1767225600000
+            keepUntil: 1767225620003
     Tenure:
       type: object
       additionalProperties: false

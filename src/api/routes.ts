@@ -58,6 +58,7 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
   );
   route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
+  route(app, "/jobs", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.jobs()));
   route(app, "/transfer", "POST").post(async (req, res) => {
     await application.transfer(parseTarget(await readJson(req)));
     sendJson(res, 200, { released: true });

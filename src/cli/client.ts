@@ -9,12 +9,13 @@ import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.t
 import { type Environment, readEnvironment } from "../config/environment.ts";
 import { VARIABLES } from "../config/variables.ts";
 import { exchange } from "../net/exchange.ts";
-import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
+import type { ClusterResponse, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 
 interface Responses {
   readonly "/cluster": ClusterResponse;
   readonly "/history": HistoryResponse;
+  readonly "/jobs": JobListResponse;
   readonly "/locks": LockListResponse;
   readonly "/transfer": { readonly released: true };
   readonly "/resign": { readonly released: true };
@@ -26,6 +27,7 @@ interface Responses {
 const MARKER_FIELDS = {
   "/cluster": "members",
   "/history": "tenures",
+  "/jobs": "jobs",
   "/locks": "held",
   "/transfer": "released",
   "/resign": "released",

@@ -12,6 +12,7 @@ usage: ${PROGRAM}            run the sidecar with the settings below
        ${PROGRAM} <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- …
 
   status [--json]      show the leader, the members and any problems
+  jobs [PREFIX]        show when and where each scheduled job last started; accepts --json
   transfer [--to POD]  drain the application, then hand leadership over to another pod
   resign [--to POD]    release leadership immediately. WARNING: this declares that the application
                        has stopped. If it is still working, two pods are active at the same time.

@@ -9,6 +9,7 @@ import { callSidecar } from "./client.ts";
 import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
+import { renderJobs } from "./jobs.ts";
 import { renderStatus } from "./status.ts";
 import { PROGRAM } from "./diagnose.ts";
 import { printable } from "./format.ts";
@@ -31,7 +32,7 @@ export function runCommand(args: readonly string[], env: Environment, version: s
   return reportErrors(() => {
     const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
     const [command = "help", ...operands] = positionals;
-    const extra = command === "copy-run" ? operands[1] : operands[0];
+    const extra = command === "copy-run" || command === "jobs" ? operands[1] : operands[0];
     if (extra !== undefined) return usageError(`unexpected argument "${extra}" for ${command}`);
     if (values.version === true) return print(`tenure ${version}`);
     return dispatch(values.help === true ? "help" : command, operands[0], values, env);
@@ -52,7 +53,7 @@ export async function reportErrors(work: () => number | Promise<number>): Promis
 
 async function dispatch(
   command: string,
-  directory: string | undefined,
+  operand: string | undefined,
   { to, json = false }: { readonly to?: string; readonly json?: boolean },
   env: Environment,
 ): Promise<number> {
@@ -61,12 +62,14 @@ async function dispatch(
       return print(renderHelp());
     case "status":
       return showStatus(env, json);
+    case "jobs":
+      return showJobs(env, operand ?? "", json);
     case "transfer":
     case "resign":
       return handOver(env, command, to, json);
     case "copy-run":
-      if (directory === undefined) return usageError("copy-run requires a directory");
-      await copyRun(directory);
+      if (operand === undefined) return usageError("copy-run requires a directory");
+      await copyRun(operand);
       return EXIT.ok;
     default:
       return usageError(`unknown command: ${command}`);
@@ -91,6 +94,12 @@ async function showStatus(env: Environment, asJson: boolean): Promise<number> {
   const document = { holder, leader: cluster.standing, cluster, history, locks };
   print(asJson ? JSON.stringify(document, null, 2) : renderStatus(cluster, history, locks));
   return holder === null ? EXIT.noHolder : EXIT.ok;
+}
+
+async function showJobs(env: Environment, prefix: string, asJson: boolean): Promise<number> {
+  const all = await callSidecar(env, "/jobs");
+  const response = { ...all, jobs: all.jobs.filter(({ name }) => name.startsWith(prefix)) };
+  return print(asJson ? JSON.stringify(response, null, 2) : renderJobs(response));
 }
 
 /** Returns undefined if the sidecar's version predates named locks. */

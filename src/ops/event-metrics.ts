@@ -4,7 +4,7 @@
  */
 import { ERRORS } from "../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../base/limits.ts";
-import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
+import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
 import type { Counter, Histogram } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
@@ -29,6 +29,12 @@ export interface EventMetrics extends Observer {
 export function createEventMetrics(factory: MetricFactory): EventMetrics {
   const { countersByEvent, lockLapses, outcomes, faults } = createCounters(factory);
   const { failover, handover, lockWait, roundTrip, sync } = createHistograms(factory);
+  const jobRequests = factory.counter(
+    "tenure_job_requests_total",
+    "Number of requests in this pod to start a scheduled job, by outcome: started, duplicate, busy or failed.",
+    ["outcome"],
+  );
+  for (const outcome of JOB_REQUEST_OUTCOMES) jobRequests.inc({ outcome }, 0);
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
@@ -42,6 +48,7 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
       if (event.kind === "electionEnded") outcomes.inc({ outcome: event.outcome });
       else if (event.kind === "fault" || event.kind === "fatal") faults.inc({ code: event.code });
       else if (event.kind === "peerRoundTrip") observeRoundTrip(event.peer, event.durationMs);
+      else if (event.kind === "jobRequested") jobRequests.inc({ outcome: event.outcome });
       else if (event.kind === "lockHeld") lockWait.observe(event.waitedMs / 1_000);
       else if (event.kind === "locksLapsed") lockLapses.inc(event.count);
       else if (event.kind === "storageSynced") sync.observe(event.durationMs / 1_000);

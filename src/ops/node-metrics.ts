@@ -44,6 +44,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "Number of named locks by state: held, kept, or wanted (waiters but no holder). Reported by the Raft leader only.",
     ["state"],
   );
+  const jobRecords = gauge("job_records", "Number of job records in this pod's replica. The limit is 8,192.");
   const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz.");
 
   return (sample, ready) => {
@@ -68,6 +69,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     locksHeld.set(sample.locksHeld);
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);
+    jobRecords.set(sample.jobRecords);
     readiness.set(Number(ready));
   };
 }

@@ -1,12 +1,13 @@
 /**
- * The sidecar's status page: the leader, its remaining lease, and any problems. It polls `/cluster`, `/history` and
- * `/locks`, but never `/leader`, because that would count as activity of the application.
+ * The sidecar's status page: the leader, its remaining lease, and any problems. It polls `/cluster`, `/history`,
+ * `/locks` and `/jobs`, but never `/leader`, because that would count as activity of the application.
  */
 import { holderOf } from "../cli/holder.ts";
+import { jobRows } from "../cli/jobs.ts";
 import { lockRows } from "../cli/locks.ts";
 import { formatElapsed } from "../cli/format.ts";
 import { diagnose } from "../cli/diagnose.ts";
-import type { ClusterResponse, ClusterMember, HistoryResponse } from "../ports/application.ts";
+import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
 import { type Dial, Ring, ROLE_LABELS } from "./ring.ts";
@@ -14,6 +15,9 @@ import { tenureRows } from "./tenures.ts";
 
 const POLL_INTERVAL_MS = 250;
 const LOCKS_POLL_INTERVAL_MS = 2_000;
+const JOBS_POLL_INTERVAL_MS = 5_000;
+/** `tenure jobs` lists all of them. */
+const MAX_SHOWN_JOBS = 20;
 /** More dials do not fit in the circle. The table lists all members. */
 const MAX_IN_RING = 7;
 
@@ -141,21 +145,29 @@ function frame(): void {
   else requestAnimationFrame(frame);
 }
 
-/** Named locks are polled less often and have no dials, because there may be thousands. */
-async function pollLocks(): Promise<void> {
+/** Named locks and jobs are polled less often and have no dials, because there may be thousands. */
+async function pollTable(
+  id: string,
+  intervalMs: number,
+  fetchRows: () => Promise<readonly (readonly string[])[]>,
+): Promise<void> {
   try {
-    const rows = document.hidden ? [] : lockRows(await fetchJson<LockListResponse>("locks"));
     if (!document.hidden) {
-      byId("locks-title").hidden = rows.length === 0;
+      const rows = await fetchRows();
+      byId(`${id}-title`).hidden = rows.length === 0;
       const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", text))));
-      setChildren(byId("locks"), cells);
+      setChildren(byId(id), cells);
     }
   } catch {
     // The main polling loop reports an unreachable sidecar.
   }
-  setTimeout(() => void pollLocks(), LOCKS_POLL_INTERVAL_MS);
+  setTimeout(() => void pollTable(id, intervalMs, fetchRows), intervalMs);
 }
 
 void pollCluster();
-void pollLocks();
+void pollTable("locks", LOCKS_POLL_INTERVAL_MS, async () => lockRows(await fetchJson<LockListResponse>("locks")));
+void pollTable("jobs", JOBS_POLL_INTERVAL_MS, async () => {
+  const response = await fetchJson<JobListResponse>("jobs");
+  return response.jobs.length === 0 ? [] : jobRows(response, MAX_SHOWN_JOBS);
+});
 frame();

@@ -151,8 +151,28 @@ export interface Application {
   status(now?: Now): LeaderResponse;
 }
 
+/** The response of `/jobs`. All times are in milliseconds since the Unix epoch. */
+export interface JobListResponse {
+  readonly group: string;
+  readonly self: string;
+  /** This pod's wall clock. */
+  readonly now: number;
+  /** The most recently started job comes first. */
+  readonly jobs: readonly JobListing[];
+}
+
+/** The last run of a job. */
+export interface JobListing {
+  readonly name: string;
+  readonly pod: string;
+  readonly startedAt: number;
+  readonly dueAt: number | null;
+  readonly keepUntil: number | null;
+}
+
 /** Read-only views of the group for operators. */
 export interface Overview {
   cluster(): ClusterResponse;
   history(): HistoryResponse;
+  jobs(): JobListResponse;
 }

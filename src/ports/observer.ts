@@ -45,6 +45,8 @@ export type NodeEvent =
   /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
   | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken }
+  /** A request of this pod to start a scheduled job has been decided. */
+  | { readonly kind: "jobRequested"; readonly name: string; readonly outcome: JobRequestOutcome }
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] }
   | { readonly kind: "transferStarted"; readonly target: string; readonly term: Term }
@@ -84,6 +86,9 @@ export interface Observer {
   observe(event: NodeEvent): void;
 }
 
+export const JOB_REQUEST_OUTCOMES = ["started", "duplicate", "busy", "failed"] as const;
+export type JobRequestOutcome = (typeof JOB_REQUEST_OUTCOMES)[number];
+
 /** `wanted`: the lock is free and has waiters. `kept`: the lock is unavailable until its keep time has elapsed. */
 export const LOCK_STATES = ["held", "kept", "wanted"] as const;
 export type LockState = (typeof LOCK_STATES)[number];
@@ -111,4 +116,5 @@ export interface NodeSample {
   readonly locksHeld: number;
   /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
   readonly locks: Readonly<Record<LockState, number>> | null;
+  readonly jobRecords: number;
 }

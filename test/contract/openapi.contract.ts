@@ -118,7 +118,7 @@ function cases(): Case[] {
     const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, ask: { path, method, headers } });
   };
-  for (const path of ["/", "/cluster", "/history", "/eligibility"]) {
+  for (const path of ["/", "/cluster", "/history", "/jobs", "/eligibility"]) {
     addGetAndHead(200, path);
     addGetAndHead(200, path, { prepare: holdLocks });
     addGetAndHead(403, path, { headers: foreignHost });

@@ -69,6 +69,8 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
   const [, json] = await run("status", "app", "--json", "--namespace=shop");
   expect(JSON.parse(json)).toMatchObject({ holder: { name: holder.name }, cluster: { self: holder.name } });
 
+  expect(await run("jobs", "-n", "shop", "--prefix", "night")).toEqual([0, "no jobs are recorded\n", ""]);
+
   const to = others[0]?.name ?? "";
   const [moved, received, why] = await run("transfer", "-n", "shop", "--to", to);
   expect(received, why).toBe(`${holder.name} released the lock; ${to} holds it now\n`);

@@ -139,6 +139,16 @@ export function createFakeApplication(): FakeApplication {
       check();
       return historyResponse();
     },
+    jobs() {
+      check();
+      const midnight = Date.UTC(2026, 0, 1);
+      const now = midnight + 3 * 3_600_000;
+      const jobs = [
+        { name: "files/17", pod: "app-0", startedAt: now - 60_000, dueAt: null, keepUntil: now + 540_000 },
+        { name: "nightly-report", pod: "app-2", startedAt: midnight, dueAt: midnight, keepUntil: null },
+      ];
+      return { group: "app", self: SELF, now, jobs };
+    },
     hold: (newToken, remainingMs = 60_000) =>
       change(() => {
         token = newToken;

@@ -22,6 +22,7 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     applicationIdleMs: 1_500,
     locksHeld: 2,
     locks: { held: 5, kept: 1, wanted: 0 },
+    jobRecords: 7,
     ...change,
   };
 }

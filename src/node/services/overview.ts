@@ -1,14 +1,22 @@
 /**
- * Implements the `Overview` port, which serves `/cluster` and `/history`, and samples the node for metrics.
+ * Implements the `Overview` port, which serves `/cluster`, `/history` and `/jobs`, and samples the node for metrics.
  *
  * Invariant: these reads neither count as application activity nor issue a deadline.
  */
 import { type Now, term } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
-import type { Application, ClusterResponse, HistoryResponse, Overview, PeerError } from "../../ports/application.ts";
+import type {
+  Application,
+  ClusterResponse,
+  HistoryResponse,
+  JobListResponse,
+  Overview,
+  PeerError,
+} from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
+import { unixMs } from "../jobs/wall-clock.ts";
 import type { NamedLockDriver } from "../named-locks/driver.ts";
 import type { TenureNode } from "../node.ts";
 
@@ -80,6 +88,20 @@ export class NodeOverview implements Overview {
     return { group: options.group, tenures: replica?.history(options.clock.now()) ?? [] };
   }
 
+  jobs(): JobListResponse {
+    const { options, replica } = this.#node;
+    const jobs = (replica?.core.jobs.records ?? [])
+      .map(({ name, pod, startedAt, dueAt, keepUntil }) => ({
+        name,
+        pod,
+        startedAt,
+        dueAt,
+        keepUntil: keepUntil || null,
+      }))
+      .toSorted((a, b) => b.startedAt - a.startedAt);
+    return { group: options.group, self: options.name, now: unixMs(options.clock), jobs };
+  }
+
   /** The current values for a metrics scrape. */
   sample(): NodeSample {
     const { replica, self, pod } = this.#node;
@@ -106,6 +128,7 @@ export class NodeOverview implements Overview {
       eligible: pod.eligible,
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
+      jobRecords: replica?.core.jobs.size ?? 0,
       ...sampleNamedLocks(pod.lockRequests.driver, now),
     };
   }
