@@ -9,6 +9,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"example.com/tenure/clients/go/internal/sidecar"
 )
 
 const (
@@ -22,9 +24,6 @@ var ErrAddress = errors.New("the sidecar has an address such as " + defaultAddre
 // address is where the sidecar listens. Only host and port count: "127.0.0.1", "localhost:4040" and
 // "http://127.0.0.1:4040/" are fine. A URL without a port means 80, as everywhere.
 func (l *Lock) address() (string, error) {
-	if len(l.Name) > maxNameBytes {
-		return "", fmt.Errorf("tenure: the name of a lock has up to %d bytes, not %d", maxNameBytes, len(l.Name))
-	}
 	given := strings.TrimSpace(cmp.Or(l.URL, os.Getenv("TENURE_URL"), defaultAddress))
 	whole, noPort := given, "80"
 	if !strings.Contains(given, ":/") {
@@ -32,7 +31,7 @@ func (l *Lock) address() (string, error) {
 	}
 	parsed, err := url.Parse(whole)
 	if err != nil {
-		return "", fmt.Errorf("tenure: %q: %v; %w", given, plain(err), ErrAddress)
+		return "", fmt.Errorf("tenure: %q: %v; %w", given, sidecar.RootCause(err), ErrAddress)
 	}
 	port, err := strconv.Atoi(cmp.Or(parsed.Port(), noPort))
 	switch {

@@ -1,125 +1,385 @@
 package tenure
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
 )
 
-// A process that looks so late at its deadline was frozen. It may then ask for so long whether the lock was renewed.
-const frozen, askAgain = 50 * time.Millisecond, time.Second
+const (
+	// A timer that fires later than pauseThreshold indicates that this process was paused. The sidecar may have renewed
+	// the lock throughout, so the hold waits up to pauseGrace for a new deadline.
+	pauseThreshold = 50 * time.Millisecond
+	pauseGrace     = time.Second
+	// The sidecar rounds the remaining time down.
+	rounding = time.Millisecond
 
-// Hold is the time for which this pod has the lock.
+	errNotRenewed = lossError("the lock was not renewed in time")
+	errMaxHold    = lossError("the maximum hold time has elapsed")
+	errStopping   = lossError("this process is stopping")
+	errReleased   = lossError("the lock was released")
+)
+
+// Hold is one acquisition of a lock. Its methods are safe for concurrent use.
 type Hold struct {
-	ctx  context.Context
-	lose context.CancelCauseFunc
-	name string
-	// last is the newest answer that had our token.
-	last atomic.Pointer[answer]
-	// steps is held for reading by each step, and for writing once the function has returned.
+	grant              backend.Grant
+	configuredStopTime time.Duration
+
+	// These fields are set before the application receives the hold.
+	ticket backend.Ticket
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	// release is nil unless the hold belongs to a mutex.
+	release func() error
+
+	// steps is locked for reading by each step, and for writing, permanently, when the work has ended.
 	steps sync.RWMutex
-	// overrun fires at the deadline. mayAsk: the process was not frozen since the last renewal.
-	overrun *time.Timer
-	mayAsk  atomic.Bool
+
+	mu       sync.Mutex
+	deadline time.Time
+	// lease is the most time that a grant can have left, if the backend knows it.
+	lease time.Duration
+	// longest is the most time that this grant has had left. It represents a whole lease only once the grant has been
+	// renewed past firstDeadline, because a grant can start near the end of a lease.
+	longest       time.Duration
+	firstDeadline time.Time
+	hasWholeLease bool
+	isWanted      bool
+	// loss is the reason why the work must stop, or nil.
+	loss error
+	// isFinal is true if the sidecar has stopped renewing the grant.
+	isFinal bool
+	// changed, if not nil, is closed at the next renewal or loss.
+	changed chan struct{}
+	// stepCtx is shared by all steps that start with the current deadline.
+	stepCtx     context.Context
+	cancelSteps context.CancelFunc
+
+	// timer fires at the stop time, and after a loss at the deadline. It is nil unless the work is running.
+	timer, maxHoldTimer *time.Timer
+	// graceEnd is the end of the wait for a renewal after a pause, or zero.
+	graceEnd time.Time
+	// wasLostLate is true if the deadline had already passed when the loss was signalled.
+	wasLostLate bool
+	onOverrun   func()
 }
 
-// run calls work once, and returns when it and all its steps have ended. After a loss, the error is ErrLost.
-func (s *sidecar) run(ctx context.Context, first *answer, work Work, overrun func()) error {
-	held, lose := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer lose(ErrLost)
-	defer context.AfterFunc(ctx, func() { lose(lost("this process is asked to stop")) })()
-	h := &Hold{ctx: held, lose: lose, name: s.name}
-	h.last.Store(first)
-	h.overrun = time.AfterFunc(time.Hour, func() {
-		switch isOurs := s.last.Load().Token == h.Token(); {
-		case s.hold.Load() != h: // all has ended
-		case isOurs && time.Since(h.Deadline()) > frozen && h.mayAsk.Swap(false):
-			h.overrun.Reset(askAgain) // the lock may have been renewed all the time
-		default:
-			overrun()
-		}
-	})
-	h.learn(first)
-	s.hold.Store(h)
-	h.learn(s.last.Load()) // which may be newer
-	err := work(held, h)
-	h.steps.Lock()
-	s.hold.Store(nil)
-	if last := h.last.Load(); held.Err() != nil || ctx.Err() != nil || time.Until(last.deadline) <= last.stopTime {
-		return ErrLost
-	}
-	return err
+// holdOptions configure a hold when its work starts.
+type holdOptions struct {
+	maxHold   time.Duration
+	onOverrun func()
 }
 
-// learn is told of each answer.
-func (h *Hold) learn(next *answer) {
-	if next.Token != h.Token() {
-		h.lose(lost("the sidecar says: " + next.Reason))
-		return
-	}
-	h.last.Store(next)
-	context.AfterFunc(next.ctx, func() {
-		if h.last.Load() == next {
-			h.lose(lost("the sidecar has not renewed the lock in time"))
-		}
-	})
-	if left := time.Until(next.deadline); left > 0 {
-		h.mayAsk.Store(true)
-		h.overrun.Reset(left)
-	}
+// Token returns the fencing token, which is larger than that of every earlier holder of the lock. Send it with each
+// write, to a store that rejects older tokens.
+func (h *Hold) Token() int64 { return h.grant.Token }
+
+// Name returns the name of the lock, partition or semaphore slot. It is empty for the default lock.
+func (h *Hold) Name() string { return h.grant.Name }
+
+// Context is cancelled when the work must stop or the lock is released. Its cause matches [ErrLost].
+func (h *Hold) Context() context.Context { return h.ctx }
+
+// Wanted reports whether this partition of a share should move to another process. Return from the function when that
+// is convenient: rebalancing never revokes a partition.
+func (h *Hold) Wanted() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.isWanted
 }
 
-// Token is the fencing token, larger than that of every pod that had the lock before. Send it with each write, to a
-// store that refuses older ones.
-func (h *Hold) Token() int64 { return h.last.Load().Token }
+// Deadline returns the earliest time at which another process may acquire the lock. Renewals extend it.
+func (h *Hold) Deadline() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.deadline
+}
 
-// Name is that of the lock, and empty for the one without a name.
-func (h *Hold) Name() string { return h.name }
+// Release releases a lock that [Acquire] returned. It cancels the hold's context and waits for running steps, so it
+// must not be called from a step. It returns an error that matches [ErrLost] if the deadline had passed, which means
+// that another holder may have overlapped with the work. Further calls return the same result.
+func (h *Hold) Release() error {
+	if h.release == nil {
+		return errorOf(ErrInvalid, "Release applies only to a hold that Acquire or TryAcquire returned")
+	}
+	return h.release()
+}
 
-// Wanted says that another process is to have this lock of a share. Return when that suits: it is never taken from you.
-func (h *Hold) Wanted() bool { return h.last.Load().Wanted }
-
-// Deadline is when another pod may begin, as far as it is known now. It moves on while the lock is renewed.
-func (h *Hold) Deadline() time.Time { return h.last.Load().deadline }
-
-// Step does one piece of work. Its context ends when the time of the whole step is up: hand it to everything that the
-// step waits for. A step that has begun keeps its time when the lock is wanted elsewhere, and when the process stops.
+// Step runs one unit of work. Pass its context to every blocking call: the context expires at the stop time before the
+// deadline that was known when the step started. A drain or a shutdown does not interrupt a running step.
 //
-// Once the lock is lost, Step begins nothing, and returns ErrLost. It does not begin with less time than atLeast
-// either: it waits until the lock is renewed, and fails when no lease is as long as that.
+// Once the lock is lost, Step returns [ErrLost] without calling work. If less than atLeast is left, Step waits for a
+// renewal, and fails if the lease is too short to ever provide that much time.
 func (h *Hold) Step(ctx context.Context, atLeast time.Duration, work func(context.Context, int64) error) error {
 	if !h.steps.TryRLock() {
 		return ErrLost
 	}
 	defer h.steps.RUnlock()
+	limit, err := h.awaitTime(ctx, atLeast)
+	if err != nil {
+		return err
+	}
+	if ctx == h.ctx {
+		step, cancel := context.WithCancel(limit)
+		defer cancel()
+		return work(step, h.grant.Token)
+	}
+	end, _ := limit.Deadline()
+	step, cancel := context.WithDeadline(context.WithoutCancel(ctx), end)
+	defer cancel()
+	// The caller's own cancellation ends the step. A loss that propagates through ctx only prevents new steps.
+	defer context.AfterFunc(ctx, func() {
+		if !errors.Is(context.Cause(ctx), ErrLost) {
+			cancel()
+		}
+	})()
+	defer context.AfterFunc(limit, func() {
+		if errors.Is(limit.Err(), context.Canceled) {
+			cancel()
+		}
+	})()
+	return work(step, h.grant.Token)
+}
+
+// awaitTime waits until more than needed is left for work, and returns a context that expires when that time is up.
+func (h *Hold) awaitTime(ctx context.Context, needed time.Duration) (context.Context, error) {
 	for {
-		last := h.last.Load()
-		switch err := last.hasTime(atLeast, h.ctx, ctx); err {
-		case nil:
-			step, cancel := h.contextOfStep(ctx, last)
-			defer cancel()
-			return work(step, last.Token)
-		case notYet:
-		default:
-			return err
+		h.mu.Lock()
+		if err := cmp.Or(context.Cause(h.ctx), context.Cause(ctx), h.checkLease(needed)); err != nil {
+			h.mu.Unlock()
+			return nil, err
+		}
+		if time.Until(h.stopAt()) > needed {
+			if h.stepCtx == nil {
+				h.stepCtx, h.cancelSteps = context.WithDeadline(context.WithoutCancel(h.ctx), h.stopAt())
+			}
+			limit := h.stepCtx
+			h.mu.Unlock()
+			return limit, nil
+		}
+		if h.changed == nil {
+			h.changed = make(chan struct{})
+		}
+		changed := h.changed
+		h.mu.Unlock()
+		h.ticket.Renew()
+		select {
+		case <-changed:
+		case <-h.ctx.Done():
+		case <-ctx.Done():
 		}
 	}
 }
 
-// contextOfStep is cheap for the context of the function: its timer is there already.
-func (h *Hold) contextOfStep(ctx context.Context, last *answer) (context.Context, context.CancelFunc) {
-	if ctx == h.ctx {
-		return context.WithCancel(last.ctx)
+// tryStart starts the hold's timers if the grant has at least twice the stop time left. It returns the loss if the
+// grant is lost, and another error if no renewal can provide enough time.
+func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options holdOptions) (bool, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.loss != nil {
+		return false, h.loss
 	}
-	end, _ := last.ctx.Deadline()
-	step, cancel := context.WithDeadline(context.WithoutCancel(ctx), end)
-	// A context of the caller's own ends the step. That of the function only says: nothing new.
-	stop := context.AfterFunc(ctx, func() {
-		if !errors.Is(context.Cause(ctx), ErrLost) {
-			cancel()
+	if h.checkLease(h.stopTime()) != nil {
+		return false, h.stopTimeError()
+	}
+	if time.Until(h.stopAt()) <= h.stopTime() {
+		return false, nil
+	}
+	h.ticket, h.onOverrun = ticket, options.onOverrun
+	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(parent))
+	h.timer = time.AfterFunc(time.Until(h.stopAt()), h.onTimer)
+	if options.maxHold > 0 {
+		h.maxHoldTimer = time.AfterFunc(options.maxHold, func() {
+			h.lose(errMaxHold)
+			ticket.Abandon(h.grant)
+		})
+	}
+	return true, nil
+}
+
+// checkStopTime is for a caller that cannot wait for a whole lease. It returns an error if the grant is valid but has
+// never had twice the stop time left.
+func (h *Hold) checkStopTime() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.longest <= 2*h.stopTime() && time.Now().Before(h.deadline) {
+		return h.stopTimeError()
+	}
+	return nil
+}
+
+// run calls work, and returns when work and all its steps have ended, even after a panic. Cancelling ctx is a loss.
+func (h *Hold) run(ctx context.Context, work Work) (wasLost bool, err error) {
+	defer context.AfterFunc(ctx, func() { h.lose(errStopping) })()
+	defer func() {
+		h.finish()
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		wasLost = h.loss != nil || ctx.Err() != nil || !time.Now().Before(h.stopAt())
+	}()
+	return false, work(h.ctx, h)
+}
+
+// finish prevents new steps, waits for the running ones, and stops the timers.
+func (h *Hold) finish() {
+	h.cancel(errReleased)
+	h.steps.Lock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.timer.Stop()
+	h.timer = nil
+	if h.maxHoldTimer != nil {
+		h.maxHoldTimer.Stop()
+	}
+	if h.cancelSteps != nil {
+		h.cancelSteps()
+	}
+}
+
+// apply processes an event of the hold's grant.
+func (h *Hold) apply(event backend.Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch event.Kind {
+	case backend.Granted, backend.Renewed:
+		h.extend(event)
+	case backend.Wanted:
+		h.isWanted = event.IsWanted
+	case backend.Lost, backend.Revoked:
+		if event.Kind == backend.Revoked {
+			h.deadline, h.onOverrun = time.Now(), nil
+			if h.cancelSteps != nil {
+				h.cancelSteps()
+			}
 		}
-	})
-	return step, func() { stop(); cancel() }
+		h.isFinal = true
+		h.signalLoss(lossError("the sidecar no longer renews the lock (" + event.Reason + ")"))
+	}
+}
+
+func (h *Hold) lose(reason error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.signalLoss(reason)
+}
+
+func (h *Hold) onTimer() {
+	h.mu.Lock()
+	action := h.checkExpiry(time.Now())
+	h.mu.Unlock()
+	if action != nil {
+		action()
+	}
+}
+
+// The remaining methods require h.mu.
+
+func (h *Hold) extend(event backend.Event) {
+	if event.Kind == backend.Granted {
+		h.firstDeadline = time.Now().Add(event.Remaining + rounding)
+	}
+	h.lease = event.Lease
+	if deadline := event.SentAt.Add(event.Remaining); event.Remaining > 0 {
+		h.longest = max(h.longest, event.Remaining)
+		h.hasWholeLease = h.hasWholeLease || event.SentAt.After(h.firstDeadline)
+		if deadline.After(h.deadline) {
+			h.deadline, h.stepCtx, h.isFinal = deadline, nil, false
+		}
+	}
+	if left := time.Until(h.expiry()); left > 0 && h.timer != nil {
+		h.graceEnd = time.Time{}
+		h.timer.Reset(left)
+	}
+	if h.changed != nil {
+		close(h.changed)
+		h.changed = nil
+	}
+}
+
+func (h *Hold) signalLoss(reason error) {
+	if h.loss != nil {
+		return
+	}
+	h.loss = reason
+	if h.timer != nil {
+		h.cancel(reason)
+		h.graceEnd, h.wasLostLate = time.Time{}, time.Now().After(h.deadline)
+		h.timer.Reset(time.Until(h.deadline))
+	}
+}
+
+// checkExpiry signals a loss or an overrun if one is due. It returns a function to call without the mutex, or nil.
+func (h *Hold) checkExpiry(now time.Time) func() {
+	if h.timer == nil {
+		return nil
+	}
+	lateness := now.Sub(h.expiry())
+	if wait := max(-lateness, h.graceEnd.Sub(now)); wait > 0 {
+		h.timer.Reset(wait)
+		return nil
+	}
+	if grace := h.grace(now); lateness > pauseThreshold && h.graceEnd.IsZero() && grace > 0 {
+		h.graceEnd = now.Add(grace)
+		h.timer.Reset(grace)
+		return h.ticket.Renew
+	}
+	if h.loss == nil {
+		h.signalLoss(errNotRenewed)
+		return nil
+	}
+	onOverrun := h.onOverrun
+	h.onOverrun = nil
+	return onOverrun
+}
+
+// grace returns how long to postpone a loss or an overrun after a pause.
+func (h *Hold) grace(now time.Time) time.Duration {
+	switch left := h.deadline.Sub(now); {
+	case h.loss != nil && h.isFinal && !h.wasLostLate:
+		return 0 // No renewal can come, and the work has had its time to stop.
+	case h.loss != nil:
+		return pauseGrace
+	case !backend.RenewAfterPause:
+		return 0
+	case left > pauseThreshold:
+		return min(pauseGrace, left/2) // The work can still stop before the deadline.
+	default:
+		return pauseGrace
+	}
+}
+
+// expiry returns the time of the next automatic transition: the loss, or after a loss the overrun.
+func (h *Hold) expiry() time.Time {
+	if h.loss != nil {
+		return h.deadline
+	}
+	return h.stopAt()
+}
+
+func (h *Hold) stopTime() time.Duration {
+	return cmp.Or(h.configuredStopTime, cmp.Or(h.lease, h.longest)/4)
+}
+
+func (h *Hold) stopAt() time.Time { return h.deadline.Add(-h.stopTime()) }
+
+// checkLease returns an error if it is known that no renewal will leave more than needed for work.
+func (h *Hold) checkLease(needed time.Duration) error {
+	most := h.lease
+	if h.hasWholeLease && (most == 0 || h.longest < most) {
+		most = h.longest
+	}
+	if available := most - h.stopTime(); most > 0 && available <= needed {
+		return fmt.Errorf("tenure: the lease is too short: it leaves %v for work, but %v is required", available, needed)
+	}
+	return nil
+}
+
+func (h *Hold) stopTimeError() error {
+	const format = "tenure: the lease is too short: it lasts %v, but must exceed twice the stop time of %v"
+	return fmt.Errorf(format, cmp.Or(h.lease, h.longest), h.stopTime())
 }

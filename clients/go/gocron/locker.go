@@ -3,6 +3,7 @@
 package gocron
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,6 +21,11 @@ type Locker struct {
 	// Keep is for how long, from its start, a job keeps its lock at least: see [tenure.Lock]. By default 20 s, so a job
 	// that runs more often needs less.
 	Keep time.Duration
+	// Period is the interval of the jobs. Each job then runs once per period, even if the pods start it at different
+	// times. A scheduler from [Locker.NewScheduler] uses it only for runs whose due time is unknown.
+	Period time.Duration
+	// MaxHold limits how long the lock of a running job is renewed. The default is no limit.
+	MaxHold time.Duration
 }
 
 var _ gocron.Locker = Locker{}
@@ -27,7 +33,13 @@ var _ gocron.Locker = Locker{}
 // Lock takes the lock of this job if nobody has it. An error means that the job is skipped here. It is logged unless
 // another process has the lock, because gocron logs none.
 func (l Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	lock := tenure.Lock{Name: job, Keep: l.Keep}
+	return l.lock(ctx, job, occurrence{})
+}
+
+func (l Locker) lock(ctx context.Context, job string, current occurrence) (gocron.Lock, error) {
+	lock := tenure.Lock{
+		Name: lockName(job), Keep: l.Keep, MaxHold: l.MaxHold, Due: current.due, Period: cmp.Or(current.period, l.Period),
+	}
 	held, done, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
 		_, err := lock.TryRun(ctx, func(context.Context, *tenure.Hold) error {

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/internal/backend"
 )
 
 const usage = `Runs a program only while it has the lock of the tenure sidecars: of all tenure-run in all pods, one.
@@ -37,6 +38,11 @@ tenure-run's own, 126 if the program cannot be run, 127 if there is none.
                     once, and else ends with status 0. After a loss, it ends. It needs --lock
   --keep 20s        with --try: for so long from its start, the job keeps the lock at least, so that a pod whose clock
                     is late does not run it again. Choose less than the time between two runs
+  --due TIME        with --try: the time at which this occurrence was due, in RFC 3339 or Unix seconds. Each occurrence
+                    runs once, however late a pod reaches it
+  --period 1h       with --try: the interval of the job, from which the due time is derived. The default of --keep is
+                    then at most half of the period
+  --max-hold 10m    stops the program and gives up the lock after this time, as after a loss
   --then wait|exit  after a loss, wait for the lock and start the program again (default), or end
   --stop-time 2s    what the program needs between the two signals after a loss; by default a tenth of the lease.
                     This takes a lease of five times that: TENURE_LEASE_DURATION of the sidecar, or lease.duration of
@@ -65,7 +71,20 @@ func run(args []string) int {
 	stopTime := flags.Duration("stop-time", 0, "")
 	name := flags.String("lock", "", "")
 	isTry := flags.Bool("try", false, "")
-	keep := flags.Duration("keep", 20*time.Second, "")
+	var keep time.Duration // zero selects the client's default
+	flags.Func("keep", "", func(text string) (err error) {
+		if keep, err = time.ParseDuration(text); keep <= 0 {
+			keep = -1
+		}
+		return err
+	})
+	var due time.Time
+	flags.Func("due", "", func(text string) (err error) {
+		due, err = parseDue(text)
+		return err
+	})
+	period := flags.Duration("period", 0, "")
+	maxHold := flags.Duration("max-hold", 0, "")
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -79,6 +98,12 @@ func run(args []string) int {
 		return fault
 	case *stopTime < 0:
 		say("--stop-time is 0s or more, not %v", *stopTime)
+		return fault
+	case *maxHold < 0:
+		say("--max-hold must not be negative, but is %v", *maxHold)
+		return fault
+	case !*isTry && (*period != 0 || !due.IsZero()):
+		say("--due and --period require --try")
 		return fault
 	case *isTry && *name == "":
 		say("--try needs --lock NAME: the name of the job")
@@ -109,12 +134,11 @@ func run(args []string) int {
 	slog.SetDefault(slog.New(operator{}))
 	os.Args = flags.Args() // by which the client names itself to others: they want to know what runs
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
-	lock := tenure.Lock{Name: *name, Keep: *keep, StopTime: 2 * *stopTime, OnOverrun: func() {
+	lock := tenure.Lock{Name: *name, Keep: keep, StopTime: 2 * *stopTime, OnOverrun: func() {
 		say("%s is still there, and another pod may begin now", path)
 	}}
-	if *keep <= 0 {
-		lock.Keep = -1
-	}
+	lock.Due, lock.Period, lock.MaxHold = due, *period, *maxHold
+	backend.RenewAfterPause = false
 	run := lock.Run
 	if *isTry {
 		run = func(ctx context.Context, work tenure.Work) error {
@@ -133,7 +157,7 @@ func run(args []string) int {
 		say("does not run %s: %s", path, words(err.Error()))
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
-	case *stopTime == 0 && err != nil:
+	case *stopTime == 0 && err != nil, errors.Is(err, tenure.ErrInvalid):
 		say("%s", words(err.Error()))
 		return fault
 	case err != nil:

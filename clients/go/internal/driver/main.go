@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"sync"
@@ -23,6 +24,13 @@ type order struct {
 	TellsOverrun bool
 	KeepMs       int64
 	StopMs       int64
+	Call         string
+	TimeoutMs    *int64
+	Permits      int
+	MaxHoldMs    int64
+	DueAt        int64
+	PeriodMs     int64
+	Blocks       bool
 }
 
 // orders has a channel for the function of each lock, by its name.
@@ -34,8 +42,11 @@ func ordersOf(lock string) chan order {
 }
 
 func main() {
-	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer cancel()
+	// Only "runs" and "tries" handle SIGTERM.
+	untilSignal := sync.OnceValues(func() (context.Context, context.CancelFunc) {
+		return signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	})
+	others := background{calls: map[string]mutexCall{}, continues: make(chan struct{}, 16)}
 	var runs sync.WaitGroup
 	over := make(chan struct{})
 	go func() {
@@ -44,10 +55,14 @@ func main() {
 			if err := json.Unmarshal(lines.Bytes(), &next); err != nil {
 				panic(err)
 			}
+			if others.execute(next) {
+				continue
+			}
 			if next.Program != "runs" && next.Program != "tries" {
 				ordersOf(next.Lock) <- next
 				continue
 			}
+			ctx, _ := untilSignal()
 			runs.Add(1)
 			go func() {
 				defer runs.Done()
@@ -68,15 +83,23 @@ func run(ctx context.Context, how order) bool {
 		lock = tenure.Lock{Set: how.Share, Of: 64}
 	}
 	lock.StopTime = time.Duration(how.StopMs) * time.Millisecond
+	lock.MaxHold, lock.Period = milliseconds(how.MaxHoldMs), milliseconds(how.PeriodMs)
+	if how.DueAt != 0 {
+		lock.Due = time.UnixMilli(how.DueAt)
+	}
 	if how.TellsOverrun {
 		lock.OnOverrun = func() { say(`{"seen":"overrun"}`) }
 	}
 	if how.Program == "tries" {
 		switch ran, err := lock.TryRun(ctx, work); {
+		case errors.Is(err, tenure.ErrInvalid):
+			fmt.Fprintln(os.Stderr, err)
+			say(`{"seen":"invalid"}`)
 		case errors.Is(err, tenure.ErrUnknown):
 			os.Stderr.WriteString(err.Error() + "\n")
 			say(`{"seen":"unknown"}`)
 		case err != nil:
+			fmt.Fprintln(os.Stderr, err)
 			say(`{"seen":"failed"}`)
 		case ran:
 			say(`{"seen":"ran"}`)
@@ -89,7 +112,11 @@ func run(ctx context.Context, how order) bool {
 	case errors.Is(err, tenure.ErrRunning):
 		say(`{"seen":"refused"}`)
 		return false
+	case errors.Is(err, tenure.ErrInvalid):
+		fmt.Fprintln(os.Stderr, err)
+		say(`{"seen":"invalid"}`)
 	case err != nil:
+		fmt.Fprintln(os.Stderr, err)
 		say(`{"seen":"failed"}`)
 	default:
 		say(`{"seen":"ended"}`)

@@ -1,0 +1,109 @@
+package tenure
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+)
+
+// panicBackoff keeps a callback that always panics from cycling through terms at full speed.
+const panicBackoff = time.Second
+
+// Callbacks receive the changes of leadership. They are called from one goroutine and alternate strictly, starting with
+// OnElected. Either may be nil. A panic in a callback is logged and ends that term of leadership.
+type Callbacks struct {
+	// OnElected is called when this process becomes the leader. It should start the leader's work and return. If it
+	// blocks, it must return when the hold's context is done.
+	OnElected func(hold *Hold)
+	// OnRevoked must stop the leader's work. The lock is released only after it has returned.
+	OnRevoked func()
+}
+
+// Election is the candidacy of this process for a lock.
+type Election struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	hold   atomic.Pointer[Hold]
+	// err is set before done is closed.
+	err  error
+	done chan struct{}
+}
+
+// Elect is [Lock.Elect] for the default lock.
+func Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
+	return new(Lock).Elect(ctx, callbacks)
+}
+
+// Elect campaigns for the lock in the background until ctx is done or the election is closed. It returns immediately,
+// and never exits the process.
+func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
+	_, source, err := l.prepare()
+	if err != nil {
+		return nil, err
+	}
+	if err := l.requireSingleLock("Elect"); err != nil {
+		return nil, err
+	}
+	lock := *l
+	e := &Election{done: make(chan struct{})}
+	e.ctx, e.cancel = context.WithCancel(ctx)
+	go func() {
+		defer close(e.done)
+		for e.ctx.Err() == nil {
+			e.err = lock.runLock(e.ctx, source, lock.holdOptions(lock.logOverrun), e.lead(callbacks))
+			if e.err != nil {
+				slog.Error(fmt.Sprintf("%v. The election has ended", e.err))
+				return
+			}
+			select {
+			case <-e.ctx.Done():
+			case <-time.After(panicBackoff):
+			}
+		}
+	}()
+	return e, nil
+}
+
+// lead returns the function that runs one term. It returns before a loss only if OnElected panics.
+func (e *Election) lead(callbacks Callbacks) Work {
+	return func(ctx context.Context, hold *Hold) error {
+		e.hold.Store(hold)
+		if callbacks.OnElected == nil || callSafely("OnElected", func() { callbacks.OnElected(hold) }) {
+			<-ctx.Done()
+		}
+		e.hold.Store(nil)
+		hold.cancel(errReleased)
+		if callbacks.OnRevoked != nil {
+			callSafely("OnRevoked", callbacks.OnRevoked)
+		}
+		return nil
+	}
+}
+
+// callSafely reports whether the callback returned without a panic.
+func callSafely(name string, callback func()) (hasReturned bool) {
+	defer func() {
+		if value := recover(); value != nil {
+			logPanic(name, value)
+		}
+	}()
+	callback()
+	return true
+}
+
+// IsLeader reports whether this process holds the lock. It compares the clock with the deadline on every call.
+func (e *Election) IsLeader() bool {
+	hold := e.hold.Load()
+	return hold != nil && e.ctx.Err() == nil && hold.ctx.Err() == nil && time.Now().Before(hold.Deadline())
+}
+
+// Close ends the election. If this process is the leader, Close waits for OnRevoked and then releases the lock, so it
+// must not be called from a callback; a callback can cancel the election's context instead. Close returns the permanent
+// error that ended the election earlier, if any.
+func (e *Election) Close() error {
+	e.cancel()
+	<-e.done
+	return e.err
+}

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	tenure "example.com/tenure/clients/go"
+)
+
+var errBody = errors.New("the body failed")
+
+// mutexCall is a call that the command "locks" started.
+type mutexCall struct {
+	cancel context.CancelFunc
+	// result receives the result with which the body ends.
+	result chan error
+}
+
+// background executes the commands for mutexes and elections, which do not end the driver.
+type background struct {
+	calls     map[string]mutexCall
+	election  *tenure.Election
+	continues chan struct{}
+}
+
+// execute reports whether the command was one of its own.
+func (b *background) execute(command order) bool {
+	label := cmp.Or(command.Call, "a")
+	call, isActive := b.calls[label]
+	lock := tenure.Lock{
+		Name: command.Lock, Permits: command.Permits,
+		MaxHold: milliseconds(command.MaxHoldMs), StopTime: milliseconds(command.StopMs),
+	}
+	switch program := command.Program; {
+	case program == "locks":
+		ctx, cancel := context.WithCancel(context.Background())
+		call = mutexCall{cancel, make(chan error, 1)}
+		b.calls[label] = call
+		go func() {
+			err := call.run(ctx, lock, label, command.TimeoutMs)
+			if err != nil {
+				fmt.Fprintln(os.Stderr, err)
+			}
+			emit(map[string]any{"seen": outcomeOf(err), "call": label})
+		}()
+	case program == "returns" && isActive:
+		call.result <- nil
+	case program == "fails" && isActive:
+		call.result <- errBody
+	case program == "cancels":
+		call.cancel()
+	case program == "elects":
+		b.elect(lock, command.Blocks)
+	case program == "continues":
+		b.continues <- struct{}{}
+	case program == "checks" && b.election.IsLeader():
+		say(`{"seen":"leading"}`)
+	case program == "checks":
+		say(`{"seen":"not leading"}`)
+	case program == "closes":
+		go func(election *tenure.Election) {
+			_ = election.Close() // The client has logged any error.
+			say(`{"seen":"closed"}`)
+		}(b.election)
+	default:
+		return false
+	}
+	return true
+}
+
+func (c mutexCall) run(ctx context.Context, lock tenure.Lock, label string, timeoutMs *int64) error {
+	acquire := lock.Acquire
+	if timeoutMs != nil && *timeoutMs == 0 {
+		acquire = lock.TryAcquire
+	} else if timeoutMs != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, milliseconds(*timeoutMs))
+		defer cancel()
+	}
+	hold, err := acquire(ctx)
+	if err != nil {
+		return err
+	}
+	emit(map[string]any{"seen": "held", "call": label, "lock": hold.Name(), "token": hold.Token()})
+	stop := context.AfterFunc(hold.Context(), func() {
+		emit(map[string]any{"seen": "lost", "call": label, "lock": hold.Name()})
+	})
+	err = <-c.result
+	stop()
+	return cmp.Or(err, hold.Release())
+}
+
+func outcomeOf(err error) string {
+	switch {
+	case err == nil:
+		return "returned"
+	case errors.Is(err, tenure.ErrTimeout):
+		return "timed out"
+	case errors.Is(err, tenure.ErrLost):
+		return "lock lost"
+	case errors.Is(err, context.Canceled):
+		return "cancelled"
+	case errors.Is(err, tenure.ErrInvalid):
+		return "invalid"
+	case errors.Is(err, tenure.ErrUnknown):
+		return "unknown"
+	default:
+		return "failed"
+	}
+}
+
+func (b *background) elect(lock tenure.Lock, blocks bool) {
+	var err error
+	b.election, err = lock.Elect(context.Background(), tenure.Callbacks{
+		OnElected: func(hold *tenure.Hold) { sayOf("elected", hold.Name(), hold.Token()) },
+		OnRevoked: func() {
+			say(`{"seen":"revoked"}`)
+			if blocks {
+				<-b.continues
+			}
+		},
+	})
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		emit(map[string]any{"seen": outcomeOf(err)})
+	}
+}
+
+func milliseconds(count int64) time.Duration { return time.Duration(count) * time.Millisecond }
+
+func emit(event map[string]any) {
+	line, _ := json.Marshal(event)
+	say(string(line))
+}

@@ -1,0 +1,119 @@
+// Package sidecar implements backend.Backend for a real sidecar, over a session or by HTTP polling.
+package sidecar
+
+import (
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
+)
+
+const (
+	// responseTimeout is generous because the sidecar may share a busy node.
+	responseTimeout = 3 * time.Second
+	retryDelay      = 100 * time.Millisecond
+	// A shorter outage is normal while the sidecar starts, and is not logged.
+	logOutageAfter = 3 * time.Second
+	logInterval    = time.Minute
+)
+
+// Client is the connection of this process to one sidecar.
+type Client struct {
+	// address has the form http://HOST:PORT.
+	address string
+	session *session
+
+	mu          sync.Mutex
+	logOutageAt time.Time
+	failedAt    time.Time
+	rejectedAt  map[string]time.Time
+}
+
+var clients sync.Map
+
+// At returns the client for an address. It connects when the first request is submitted.
+func At(address string) *Client {
+	client, ok := clients.Load(address)
+	if !ok {
+		created := &Client{address: address, rejectedAt: map[string]time.Time{}}
+		created.session = newSession(created)
+		client, _ = clients.LoadOrStore(address, created)
+	}
+	return client.(*Client)
+}
+
+// Submit uses the session, except for the default lock, which only the HTTP API offers.
+func (c *Client) Submit(request backend.Request) backend.Ticket {
+	if request.Name == "" {
+		return startPoller(c, request)
+	}
+	return c.session.submit(request)
+}
+
+func (c *Client) unreachable(cause error) error {
+	return fmt.Errorf("the sidecar at %s is unreachable: %w", c.address, cause)
+}
+
+// reportOutage logs an outage that has lasted for a while. since is when the missing response was due.
+func (c *Client) reportOutage(since time.Time, err error) {
+	c.mu.Lock()
+	now := time.Now()
+	// Requests may have ended during an earlier outage, so that its end was never observed.
+	if c.logOutageAt.IsZero() || now.Sub(c.failedAt) > logInterval {
+		c.logOutageAt = since.Add(logOutageAfter)
+	}
+	c.failedAt = now
+	isDue := !now.Before(c.logOutageAt)
+	if isDue {
+		c.logOutageAt = now.Add(logInterval)
+	}
+	c.mu.Unlock()
+	if isDue {
+		slog.Warn(fmt.Sprintf("tenure: %v. Retrying; TENURE_URL sets the address", err))
+	}
+}
+
+func (c *Client) reportResponse() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.logOutageAt = time.Time{}
+}
+
+// reportRetry logs the rejection of a request that will be repeated. A try returns its last error instead.
+func (c *Client) reportRetry(request backend.Request, err error) {
+	if request.IsTry() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// Rejections can alternate with successes, so only a minute without any ends an episode.
+	code := backend.CodeOf(err)
+	if time.Since(c.rejectedAt[code]) > logInterval {
+		// The caller may hold the session's mutex, which a slow log handler must not block.
+		go slog.Warn(fmt.Sprintf("tenure: %v. Retrying", err))
+	}
+	c.rejectedAt[code] = time.Now()
+}
+
+var invalidIDCharacters = regexp.MustCompile("[^A-Za-z0-9._-]+")
+
+// newClientID returns an ID that operators can recognize, such as worker-17-9f86d081884c7d65.
+func newClientID() string {
+	program := invalidIDCharacters.ReplaceAllString(filepath.Base(os.Args[0]), "-")
+	return fmt.Sprintf("%.32s-%d-%s", program, os.Getpid(), RandomID())
+}
+
+// RandomID returns 64 random bits in hexadecimal.
+func RandomID() string {
+	random := make([]byte, 8)
+	if _, err := rand.Read(random); err != nil {
+		panic(err) // Unique IDs are a safety requirement.
+	}
+	return fmt.Sprintf("%x", random)
+}

@@ -1,0 +1,158 @@
+package tenure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"sync"
+
+	"example.com/tenure/clients/go/internal/backend"
+)
+
+const maxPartitions = 1024
+
+// activeRuns contains the address, name and set of each active Run.
+var activeRuns sync.Map
+
+// capacityErrors are the rejections that a long-lived call outlasts by retrying.
+var capacityErrors = []string{backend.TooManyLocks, backend.TooManyWaiters}
+
+// Run is [Lock.Run] for the default lock.
+func Run(ctx context.Context, work Work) error { return new(Lock).Run(ctx, work) }
+
+// Run waits for the lock and calls work while this process holds it. After a loss, Run ignores the result of work,
+// releases the lock, and waits for it again with a new token.
+//
+// Run returns the result of work if work returns while the lock is held, and nil when ctx is done. Cancel ctx on
+// SIGTERM, for example with [os/signal.NotifyContext], so that the next holder does not have to wait for the lease.
+func (l *Lock) Run(ctx context.Context, work Work) error {
+	address, source, err := l.prepare()
+	if err != nil {
+		return err
+	}
+	isShare := l.Set != "" || l.Of != 0
+	if isShare {
+		err = l.validateShare()
+	} else {
+		err = l.requireSingleLock("Run")
+	}
+	if err != nil {
+		return err
+	}
+	key := [3]string{address, l.Name, l.Set}
+	if _, isActive := activeRuns.LoadOrStore(key, true); isActive {
+		return ErrRunning
+	}
+	defer activeRuns.Delete(key)
+	options := l.holdOptions(exitOnOverrun)
+	if isShare {
+		return l.runShare(ctx, source, options, work)
+	}
+	return l.runLock(ctx, source, options, work)
+}
+
+func (l *Lock) validateShare() error {
+	if l.Set == "" || l.Of < 1 || l.Of > maxPartitions || l.Name != "" || l.Permits > 1 {
+		const format = "a share requires a Set and an Of between 1 and %d, and does not accept Name or Permits"
+		return errorOf(ErrInvalid, format, maxPartitions)
+	}
+	return validateName(l.Set + "/" + strconv.Itoa(l.Of-1))
+}
+
+func (l *Lock) holdOptions(defaultOverrun func()) holdOptions {
+	if l.OnOverrun != nil {
+		return holdOptions{l.MaxHold, l.OnOverrun}
+	}
+	return holdOptions{l.MaxHold, defaultOverrun}
+}
+
+func exitOnOverrun() {
+	fmt.Fprintln(os.Stderr, "tenure: the function was still running when the lease expired. "+
+		"Exiting, because another process may acquire the lock.")
+	os.Exit(1)
+}
+
+func (l *Lock) logOverrun() {
+	slog.Warn("tenure: work is still running although " + describeLock(l.Name) + " has expired")
+}
+
+func (l *Lock) runLock(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
+	r := l.submit(source, backend.Request{Name: l.Name, RetryOn: capacityErrors}, nil)
+	defer r.ticket.Close(true, backend.Confirmed)
+	for {
+		wasLost := false
+		hold, err := r.next(ctx, options)
+		if hold != nil {
+			wasLost, err = hold.run(ctx, work)
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if !wasLost && !errors.Is(err, ErrLost) {
+			return r.publicError(err)
+		}
+		r.release(hold)
+	}
+}
+
+// runShare runs work for each partition in its own goroutine. The first error or panic stops all of them, and reaches
+// the caller once they have ended.
+func (l *Lock) runShare(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
+	r := l.submit(source, backend.Request{Name: l.Set, Of: l.Of, RetryOn: capacityErrors}, nil)
+	defer r.ticket.Close(true, backend.Confirmed)
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	// Declining precedes every release during a shutdown, or the sidecar could assign the partition again.
+	decline := sync.OnceFunc(r.ticket.Decline)
+	panics := make(chan any, 1)
+	var functions sync.WaitGroup
+
+	runPartition := func(hold *Hold) {
+		defer functions.Done()
+		defer func() {
+			if value := recover(); value != nil {
+				logPanic("the function of "+describeLock(hold.Name()), value)
+				select {
+				case panics <- value:
+				default:
+				}
+				stop(nil)
+			}
+			if running.Err() != nil {
+				decline()
+			}
+			r.release(hold)
+		}()
+		if wasLost, err := hold.run(running, work); err != nil && !wasLost && !errors.Is(err, ErrLost) {
+			stop(err)
+		}
+	}
+	for {
+		hold, err := r.next(running, options)
+		if err != nil {
+			stop(r.publicError(err))
+			break
+		}
+		functions.Add(1)
+		go runPartition(hold)
+	}
+	decline()
+	functions.Wait()
+
+	if len(panics) > 0 {
+		panic(<-panics)
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(running)
+}
+
+// logPanic must be called by the deferred function that recovered, while the stack still shows the origin.
+func logPanic(subject string, value any) {
+	slog.Error(fmt.Sprintf("tenure: %s panicked: %v", subject, value), "stack", string(debug.Stack()))
+}
