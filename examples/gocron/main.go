@@ -15,9 +15,8 @@ import (
 
 func main() {
 	// [readme]
-	// Less than the time between two runs. By default, a job keeps its lock for 20 s.
-	locker := tenure.Locker{Keep: time.Second}
-	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(locker))
+	// Use this in place of gocron.NewScheduler. It accepts the same options.
+	scheduler, err := tenure.Locker{}.NewScheduler()
 	// [/readme]
 	if err != nil {
 		log.Fatal(err)

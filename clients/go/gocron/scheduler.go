@@ -28,17 +28,15 @@ const (
 // A job with a calendar schedule runs once for each due time. A DurationJob runs once per duration, although every pod
 // counts from its own start. Other runs, such as those of RunNow and DurationRandomJob, use Period or Keep.
 func (l Locker) NewScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {
-	locker := &schedulerLocker{settings: l, backlogs: map[string]backlog{}}
-	options = append([]gocron.SchedulerOption{gocron.WithDistributedLocker(locker)}, options...)
-	scheduler, err := gocron.NewScheduler(options...)
-	locker.scheduler = scheduler
-	return scheduler, err
+	locker := &schedulerLocker{settings: l, backlogs: map[string]backlog{}, now: time.Now}
+	return locker.newScheduler(options...)
 }
 
 // schedulerLocker finds the due time in the scheduler, where a run stays among the job's next runs until it starts.
 type schedulerLocker struct {
 	settings  Locker
 	scheduler gocron.Scheduler
+	now       func() time.Time
 
 	mu       sync.Mutex
 	backlogs map[string]backlog
@@ -57,10 +55,17 @@ type backlog struct {
 	runs int
 }
 
+func (s *schedulerLocker) newScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {
+	var err error
+	options = append([]gocron.SchedulerOption{gocron.WithDistributedLocker(s)}, options...)
+	s.scheduler, err = gocron.NewScheduler(options...)
+	return s.scheduler, err
+}
+
 func (s *schedulerLocker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	// A scheduler that is stopping does not respond until its jobs have ended, including this one.
 	found := make(chan occurrence, 1)
-	go func() { found <- s.occurrenceOf(job, time.Now()) }()
+	go func() { found <- s.occurrenceOf(job, s.now()) }()
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -12,13 +12,10 @@ import (
 	"example.com/tenure/clients/go/controller"
 	"github.com/go-logr/logr/funcr"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	runtime "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
-	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
-	"sigs.k8s.io/controller-runtime/pkg/source"
 )
 
 // What the task needs to end. The next manager must not begin before that.
@@ -34,7 +31,7 @@ func main() {
 }
 
 func run() error {
-	options := manager.Options{Metrics: server.Options{BindAddress: "0"}}
+	options := optionsWithoutMetrics()
 	if err := controller.Configure(&options); err != nil {
 		return err
 	}
@@ -71,10 +68,7 @@ func addController(mgr manager.Manager, name string) error {
 	if err != nil {
 		return err
 	}
-	return added.Watch(source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
-		queue.Add(reconcile.Request{})
-		return nil
-	}))
+	return watchOneRequest(added)
 }
 
 func taskOf(path string) (func(context.Context) error, error) {

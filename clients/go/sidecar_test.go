@@ -1,0 +1,77 @@
+package tenure_test
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	tenure "example.com/tenure/clients/go"
+)
+
+// realSidecar returns the address of a sidecar that was started for these tests.
+func realSidecar(t testing.TB) string {
+	url := os.Getenv("TENURE_TEST_URL")
+	if url == "" {
+		t.Skip("needs a sidecar at TENURE_TEST_URL")
+	}
+	return url
+}
+
+func TestSidecarSerializesConcurrentCallers(t *testing.T) {
+	lock := tenure.Lock{URL: realSidecar(t), Name: "counter"}
+	ctx := contextFor(t, patience)
+	var holders, lastToken atomic.Int64
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Add(1)
+		go func() {
+			defer callers.Done()
+			for range 20 {
+				hold, err := lock.Acquire(ctx)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				if holders.Add(1) != 1 || lastToken.Swap(hold.Token()) >= hold.Token() {
+					t.Error("two holders overlapped, or a token did not increase")
+				}
+				runtime.Gosched()
+				holders.Add(-1)
+				_ = hold.Release() // An overloaded machine may cause a loss, which is not under test.
+			}
+		}()
+	}
+	callers.Wait()
+}
+
+func TestSidecarAcceptsEveryValidName(t *testing.T) {
+	url := realSidecar(t)
+	for _, name := range []string{".", "..", "a//b", "/", "%", "?", "#", `"'\`, "a b", "🔒", "<\u2028>"} {
+		if hold := acquire(t, tenure.Lock{URL: url, Name: name}); hold.Name() != name {
+			t.Errorf("acquired %q instead of %q", hold.Name(), name)
+		}
+	}
+}
+
+func BenchmarkAcquireRelease(b *testing.B) {
+	url := realSidecar(b)
+	var names atomic.Int64
+	b.SetParallelism(max(1, 16/runtime.GOMAXPROCS(0)))
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			lock := tenure.Lock{URL: url, Name: "bench/" + strconv.FormatInt(names.Add(1), 10)}
+			hold, err := lock.Acquire(context.Background())
+			if err == nil {
+				err = hold.Release()
+			}
+			if err != nil {
+				b.Error(err)
+				return
+			}
+		}
+	})
+}

@@ -1,0 +1,80 @@
+/** Runs the Go client's own tests under the race detector, and installs the client from a Git repository. */
+import { execFile } from "node:child_process";
+import { cpSync, globSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { missingProgram } from "../support/example-worker.ts";
+import { LocalGroup } from "../support/local-group.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+
+const CLIENT = join(import.meta.dirname, "..", "..", "clients", "go");
+/** Allows for the first compilation of the standard library with the race detector. */
+const TIMEOUT_MS = 600_000;
+/** A toolchain that was built without cgo disables it by default, but the race detector requires it. */
+const WITH_CGO = { CGO_ENABLED: "1", CC: "gcc" };
+
+/** The race detector has nothing to observe in a module without tests. */
+const modulesWithTests = globSync("**/go.mod", { cwd: CLIENT })
+  .map((file) => dirname(file))
+  .filter((module) => globSync("**/*_test.go", { cwd: join(CLIENT, module) }).length > 0);
+
+/** Returns the standard output. If the command fails, the error contains all of its output. */
+async function run(cwd: string, env: NodeJS.ProcessEnv, program: string, ...args: readonly string[]): Promise<string> {
+  try {
+    return (await promisify(execFile)(program, args, { cwd, env: { ...process.env, ...env } })).stdout;
+  } catch (error) {
+    throw new Error(`${String(error)}\n${(error as { readonly stdout?: string }).stdout ?? ""}`, { cause: error });
+  }
+}
+
+describe("the Go client", { timeout: TIMEOUT_MS }, () => {
+  it.for(modulesWithTests)("passes the tests of the module in %s with the race detector", async (module, context) => {
+    const missing = missingProgram(["go", "gcc"]);
+    context.skip(missing !== null, `needs ${missing}`);
+    const args = ["test", "-race", "-count=1", "-skip=^TestSidecar", "./..."];
+    expect(await run(join(CLIENT, module), WITH_CGO, "go", ...args)).toMatch(/^ok\s/mu);
+  });
+
+  it("has no data race with a real sidecar", async (context) => {
+    const missing = missingProgram(["go", "gcc"]);
+    context.skip(missing !== null, `needs ${missing}`);
+    const group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+    onTestFinished(() => group.stop());
+    const env = { ...WITH_CGO, TENURE_TEST_URL: `http://127.0.0.1:${group.member("app-0").ports.api}` };
+    const output = await run(CLIENT, env, "go", "test", "-race", "-count=1", "-v", "-run=^TestSidecar", ".");
+    expect(output).toContain("--- PASS");
+    expect(output).not.toContain("--- SKIP");
+  });
+
+  it("can be installed from a Git URL, as its README describes", async (context) => {
+    const missing = missingProgram(["go", "git"]);
+    context.skip(missing !== null, `needs ${missing}`);
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const [repository, app] = [join(directory.path, "tenure"), join(directory.path, "app")];
+    const env = {
+      GIT_CONFIG_GLOBAL: join(directory.path, "gitconfig"),
+      GIT_ALLOW_PROTOCOL: "file",
+      GOPRIVATE: "git.example.com",
+      GOPROXY: "off",
+      GOMODCACHE: join(directory.path, "modules"),
+      GOFLAGS: "-modcacherw -buildvcs=false",
+    };
+    const redirects = ["tenure.git", "tenure"].map((name) => `insteadOf = https://git.example.com/team/${name}`);
+    const config = ["[user]", "name = test", "email = test@example.com", `[url "file://${repository}"]`, ...redirects];
+    writeFileSync(env.GIT_CONFIG_GLOBAL, `${config.join("\n")}\n`);
+    cpSync(CLIENT, join(repository, "clients", "go"), { recursive: true });
+    await run(repository, env, "sh", "-c", "git init -q && git add . && git commit -qm client");
+    const commit = (await run(repository, env, "git", "rev-parse", "HEAD")).trim();
+
+    mkdirSync(app);
+    const imports = 'import ("fmt"; tenure "example.com/tenure/clients/go")';
+    writeFileSync(join(app, "main.go"), `package main\n${imports}\nfunc main() { fmt.Print(tenure.ErrTimeout) }\n`);
+    const replacement = `example.com/tenure/clients/go=git.example.com/team/tenure.git/clients/go@${commit}`;
+    await run(app, env, "go", "mod", "init", "app");
+    await run(app, env, "go", "mod", "edit", "-replace", replacement);
+    await run(app, env, "go", "mod", "tidy");
+    expect(await run(app, env, "go", "run", ".")).toContain("timed out");
+  });
+});
