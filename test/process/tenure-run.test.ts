@@ -165,6 +165,13 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
 
+    it("stops a program that exceeds --max-hold, and releases its lock", async () => {
+      const singleton = run(["--lock", "slow", "--then", "exit", "--max-hold", "1s", "sleep", "1000"]);
+      expect(await singleton.exited).toBe(143);
+      expect(singleton.output).toContain("because the maximum hold time has elapsed");
+      expect(await run(["--lock", "slow", "sh", "-c", "exit 4"]).exited).toBe(4);
+    });
+
     it("does not start a program whose stop time is too long for the lease", async () => {
       const singleton = run(["--stop-time", "5s", "echo", "started"]);
       expect(await singleton.exited).toBe(125);
@@ -187,7 +194,13 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     [["--then", "what", "true"], 125, '--then is wait or exit, not "what"'],
     [["--stop-time", "-2s", "true"], 125, "--stop-time is 0s or more, not -2s"],
     [["--try", "true"], 125, "--try needs --lock NAME"],
-    [["--lock", "x".repeat(129), "true"], 125, "the name of a lock has up to 128 bytes, not 129"],
+    [["--lock", "x".repeat(129), "true"], 125, "a lock name must have 1 to 128 bytes, not 129"],
+    [["--lock", "a\tb", "--stop-time", "1s", "true"], 125, "without control characters"],
+    [["--lock", "a", "--try", "--due", "yesterday", "true"], 125, "expected an RFC 3339 time"],
+    [["--lock", "a", "--try", "--due", "1772330400000", "true"], 125, "or Unix seconds"],
+    [["--lock", "a", "--try", "--period", "-1h", "true"], 125, "the period must be at least 1ms"],
+    [["--lock", "a", "--period", "1h", "true"], 125, "--due and --period require --try"],
+    [["--max-hold", "-1s", "true"], 125, "--max-hold must not be negative"],
     [[], 125, "TENURE_TOKEN"],
   ])("rejects %j before it requests the lock", async (args, status, message) => {
     const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, args);
