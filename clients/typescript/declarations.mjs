@@ -1,6 +1,6 @@
 /**
- * Lets the declarations import each other as "./hold.js". tsc leaves "./hold.ts" there, of which TypeScript before 5
- * knows nothing.
+ * Rewrites the imports in the declaration files from "./hold.ts" to "./hold.js". tsc keeps the ".ts" extension there,
+ * which TypeScript 4 cannot resolve.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 

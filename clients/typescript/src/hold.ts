@@ -1,110 +1,270 @@
-/** The time for which this pod has the lock. Timers only wake it up: each decision compares the clock. */
-import { once } from "node:events";
-import { setTimeout as delay } from "node:timers/promises";
-import type { Sidecar, Step, Tenure } from "./sidecar.ts";
+/** A held lock, as the application's function sees it. Timers only trigger checks; every decision reads the clock. */
+import { setMaxListeners } from "node:events";
+import { LockLostError } from "./errors.ts";
+import type { Grant } from "./grant.ts";
+import { lastResumeMs, watchPauses } from "./pauses.ts";
+import { Condition, onAbort, startTimer } from "./waiting.ts";
 
-/** This pod has lost the lock, or is about to. */
-export class LockLostError extends Error {
-  override readonly name = "LockLostError";
-  override readonly message = "the lock is lost, or this process is asked to stop";
+/** After a pause of this process, how long a hold waits for a renewal before it signals a loss. */
+const GRACE_MS = 1_000;
+
+/** One unit of work under a lock. */
+export interface Step {
+  /** The fencing token. Send it with every write, to a store that rejects older tokens. */
+  readonly token: number;
+  /** Aborted when the step times out. Pass it to everything that the step awaits. */
+  readonly signal: AbortSignal;
 }
 
 export interface StepOptions {
-  /** Do not begin with less time than this. */
-  readonly atLeastMs?: number;
+  /** Waits until the step would have at least this much time. */
+  readonly atLeastMs?: number | undefined;
 }
 
-/** Handed to your function by `run`. */
-export class Hold {
-  /** Larger than that of every pod that had the lock before. */
+/** A held lock. */
+export interface Hold {
+  /** The fencing token, which is greater than that of every earlier holder of this lock. */
   readonly token: number;
-  /** The name of the lock; undefined for the one without a name. */
+  /** The name of the lock, partition or semaphore slot. Undefined for the default lock. */
   readonly name: string | undefined;
-  /** Aborted when your function has to end: the lock is wanted elsewhere, or may soon be. */
+  /** Aborted when the function must stop, because the lock is lost or may soon be. */
   readonly lost: AbortSignal;
-  readonly #loss = new AbortController();
-  readonly #sidecar: Sidecar;
-  readonly #onOverrun: () => void;
-  /** The newest one with our token. */
-  #tenure: Tenure;
-  /** A process that was frozen may ask for so long whether the lock was renewed. */
-  #asksUntilMs = 0;
-  #steps = 0;
-  #timer: NodeJS.Timeout | undefined;
+  /** Whether this partition of a share should move to another process. Return when convenient; it is not revoked. */
+  readonly wanted: boolean;
+  /** Sleeps for `ms`, or indefinitely, but no longer than until the lock is lost. Resolves with whether it is lost. */
+  wait(ms?: number): Promise<boolean>;
+  /** Runs one unit of work with a timeout before the deadline. Rejects with `LockLostError` if the lock is lost. */
+  step<T>(work: (step: Step) => T | Promise<T>, options?: StepOptions): Promise<T>;
+}
 
-  /** @internal */
-  constructor(sidecar: Sidecar, tenure: Tenure, onOverrun: () => void) {
-    this.token = tenure.token;
-    this.name = sidecar.lock;
-    this.lost = this.#loss.signal;
-    this.#sidecar = sidecar.on("news", this.#watch);
-    this.#onOverrun = onOverrun;
-    this.#tenure = tenure;
-    this.#watch();
-  }
-
-  /** Of a share: another process is to have this lock. Return when that suits: it is never taken from you. */
-  get wanted(): boolean {
-    return this.#tenure.wanted;
-  }
-
-  /** Sleeps for so long, or until the lock is lost. Resolves with whether it is. Without a time: until it is lost. */
-  async wait(ms?: number): Promise<boolean> {
-    if (this.isLost()) return true;
-    const end = ms === undefined ? once(this.lost, "abort") : delay(ms, null, { signal: this.lost });
-    await end.catch(() => null);
-    return this.isLost();
-  }
-
+export interface HoldOptions {
+  /** How long before the deadline `hold.lost` is aborted if renewals fail. The default is a quarter of the lease. */
+  readonly stopMs?: number | undefined;
   /**
-   * Does one piece of work, and gives it the time that is left. Throws `LockLostError`, and begins nothing, once the
-   * lock is lost.
+   * After holding the lock for this long, the client aborts `hold.lost` and stops renewing, so that the lock moves on
+   * even if the function never returns. There is no limit by default.
    */
+  readonly maxHoldMs?: number | undefined;
+}
+
+export interface Supervision {
+  readonly maxHoldMs: number | undefined;
+  /** Aborts `hold.lost`. The lock is still renewed until the function has returned. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called once if the function or one of its steps is still running at the deadline. */
+  readonly onOverrun?: (() => void) | undefined;
+  /** Whether the hold lets the process exit. */
+  readonly isBackground?: boolean;
+}
+
+export interface Outcome<T> {
+  readonly result: PromiseSettledResult<T>;
+  /** A loss had been signalled when the function finished. */
+  readonly wasLost: boolean;
+  /** The function or one of its steps finished after the last deadline. */
+  readonly wasLate: boolean;
+}
+
+/** Returns the function's result, or throws its error. */
+export function unwrap<T>({ result }: Outcome<T>): T {
+  if (result.status === "rejected") throw result.reason;
+  return result.value;
+}
+
+/** Steps that start under the same deadline share one of these, and so one timer. */
+interface TimedStep extends Step {
+  readonly deadlineMs: number;
+}
+
+export class ActiveHold implements Hold {
+  readonly token: number;
+  readonly name: string | undefined;
+  readonly #grant: Grant;
+  readonly #supervision: Supervision;
+  readonly #abandonAtMs: number;
+  readonly #changed = new Condition();
+  /** Separate from `#changed`, so that renewals do not wake sleeping functions. */
+  readonly #lossSignalled = new Condition();
+  /** Created on first use, because most short critical sections never read it. */
+  #lossController: AbortController | undefined;
+  #isLost = false;
+  #hasResigned = false;
+  #hasReturned = false;
+  #hasOverrun = false;
+  #hasEnded = false;
+  #grace = { forDeadlineMs: Number.NaN, untilMs: 0 };
+  #runningSteps = 0;
+  #currentStep: { readonly step: TimedStep; readonly timeOut: () => void } | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #timerDueMs = Infinity;
+
+  constructor(grant: Grant, supervision: Supervision) {
+    this.token = grant.token;
+    this.name = grant.name;
+    this.#grant = grant;
+    this.#supervision = supervision;
+    this.#abandonAtMs = performance.now() + (supervision.maxHoldMs ?? Infinity);
+  }
+
+  get lost(): AbortSignal {
+    this.#lossController ??= newSharedController();
+    if (this.#isLost && !this.#lossController.signal.aborted) this.#lossController.abort(new LockLostError());
+    return this.#lossController.signal;
+  }
+
+  get wanted(): boolean {
+    return this.#grant.isWanted;
+  }
+
+  /** Whether the lock is held right now, according to the clock. */
+  get isHeld(): boolean {
+    return !this.#isLost && performance.now() < Math.min(this.#grant.stopAtMs, this.#abandonAtMs);
+  }
+
+  async wait(ms = Infinity): Promise<boolean> {
+    const endMs = performance.now() + ms;
+    this.#check();
+    // Even a wait of 0 ms yields to the event loop, which has to process the renewals.
+    for (let remainingMs = ms; !this.#isLost; ) {
+      await this.#lossSignalled.wait(remainingMs);
+      remainingMs = endMs - performance.now();
+      if (!(remainingMs > 0)) break;
+    }
+    while (!this.#isLost && this.#check()) await this.#changed.wait();
+    return this.#isLost;
+  }
+
   async step<T>(work: (step: Step) => T | Promise<T>, { atLeastMs = 0 }: StepOptions = {}): Promise<T> {
-    while (this.lost.aborted || this.#tenure.endMs - performance.now() <= atLeastMs) {
-      if (this.isLost()) throw this.lost.reason;
-      await this.#sidecar.hasTime(atLeastMs, this.lost);
+    while (!this.isHeld || !this.#grant.hasTime(atLeastMs)) {
+      this.#check();
+      if (this.#isLost) throw this.lost.reason;
+      this.#grant.owner.renew();
+      await this.#changed.wait();
     }
-    this.#steps += 1;
+    this.#runningSteps += 1;
     try {
-      return await work(this.#tenure);
+      return await work(this.#stepForDeadline());
     } finally {
-      this.#steps -= 1;
-      if (this.lost.aborted) this.#sidecar.emit("news");
+      this.#runningSteps -= 1;
+      if (this.#hasReturned) this.#changed.notify();
     }
   }
 
-  /** @internal Compares the newest answer with the clock. */
-  isLost(): boolean {
-    const { tenure, isStopping } = this.#sidecar;
-    const isOurs = tenure?.token === this.token;
-    if (isOurs) this.#tenure = tenure;
-    if (!isOurs || isStopping || performance.now() >= this.#tenure.endMs) this.#loss.abort(new LockLostError());
-    return this.lost.aborted;
+  /** Aborts `lost` because the function has decided to stop. The outcome does not count this as a lost lock. */
+  resign(): void {
+    this.#hasResigned = !this.#isLost;
+    this.#signalLoss();
   }
 
-  /** @internal After the function. Resolves when all steps have ended, too. */
-  async end(): Promise<void> {
-    this.#loss.abort(new LockLostError());
-    while (this.#steps > 0) await once(this.#sidecar, "news");
+  /** Calls `work` synchronously, and resolves once it and all of its steps have finished. Never rejects. */
+  async execute<T>(work: (hold: ActiveHold) => T | Promise<T>): Promise<Outcome<T>> {
+    const grant = this.#grant;
+    grant.wasUsed = true;
+    grant.onChange = () => this.#update();
+    const stopWatchingPauses = grant.deadlineMs === Infinity ? undefined : watchPauses();
+    const unsubscribe = onAbort(this.#supervision.signal, () => this.#signalLoss());
+    this.#check();
+    let result: PromiseSettledResult<T>;
+    try {
+      result = { status: "fulfilled", value: await work(this) };
+    } catch (reason) {
+      result = { status: "rejected", reason };
+    }
+    this.#hasReturned = true;
+    let finishedMs = performance.now();
+    // If the function blocked the event loop, a renewal can still prove that the lock was held throughout.
+    while (this.#check()) await this.#changed.wait();
+    const wasLost = this.#isLost && !this.#hasResigned;
+    this.#signalLoss();
+    while (this.#runningSteps > 0) {
+      await this.#changed.wait();
+      finishedMs = performance.now();
+    }
+    grant.onChange = () => {};
     clearTimeout(this.#timer);
-    this.#sidecar.off("news", this.#watch);
+    this.#hasEnded = true;
+    stopWatchingPauses?.();
+    unsubscribe();
+    return { result, wasLost, wasLate: finishedMs > grant.deadlineMs };
   }
 
-  /** Ends what has to end, and looks again when there may be more. */
-  readonly #watch = (): void => {
-    clearTimeout(this.#timer);
-    const isLost = this.isLost();
-    const { deadlineMs, endMs } = this.#tenure;
+  #update(): void {
+    this.#check();
+    this.#changed.notify();
+  }
+
+  /** Acts on the current time and schedules the next check. Returns true while awaiting a renewal after a pause. */
+  #check(): boolean {
+    if (this.#hasEnded) return false;
+    const grant = this.#grant;
     const nowMs = performance.now();
-    // The process was frozen, and the lock may have been renewed all the time. So ask again first.
-    const wasFrozen = nowMs > deadlineMs + 50 && this.#sidecar.tenure === this.#tenure;
-    if (wasFrozen && this.#asksUntilMs < deadlineMs) this.#asksUntilMs = nowMs + 1_000;
-    const lastMs = Math.max(deadlineMs, this.#asksUntilMs);
-    if (nowMs < lastMs) this.#timer = setTimeout(this.#watch, (isLost ? lastMs : endMs) - nowMs);
-    else {
-      this.#sidecar.off("news", this.#watch);
-      this.#onOverrun();
+    if (nowMs >= this.#abandonAtMs && !grant.isLost) grant.owner.abandon(grant);
+    const isInGrace = this.#isInGrace(nowMs);
+    if (isInGrace) grant.owner.renew();
+    else if (grant.isLost || nowMs >= grant.stopAtMs) this.#signalLoss();
+    if (nowMs >= grant.deadlineMs) this.#currentStep?.timeOut();
+
+    let dueMs = this.#hasOverrun ? Infinity : grant.deadlineMs;
+    if (isInGrace) dueMs = this.#grace.untilMs;
+    else if (!this.#isLost) dueMs = grant.stopAtMs;
+    this.#scheduleCheck(grant.isLost ? dueMs : Math.min(dueMs, this.#abandonAtMs), nowMs);
+    return isInGrace;
+  }
+
+  /** A missed renewal says nothing about the lock if this process was paused. Each deadline gets one grace period. */
+  #isInGrace(nowMs: number): boolean {
+    const { isLost, stopAtMs, deadlineMs } = this.#grant;
+    if (isLost || nowMs < stopAtMs) return false;
+    if (this.#grace.forDeadlineMs !== deadlineMs) {
+      this.#grace = { forDeadlineMs: deadlineMs, untilMs: lastResumeMs() + GRACE_MS };
     }
-  };
+    return nowMs < this.#grace.untilMs;
+  }
+
+  /** A renewal leaves the timer alone. The timer then fires early, and is started again. */
+  #scheduleCheck(dueMs: number, nowMs: number): void {
+    const clampedMs = Math.max(dueMs, nowMs);
+    if (clampedMs >= this.#timerDueMs) return;
+    clearTimeout(this.#timer);
+    this.#timerDueMs = clampedMs;
+    this.#timer = startTimer(() => this.#onTimer(), clampedMs - nowMs);
+    if (this.#supervision.isBackground === true) this.#timer.unref();
+  }
+
+  #onTimer(): void {
+    // An overrun is reported one timer after the loss at the earliest, so that the function has a chance to return.
+    const nowMs = performance.now();
+    const isOverdue = this.#isLost && nowMs >= this.#grant.deadlineMs && !this.#isInGrace(nowMs);
+    const isOverrun = isOverdue && !this.#hasOverrun && (!this.#hasReturned || this.#runningSteps > 0);
+    this.#hasOverrun ||= isOverdue;
+    this.#timerDueMs = Infinity;
+    this.#update();
+    if (isOverrun) this.#supervision.onOverrun?.();
+  }
+
+  #signalLoss(): void {
+    if (this.#isLost) return;
+    this.#isLost = true;
+    this.#lossController?.abort(new LockLostError());
+    this.#lossSignalled.notify();
+    this.#changed.notify();
+  }
+
+  #stepForDeadline(): TimedStep {
+    const { deadlineMs, stopAtMs } = this.#grant;
+    if (this.#currentStep?.step.deadlineMs === deadlineMs) return this.#currentStep.step;
+    // Node 20 can garbage-collect the signal of AbortSignal.timeout while only AbortSignal.any refers to it.
+    const controller = newSharedController();
+    const timeOut = (): void => controller.abort(new DOMException("the step timed out", "TimeoutError"));
+    if (stopAtMs !== Infinity) startTimer(timeOut, Math.floor(stopAtMs - performance.now())).unref();
+    this.#currentStep = { step: { token: this.token, signal: controller.signal, deadlineMs }, timeOut };
+    return this.#currentStep.step;
+  }
+}
+
+/** Returns a controller whose signal any number of operations may listen to. */
+function newSharedController(): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  return controller;
 }

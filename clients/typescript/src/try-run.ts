@@ -1,61 +1,114 @@
-/** A job that is started in each pod at the same time, and runs in one of them. */
-import { addressOf } from "./address.ts";
-import { Hold } from "./hold.ts";
-import { Sidecar } from "./sidecar.ts";
+import { randomBytes } from "node:crypto";
+import { Acquisition } from "./acquisition.ts";
+import { LockUnknownError } from "./errors.ts";
+import { ActiveHold, type Hold, type HoldOptions, unwrap } from "./hold.ts";
+import { log } from "./log.ts";
+import { type SidecarOptions, transportFor } from "./sidecar.ts";
+import { type Job, RETRY_MS } from "./transport.ts";
+import { checkLockName, checkPositiveDuration, invalidArgument } from "./validation.ts";
+import { Condition, onAbort } from "./waiting.ts";
 
-/** The sidecar takes no more. */
-const MAX_KEEP_MS = 3_600_000;
+const DEFAULT_KEEP_MS = 20_000;
+const MAX_KEEP_MS = 31 * 24 * 3_600_000;
+/** How early a scheduler may fire and still be assigned to the upcoming period, at most. */
+const MAX_EARLY_MS = 5_000;
 
-export interface TryOptions {
+export interface TryOptions extends HoldOptions, SidecarOptions {
+  /** When this occurrence was due, as a date or in milliseconds since the Unix epoch. Each occurrence starts once. */
+  readonly due?: Date | number | undefined;
+  /** The interval of a job that is due at multiples of it since the Unix epoch. It is used to derive `due`. */
+  readonly periodMs?: number | undefined;
   /**
-   * For so long from its start, the job keeps its lock at least, so that a pod whose clock is late does not run it
-   * again. Choose less than the time between two runs, and an hour at most. Default: 20 s.
+   * Without `due` or `periodMs`, calls within this time of the last start are skipped. Choose less than the interval
+   * between runs. The default is 20 s, or half of `periodMs` if that is shorter. The maximum is 31 days.
    */
-  readonly keepMs?: number;
-  /** Tells the job to end. */
-  readonly signal?: AbortSignal;
-  /** What the job needs to end: `hold.lost` is aborted so long before the deadline. Default: a quarter lease. */
-  readonly stopMs?: number;
-  /** Called when the job is still at work at the deadline, and another pod may begin. By default, stderr says so. */
-  readonly onOverrun?: () => void;
-  /** Where the sidecar listens, as for `run`. */
-  readonly url?: string;
+  readonly keepMs?: number | undefined;
+  /** Cancels the call if the job has not started, and otherwise aborts `hold.lost`. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called if the job is still running at the deadline. By default, a message is written to standard error. */
+  readonly onOverrun?: (() => void) | undefined;
+}
+
+/** Options for scheduler integrations. */
+export interface JobOptions extends TryOptions {
+  /** The name under which runs are recorded, if it differs from the name of the lock. */
+  readonly jobName?: string;
+  /** Whether the process may exit while the job holds its lock. */
+  readonly isBackground?: boolean;
 }
 
 /**
- * Calls `work` if this process gets the lock at once, and resolves with whether it did. Else another process has the
- * lock, and the job is skipped here. It waits only while nobody can say who has it, for 10 s or half of `keepMs`, and
- * then throws a `LockUnknownError`. It throws that error immediately if the sidecar responds with `too_many_locks`.
- * Errors of `work` are thrown on.
+ * Runs a job that is scheduled in every pod in only one of them. Resolves with true after `work` has run here, and with
+ * false if another process is running this occurrence or has already run it. Rejects with the error of `work`.
+ *
+ * @throws LockUnknownError if the sidecar gave no result in time or rejected the request
  */
-export async function tryRun(lock: string, work: (hold: Hold) => unknown, options: TryOptions = {}): Promise<boolean> {
-  const { keepMs = 20_000, signal, stopMs, onOverrun = (): void => tellOverrun(lock) } = options;
-  if (keepMs > MAX_KEEP_MS) {
-    throw new RangeError(`tenure: keepMs is ${keepMs}, and nobody keeps a lock for more than ${MAX_KEEP_MS} ms`);
-  }
-  const sidecar = new Sidecar(addressOf(options.url ?? process.env["TENURE_URL"]), lock, stopMs);
-  const beganMs = performance.now();
-  let hasStarted = false;
+export function tryRun(lock: string, work: (hold: Hold) => unknown, options: TryOptions = {}): Promise<boolean> {
+  return runJob(lock, work, options);
+}
+
+export async function runJob(lock: string, work: (hold: Hold) => unknown, options: JobOptions): Promise<boolean> {
+  const { signal, stopMs, maxHoldMs, isBackground = false, onOverrun = (): void => logOverrun(lock) } = options;
+  checkLockName(lock);
+  checkPositiveDuration("maxHoldMs", maxHoldMs);
+  const spec = { name: lock, job: describeJob(options), stopMs, startedMs: performance.now() };
+  signal?.throwIfAborted();
+
+  const changed = new Condition();
+  const acquisition = new Acquisition(transportFor(options.url), spec, changed);
+  const unsubscribe = onAbort(signal, changed.notify);
   try {
-    if (!(await sidecar.try(keepMs, signal)) || sidecar.tenure === null) return false;
-    signal?.throwIfAborted();
-    hasStarted = true;
-    sidecar.begin();
-    signal?.addEventListener("abort", sidecar.stop);
-    const hold = new Hold(sidecar, sidecar.tenure, onOverrun);
-    try {
-      await work(hold);
-      return true;
-    } finally {
-      await hold.end();
+    while (!acquisition.isDenied) {
+      const grant = acquisition.take();
+      if (grant !== null) {
+        if (isBackground) acquisition.request.unref();
+        unwrap(await new ActiveHold(grant, { signal, maxHoldMs, onOverrun, isBackground }).execute(work));
+        return true;
+      }
+      checkProgress(lock, acquisition, performance.now() - spec.startedMs);
+      // The timeout depends on the kind of sidecar that responds, so it has to be checked periodically.
+      await changed.wait(RETRY_MS);
+      signal?.throwIfAborted();
     }
+    return false;
   } finally {
-    signal?.removeEventListener("abort", sidecar.stop);
-    await sidecar.close();
-    await sidecar.releaseAll(hasStarted ? keepMs - (performance.now() - beganMs) : 0);
+    unsubscribe();
+    await acquisition.request.close(true);
   }
 }
 
-function tellOverrun(lock: string): void {
-  console.error(`tenure: a job was still at work when it had lost its lock, and another pod may begin: ${lock}`);
+function describeJob({ due, periodMs, keepMs, jobName }: JobOptions): Job {
+  if (periodMs !== undefined && !(Number.isFinite(periodMs) && periodMs >= 1)) {
+    throw invalidArgument(`periodMs is ${periodMs}; expected a finite number of milliseconds, at least 1`);
+  }
+  if (keepMs !== undefined && !(keepMs <= MAX_KEEP_MS)) {
+    throw invalidArgument(`keepMs is ${keepMs}; expected at most ${MAX_KEEP_MS} (31 days)`);
+  }
+  const calledAt = Date.now();
+  const dueAt = due === undefined ? periodStart(calledAt, periodMs) : Math.floor(Number(due));
+  if (dueAt !== undefined && !(Number.isSafeInteger(dueAt) && dueAt >= 0)) {
+    throw invalidArgument(`due is ${String(due)}; expected a valid Date, or milliseconds since the Unix epoch`);
+  }
+  const effectiveKeepMs = Math.max(0, Math.ceil(keepMs ?? Math.min(DEFAULT_KEEP_MS, (periodMs ?? Infinity) / 2)));
+  return { run: randomBytes(12).toString("hex"), calledAt, keepMs: effectiveKeepMs, dueAt, name: jobName };
+}
+
+function periodStart(nowMs: number, periodMs: number | undefined): number | undefined {
+  if (periodMs === undefined) return undefined;
+  return Math.floor(Math.floor((nowMs + Math.min(periodMs / 10, MAX_EARLY_MS)) / periodMs) * periodMs);
+}
+
+function checkProgress(lock: string, acquisition: Acquisition, elapsedMs: number): void {
+  const { rejection, request } = acquisition;
+  // Pending requests complete continuously, whereas the other limits can stay exhausted indefinitely.
+  if (rejection !== null && rejection.code !== "too_many_waiters") {
+    throw new LockUnknownError(rejection.message, { cause: rejection });
+  }
+  if (elapsedMs < request.jobTimeoutMs) return;
+  acquisition.checkPendingLease();
+  throw new LockUnknownError(`the state of the lock ${JSON.stringify(lock)} is unknown: ${acquisition.describeWait()}`);
+}
+
+function logOverrun(lock: string): void {
+  log(`a job was still running at the deadline of its lock, which another process may now hold: ${lock}`);
 }

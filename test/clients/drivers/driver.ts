@@ -1,110 +1,207 @@
-/** Plays the user's program of a scenario with the TypeScript client: clients/scenarios/README.md. */
-import { once } from "node:events";
+/** The scenario driver for the TypeScript client. See clients/scenarios/README.md. */
+import { EventEmitter, once } from "node:events";
 import { createInterface } from "node:readline";
 import { setImmediate } from "node:timers/promises";
-import { type Hold, LockUnknownError, run, tryRun } from "../../../clients/typescript/src/index.ts";
+import {
+  elect,
+  type Election,
+  type Hold,
+  LockLostError,
+  LockTimeoutError,
+  LockUnknownError,
+  run,
+  tryRun,
+  withLock,
+} from "../../../clients/typescript/src/index.ts";
 
-interface Order {
+interface Command {
   readonly program: string;
   readonly lock?: string;
   readonly share?: string;
+  readonly call?: string;
   readonly atLeastMs?: number;
   readonly tellsOverrun?: boolean;
+  readonly blocks?: boolean;
   readonly keepMs?: number;
   readonly stopMs?: number;
+  readonly timeoutMs?: number;
+  readonly maxHoldMs?: number;
+  readonly permits?: number;
+  readonly dueAt?: number;
+  readonly periodMs?: number;
 }
 
-const lines = createInterface({ input: process.stdin });
-/** Those for the function of each lock. */
-const orders: Order[] = [];
+const PARTITIONS = 64;
+const BODY_ERROR = new Error("rejected by the store");
 
-function say(seen: string, more: object = {}): void {
-  process.stdout.write(`${JSON.stringify({ seen, ...more })}\n`);
+const input = createInterface({ input: process.stdin });
+/** The commands that no function has consumed yet. */
+const inbox: Command[] = [];
+const arrivals = new EventEmitter().setMaxListeners(0);
+/** The active mutex calls, by label. */
+const calls = new Map<string, AbortController>();
+let election: Election | undefined;
+
+function report(seen: string, fields: object = {}): void {
+  process.stdout.write(`${JSON.stringify({ seen, ...fields })}\n`);
 }
 
-async function next(name: string | undefined, signal?: AbortSignal): Promise<Order> {
+async function receive(matches: (command: Command) => boolean, signal?: AbortSignal): Promise<Command> {
   for (;;) {
-    const [order] = orders.splice(orders.findIndex(({ lock }) => lock === name) >>> 0, 1);
-    if (order !== undefined) return order;
-    await once(lines, "order", { signal });
+    const index = inbox.findIndex(matches);
+    const [command] = index < 0 ? [] : inbox.splice(index, 1);
+    if (command !== undefined) return command;
+    await once(arrivals, "command", { signal });
   }
 }
 
+function receiveForLock(lock: string | undefined, signal?: AbortSignal): Promise<Command> {
+  return receive((command) => command.call === undefined && command.lock === lock, signal);
+}
+
+/** Reports `lost` while `body` runs. The client also aborts the signal after a function has returned. */
+async function reportingLoss(hold: Hold, fields: object, body: () => Promise<void>): Promise<void> {
+  const reportLoss = (): void => report("lost", fields);
+  hold.lost.addEventListener("abort", reportLoss);
+  try {
+    await body();
+  } finally {
+    hold.lost.removeEventListener("abort", reportLoss);
+  }
+}
+
+/** The function of `runs` and `tries`. */
 async function work(hold: Hold): Promise<void> {
   const lock = hold.name;
-  say("held", { token: hold.token, lock });
-  const sayLost = (): void => say("lost", { lock });
-  hold.lost.addEventListener("abort", sayLost);
-  const watch = setInterval(() => {
+  report("held", { token: hold.token, lock });
+  const watcher = setInterval(() => {
     if (!hold.wanted) return;
-    say("wanted", { lock });
-    clearInterval(watch);
+    report("wanted", { lock });
+    clearInterval(watcher);
   }, 20);
   try {
-    await obey(hold);
+    await reportingLoss(hold, { lock }, () => executeCommands(hold));
   } finally {
-    hold.lost.removeEventListener("abort", sayLost);
-    clearInterval(watch);
+    clearInterval(watcher);
   }
 }
 
-async function obey(hold: Hold): Promise<void> {
+async function executeCommands(hold: Hold): Promise<void> {
   for (;;) {
-    const { program, atLeastMs = 0 } = await next(hold.name);
+    const { program, atLeastMs } = await receiveForLock(hold.name);
     if (program === "returns") return;
-    if (program === "fails") throw new Error("refused by the store");
+    if (program === "fails") throw BODY_ERROR;
     if (program === "measures") await measure(hold);
-    else
-      await hold.step(({ token, signal }) => step(hold.name, token, signal), { atLeastMs }).catch(() => say("no step"));
+    else {
+      const stepped = hold.step(({ token, signal }) => step(hold.name, token, signal), { atLeastMs });
+      await stepped.catch(() => report("no step"));
+    }
   }
+}
+
+/** Lasts until the next command or the step's timeout. */
+async function step(lock: string | undefined, token: number, signal: AbortSignal): Promise<void> {
+  report("step", { token, lock });
+  await receiveForLock(lock, signal).then(
+    () => report("step ended", { lock }),
+    () => report("time is up"),
+  );
 }
 
 async function measure(hold: Hold): Promise<void> {
   const looksNs: number[] = [];
   const stepsNs: number[] = [];
   for (let batch = 0; batch < 1_000; batch += 1) {
-    await setImmediate(); // answers come in
-    const began = performance.now();
-    for (let look = 0; look < 100 && !hold.lost.aborted; look += 1);
-    const looked = performance.now();
+    await setImmediate(); // lets the client process renewals
+    const startMs = performance.now();
+    for (let check = 0; check < 100 && !hold.lost.aborted; check += 1);
+    const checkedMs = performance.now();
     for (let count = 0; count < 100; count += 1) await hold.step(() => {});
-    looksNs.push((looked - began) * 1e4);
-    stepsNs.push((performance.now() - looked) * 1e4);
+    looksNs.push((checkedMs - startMs) * 1e4);
+    stepsNs.push((performance.now() - checkedMs) * 1e4);
   }
-  say("costs", { looksNs, stepsNs });
+  report("costs", { looksNs, stepsNs });
 }
 
-/** Ends by order, or when its time is up. */
-async function step(lock: string | undefined, token: number, signal: AbortSignal): Promise<void> {
-  say("step", { token, lock });
-  await next(lock, signal).then(
-    () => say("step ended", { lock }),
-    () => say("time is up"),
-  );
+/** Prints the error's message, and returns the event that corresponds to it. */
+function classify(error: unknown): string {
+  if (error === BODY_ERROR) return "failed";
+  const { name, code, message } = error as NodeJS.ErrnoException;
+  console.error(message);
+  if (error instanceof LockUnknownError) return "unknown";
+  if (error instanceof LockTimeoutError) return "timed out";
+  if (error instanceof LockLostError) return "lock lost";
+  if (name === "AbortError") return "cancelled";
+  if (code === "invalid_argument") return "invalid";
+  return message.includes("already active") ? "refused" : "failed";
 }
 
-async function start({ program, lock, share, tellsOverrun = false, keepMs = 20_000, stopMs }: Order): Promise<void> {
-  const options = { ...(tellsOverrun && { onOverrun: () => say("overrun") }), ...(stopMs !== undefined && { stopMs }) };
+async function runOrTry(command: Command): Promise<void> {
+  const { program, lock, share, tellsOverrun = false, keepMs, stopMs, maxHoldMs, dueAt, periodMs } = command;
+  const options = { stopMs, maxHoldMs, onOverrun: tellsOverrun ? () => report("overrun") : undefined };
   try {
-    if (program === "tries") say((await tryRun(lock ?? "", work, { keepMs, ...options })) ? "ran" : "skipped");
-    else {
-      const which = { ...(lock !== undefined && { lock }), ...(share !== undefined && { share, of: 64 }) };
-      await run(work, { ...which, ...options });
-      say("ended");
+    if (program === "tries") {
+      report((await tryRun(lock ?? "", work, { ...options, keepMs, due: dueAt, periodMs })) ? "ran" : "skipped");
+    } else {
+      await run(work, { ...options, lock, share, of: share === undefined ? undefined : PARTITIONS });
+      report("ended");
     }
   } catch (error) {
-    if (error instanceof LockUnknownError) {
-      console.error(error.message);
-      say("unknown");
-    } else say(String(error).includes("under way") ? "refused" : "failed");
-    if (String(error).includes("under way")) return;
+    const event = classify(error);
+    report(event);
+    if (event === "refused") return;
   }
-  lines.close();
+  input.close();
 }
 
-lines.on("line", (line) => {
-  const order = JSON.parse(line) as Order;
-  if (order.program === "runs" || order.program === "tries") return void start(order);
-  orders.push(order);
-  lines.emit("order");
-});
+async function callMutex({ lock = "", call = "a", timeoutMs, permits, maxHoldMs, stopMs }: Command): Promise<void> {
+  const cancellation = new AbortController();
+  calls.set(call, cancellation);
+  const body = (hold: Hold): Promise<void> => {
+    report("held", { call, token: hold.token, lock: hold.name });
+    return reportingLoss(hold, { call }, async () => {
+      const { program } = await receive((command) => command.call === call);
+      if (program === "fails") throw BODY_ERROR;
+    });
+  };
+  const options = { timeoutMs, permits, maxHoldMs, stopMs, signal: cancellation.signal };
+  const event = await withLock(lock, body, options).then(() => "returned", classify);
+  calls.delete(call);
+  report(event, { call });
+}
+
+function startElection({ lock, maxHoldMs, stopMs, blocks = false }: Command): void {
+  const onElected = ({ token }: Hold): void => report("elected", { token });
+  const onRevoked = async (): Promise<void> => {
+    report("revoked");
+    if (blocks) await receive(({ program }) => program === "continues");
+  };
+  try {
+    election = elect({ lock, maxHoldMs, stopMs, onElected, onRevoked });
+  } catch (error) {
+    report(classify(error));
+  }
+}
+
+function dispatch(command: Command): void {
+  switch (command.program) {
+    case "runs":
+    case "tries":
+      return void runOrTry(command);
+    case "locks":
+      return void callMutex(command);
+    case "cancels":
+      return calls.get(command.call ?? "a")?.abort();
+    case "elects":
+      return startElection(command);
+    case "checks":
+      return report(election?.isLeader === true ? "leading" : "not leading");
+    case "closes":
+      return void election?.close().then(() => report("closed"));
+    default:
+      inbox.push(calls.has("a") ? { call: "a", ...command } : command);
+      arrivals.emit("command");
+  }
+}
+
+input.on("line", (line) => dispatch(JSON.parse(line) as Command));

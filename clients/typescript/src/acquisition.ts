@@ -1,0 +1,106 @@
+/** Collects the events of one request, and decides when a grant may start a function. */
+import type { SidecarError } from "./errors.ts";
+import type { Grant } from "./grant.ts";
+import { log, logRejection } from "./log.ts";
+import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
+import type { Condition } from "./waiting.ts";
+
+export class Acquisition implements RequestListener {
+  readonly request: LockRequest;
+  isDenied = false;
+  /** The sidecar's latest error, until it accepts the request. */
+  rejection: SidecarError | null = null;
+  /** The grants under which no function has been started yet. */
+  readonly #pending = new Set<Grant>();
+  readonly #changed: Condition;
+  #status: WaitStatus | null = null;
+
+  /** @param changed notified whenever the state of the acquisition may have changed */
+  constructor(transport: Transport, spec: RequestSpec, changed: Condition) {
+    this.#changed = changed;
+    this.request = transport.open(spec, this);
+  }
+
+  granted(grant: Grant): void {
+    this.rejection = null;
+    this.#status = null;
+    this.#pending.add(grant);
+    grant.onChange = this.#changed.notify;
+    this.#changed.notify();
+  }
+
+  waiting(status: WaitStatus): void {
+    this.rejection = null;
+    this.#status = status;
+  }
+
+  denied(status: WaitStatus): void {
+    this.waiting(status);
+    this.isDenied = true;
+    this.#changed.notify();
+  }
+
+  rejected(error: SidecarError): void {
+    this.rejection = error;
+    this.#changed.notify();
+  }
+
+  /**
+   * Returns a grant with at least twice the stop time left, if there is one. The caller must start its function without
+   * awaiting anything first. Throws if the lease is too short ever to start a function.
+   *
+   * @param busy the locks whose previous function is still running
+   */
+  take(busy?: ReadonlySet<string | undefined>): Grant | null {
+    for (const grant of this.#pending) {
+      if (grant.isLost) {
+        this.#pending.delete(grant);
+        void grant.owner.release(grant);
+      } else if (busy?.has(grant.name) !== true) {
+        if (grant.hasTime(grant.stopMs) && this.#pending.delete(grant)) return grant;
+        grant.owner.renew();
+      }
+    }
+    return null;
+  }
+
+  /** Throws if a valid grant is too short to start a function, for a caller that cannot await further renewals. */
+  checkPendingLease(): void {
+    for (const grant of this.#pending) if (grant.deadlineMs > performance.now()) grant.checkLease(grant.stopMs);
+  }
+
+  /** Explains why `take` has not returned a grant. */
+  describeWait(): string {
+    const { outage } = this.request;
+    if (outage !== null && !this.isDenied) return outage;
+    if (this.rejection !== null) return this.rejection.message;
+    if (this.#pending.size > 0) return "the lock was granted with too little time left";
+    if (this.#status === null) return "the sidecar is unreachable, or has not reported the state of the lock yet";
+    const { holder, reason } = this.#status;
+    return holder === null ? `the sidecar reports the reason "${reason}"` : `it is held by ${holder} (${reason})`;
+  }
+}
+
+/** The acquisition of a call that waits indefinitely. It logs the obstacles that it does not report to the caller. */
+export class PersistentAcquisition extends Acquisition {
+  #loggedClient: string | undefined;
+
+  override waiting(status: WaitStatus): void {
+    super.waiting(status);
+    const { reason, client } = status;
+    if (reason !== "other-process" || typeof client !== "string" || client === this.#loggedClient) return;
+    this.#loggedClient = client;
+    log(`waiting for another process in this pod to release the lock: ${client}`);
+  }
+
+  override rejected(error: SidecarError): void {
+    if (error.isTemporary) logRejection(error);
+    super.rejected(error);
+  }
+
+  /** Also throws an error that retrying cannot fix. */
+  override take(busy?: ReadonlySet<string | undefined>): Grant | null {
+    if (this.rejection?.isTemporary === false) throw this.rejection;
+    return super.take(busy);
+  }
+}

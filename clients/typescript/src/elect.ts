@@ -1,0 +1,80 @@
+import { describeError } from "./errors.ts";
+import type { ActiveHold, Hold, HoldOptions } from "./hold.ts";
+import { serveLock } from "./leader-loop.ts";
+import { log } from "./log.ts";
+import { type SidecarOptions, transportFor } from "./sidecar.ts";
+import { checkLockName, checkPositiveDuration } from "./validation.ts";
+import { Condition, onAbort } from "./waiting.ts";
+
+/** Keeps a callback that always fails from monopolizing the lock. */
+const PAUSE_AFTER_FAILURE_MS = 1_000;
+
+export interface ElectOptions extends HoldOptions, SidecarOptions {
+  /** The name of the lock. Without a name, the election uses the default lock. */
+  readonly lock?: string | undefined;
+  /** Called when this process becomes the leader. An error is logged, and ends this term of leadership. */
+  readonly onElected?: ((hold: Hold) => unknown) | undefined;
+  /** Called when leadership ends, after `onElected` has settled. The lock is released once it has settled too. */
+  readonly onRevoked?: (() => unknown) | undefined;
+}
+
+export interface Election {
+  /** Whether this process is the leader. Every read compares the deadline with the clock. */
+  readonly isLeader: boolean;
+  /** Leaves the election. Resolves after `onRevoked` and the release of the lock, so a callback must not await it. */
+  close(): Promise<void>;
+}
+
+/** Campaigns for leadership in the background until the election is closed. It installs no signal handlers. */
+export function elect(options: ElectOptions = {}): Election {
+  const { lock, stopMs, maxHoldMs, onElected, onRevoked } = options;
+  if (lock !== undefined) checkLockName(lock);
+  checkPositiveDuration("maxHoldMs", maxHoldMs);
+  const transport = transportFor(options.url);
+  const closing = new AbortController();
+  const { signal } = closing;
+  let current: ActiveHold | null = null;
+
+  const lead = async (hold: ActiveHold): Promise<void> => {
+    current = hold;
+    if (await invoke("onElected", () => onElected?.(hold))) await hold.wait();
+    else hold.resign();
+    await invoke("onRevoked", () => onRevoked?.());
+  };
+  const campaign = async (): Promise<void> => {
+    const closed = new Condition();
+    onAbort(signal, closed.notify);
+    while (!signal.aborted) {
+      const spec = { name: lock, stopMs, startedMs: performance.now() };
+      // The loop handles lost locks itself. It returns only when the election is closed or `onElected` has failed.
+      await serveLock(transport, spec, lead, { signal, maxHoldMs, onOverrun: logOverrun });
+      if (!signal.aborted) await closed.wait(PAUSE_AFTER_FAILURE_MS);
+    }
+  };
+  const ended = campaign().catch((error: unknown) => log(`the election has ended: ${describeError(error)}`));
+
+  return {
+    get isLeader() {
+      return current?.isHeld ?? false;
+    },
+    close() {
+      closing.abort();
+      return ended;
+    },
+  };
+}
+
+/** Returns whether the callback succeeded. */
+async function invoke(name: string, callback: () => unknown): Promise<boolean> {
+  try {
+    await callback();
+    return true;
+  } catch (error) {
+    log(`${name} failed:`, error);
+    return false;
+  }
+}
+
+function logOverrun(): void {
+  log("an election callback was still running at the lock's deadline; another process may now be the leader");
+}

@@ -1,0 +1,43 @@
+/** The lock was lost, or is about to be. */
+export class LockLostError extends Error {
+  override readonly name = "LockLostError";
+
+  constructor(message = "the lock was lost, or this process is stopping") {
+    super(message);
+  }
+}
+
+/** The lock was not acquired within the timeout, so the function was not called. */
+export class LockTimeoutError extends Error {
+  override readonly name = "LockTimeoutError";
+}
+
+/** The lock's state is unknown or the sidecar has reached a limit. A job may then not have run in any pod. */
+export class LockUnknownError extends Error {
+  override readonly name = "LockUnknownError";
+}
+
+const TEMPORARY_CODES = new Set(["too_many_locks", "too_many_waiters", "too_many_jobs"]);
+
+/** The sidecar rejected a request. */
+export class SidecarError extends Error {
+  override readonly name = "SidecarError";
+  /** One of the sidecar's error codes, such as `lock_invalid`. */
+  readonly code: string;
+
+  constructor(code: string, explanation: string) {
+    super(`the sidecar rejected the request: ${code}: ${explanation}`);
+    this.code = code;
+  }
+
+  /** Whether the sidecar has reached a limit, so that the same request can succeed later. */
+  get isTemporary(): boolean {
+    return TEMPORARY_CODES.has(this.code);
+  }
+}
+
+/** Node reports a failure to connect to several addresses of one host with a code but no message. */
+export function describeError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.message || ("code" in error ? String(error.code) : error.name);
+}

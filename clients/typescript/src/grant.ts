@@ -1,0 +1,91 @@
+/** The operations on a grant that its transport implements. */
+export interface GrantOwner {
+  /** Requests a new deadline soon. */
+  renew(): void;
+  /** Stops renewing the grant although its work may still be running. */
+  abandon(grant: Grant): void;
+  /** Releases the grant after its work has stopped. The request continues, and can be granted with a new token. */
+  release(grant: Grant): Promise<void>;
+}
+
+/** The sidecar rounds remaining times down to whole milliseconds. */
+export const ROUNDING_MS = 1.5;
+
+/** One lock under one fencing token, as its transport knows it. All times are on the clock of `performance.now()`. */
+export class Grant {
+  readonly owner: GrantOwner;
+  /** Undefined for the default lock. */
+  readonly name: string | undefined;
+  readonly token: number;
+  deadlineMs = -Infinity;
+  /** The grant is no longer renewed. Its last deadline remains valid. */
+  isLost = false;
+  /** The group wants this partition back. */
+  isWanted = false;
+  /** A function was started under this grant. */
+  wasUsed = false;
+  /** Called after a renewal or a loss. */
+  onChange: () => void = () => {};
+  readonly #stopMs: number | undefined;
+  #leaseMs: number;
+  #isLeaseKnown: boolean;
+  #firstDeadlineMs: number | undefined;
+
+  /** @param leaseMs the length of a lease, if the sidecar has announced it; otherwise renewals reveal it */
+  constructor(owner: GrantOwner, name: string | undefined, token: number, stopMs?: number, leaseMs?: number) {
+    this.owner = owner;
+    this.name = name;
+    this.token = token;
+    this.#stopMs = stopMs;
+    this.#leaseMs = leaseMs ?? 0;
+    this.#isLeaseKnown = leaseMs !== undefined;
+  }
+
+  /** The time that the function needs to stop. */
+  get stopMs(): number {
+    return this.#stopMs ?? this.#leaseMs / 4;
+  }
+
+  /** The time at which the function must begin to stop, unless the grant is renewed. */
+  get stopAtMs(): number {
+    return this.deadlineMs - this.stopMs;
+  }
+
+  extend(deadlineMs: number): void {
+    if (this.isLost) return;
+    this.deadlineMs = Math.max(this.deadlineMs, deadlineMs);
+    this.onChange();
+  }
+
+  /**
+   * Estimates the lease as the longest remaining time seen. A grant may arrive at the very end of a lease, so the
+   * estimate is reliable only after a response that was issued later than the first deadline.
+   */
+  measureLease(deadlineMs: number, remainingMs: number): void {
+    this.#firstDeadlineMs ??= deadlineMs;
+    this.#leaseMs = Math.max(this.#leaseMs, remainingMs);
+    this.#isLeaseKnown ||= deadlineMs - remainingMs - ROUNDING_MS > this.#firstDeadlineMs;
+  }
+
+  lose(): void {
+    if (this.isLost) return;
+    this.isLost = true;
+    this.onChange();
+  }
+
+  /** Whether more than `neededMs` remain before the stop time. Throws if no renewal can ever provide that much. */
+  hasTime(neededMs: number): boolean {
+    if (this.stopAtMs - performance.now() > neededMs) return true;
+    if (this.#isLeaseKnown) this.checkLease(neededMs);
+    return false;
+  }
+
+  checkLease(neededMs: number): void {
+    const requiredMs = this.stopMs + neededMs;
+    if (this.#leaseMs > requiredMs) return;
+    throw new RangeError(
+      `the lease is too short: it lasts ${this.#leaseMs} ms, but more than ${requiredMs} ms are required. ` +
+        "Increase TENURE_LEASE_DURATION, or reduce stopMs or atLeastMs",
+    );
+  }
+}

@@ -1,0 +1,116 @@
+/** HTTP requests to the sidecar. They use node:http because an application may route `fetch` through a proxy. */
+import { randomBytes } from "node:crypto";
+import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
+import { parse } from "node:path";
+import { text } from "node:stream/consumers";
+import { SidecarError } from "./errors.ts";
+
+/** How long a response may take, in addition to the wait that the request specifies. */
+export const RESPONSE_TIMEOUT_MS = 3_000;
+
+export interface HttpRequest {
+  readonly method: "GET" | "PUT" | "POST";
+  /** Sent verbatim. A URL parser would remove a lock name such as "..". */
+  readonly path: string;
+  readonly body?: object | undefined;
+  readonly timeoutMs: number;
+}
+
+export class ResponseTimeoutError extends Error {
+  /** How long the response was overdue, or 0 if the timer fired late because this process was paused. */
+  readonly overdueMs: number;
+
+  constructor(dueMs: number) {
+    super(`no response within ${RESPONSE_TIMEOUT_MS / 1_000} s`);
+    this.overdueMs = performance.now() - dueMs > 50 ? 0 : RESPONSE_TIMEOUT_MS;
+  }
+}
+
+/** Returns an ID that also identifies the process to an operator, such as `worker-17-9f86d081884c7d65`. */
+export function newClientId(): string {
+  const program = parse(process.argv[1] ?? "node").name.replaceAll(/[^\w.-]+/gu, "-");
+  return `${program.slice(0, 32)}-${process.pid}-${randomBytes(8).toString("hex")}`;
+}
+
+/** Applies one timeout to the whole exchange, rather than to each socket operation. */
+export function limitDuration(outgoing: ClientRequest, timeoutMs: number): void {
+  const dueMs = performance.now() + timeoutMs;
+  const timer = setTimeout(() => outgoing.destroy(new ResponseTimeoutError(dueMs)), timeoutMs).unref();
+  outgoing.once("close", () => clearTimeout(timer));
+}
+
+/** Returns the JSON object in a response. Throws a `SidecarError` if the sidecar has rejected the request. */
+export async function readResponse(response: IncomingMessage): Promise<object> {
+  const { statusCode = 0, statusMessage } = response;
+  const body = parseObject(await text(response));
+  if (body === null) throw new Error(`unexpected response: ${statusCode} ${statusMessage}`);
+  const { error } = body as { readonly error?: { readonly code?: unknown; readonly message?: unknown } | null };
+  if (typeof error?.code !== "string") return body;
+  const rejection = new SidecarError(error.code, String(error.message));
+  // An internal error of the sidecar is no verdict on the request, so it counts as an outage.
+  throw statusCode < 500 || rejection.isTemporary ? rejection : new Error(`${error.code}: ${String(error.message)}`);
+}
+
+export function parseObject(json: string): object | null {
+  try {
+    const value: unknown = JSON.parse(json);
+    return typeof value === "object" ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Sends a request on a connection of its own. */
+export function sendOnce(url: string, options: HttpRequest): Promise<object> {
+  return exchange(createRequest(url, options, false), options);
+}
+
+/** A persistent connection. The sidecar interprets its closure as the exit of the client. */
+export class PersistentConnection {
+  readonly #url: string;
+  readonly #agent = new Agent({ keepAlive: true });
+  #pending: ClientRequest | undefined;
+  #keepsProcessAlive = true;
+
+  constructor(url: string) {
+    this.#url = url;
+  }
+
+  async send(options: HttpRequest): Promise<object> {
+    const outgoing = createRequest(this.#url, options, this.#agent);
+    this.#pending = outgoing;
+    outgoing.once("socket", (socket) => this.#keepsProcessAlive || socket.unref());
+    try {
+      return await exchange(outgoing, options);
+    } catch (error) {
+      // The sidecar may have closed the connection since its previous response.
+      const wasReset = (error as NodeJS.ErrnoException).code === "ECONNRESET";
+      if (wasReset && outgoing.reusedSocket && this.#pending === outgoing) return this.send(options);
+      throw error;
+    }
+  }
+
+  unref(): void {
+    this.#keepsProcessAlive = false;
+    this.#pending?.socket?.unref();
+  }
+
+  /** Also aborts a pending request. A later request opens a new connection. */
+  close(): void {
+    this.#pending?.destroy();
+    this.#pending = undefined;
+    this.#agent.destroy();
+  }
+}
+
+function createRequest(url: string, { method, path }: HttpRequest, agent: Agent | false): ClientRequest {
+  return request(url, { method, path, agent, headers: { "Content-Type": "application/json" } });
+}
+
+function exchange(outgoing: ClientRequest, { body, timeoutMs }: HttpRequest): Promise<object> {
+  limitDuration(outgoing, timeoutMs);
+  return new Promise((resolve, reject) => {
+    outgoing.on("error", reject).on("response", (response) => void readResponse(response).then(resolve, reject));
+    outgoing.end(body === undefined ? "" : JSON.stringify(body));
+  });
+}

@@ -1,0 +1,94 @@
+/** The loops behind `run` and `elect`, which call a function for each grant of a long-lived request. */
+import { PersistentAcquisition } from "./acquisition.ts";
+import type { Grant } from "./grant.ts";
+import { ActiveHold, type Outcome, type Supervision, unwrap } from "./hold.ts";
+import type { RequestSpec, Transport } from "./transport.ts";
+import { Condition, onAbort } from "./waiting.ts";
+
+export interface LoopSupervision extends Supervision {
+  /** Stops the functions and ends the loop. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Calls `work` each time the lock is acquired. Resolves with its outcome when it finishes without having lost the lock,
+ * or with null when the signal is aborted. The lock has been released by then.
+ */
+export async function serveLock<T>(
+  transport: Transport,
+  spec: RequestSpec,
+  work: (hold: ActiveHold) => T | Promise<T>,
+  supervision: LoopSupervision,
+): Promise<Outcome<T> | null> {
+  const { signal } = supervision;
+  const changed = new Condition();
+  const acquisition = new PersistentAcquisition(transport, spec, changed);
+  const unsubscribe = onAbort(signal, changed.notify);
+  try {
+    while (!signal.aborted) {
+      const grant = acquisition.take();
+      if (grant === null) {
+        await changed.wait();
+        continue;
+      }
+      const outcome = await new ActiveHold(grant, supervision).execute(work);
+      if (!outcome.wasLost) return outcome;
+      if (!signal.aborted) await grant.owner.release(grant);
+    }
+    return null;
+  } finally {
+    unsubscribe();
+    await acquisition.request.close(true);
+  }
+}
+
+/** Calls `work` for each partition of a share, until the signal is aborted. The first error stops all functions. */
+export async function serveShare(
+  transport: Transport,
+  spec: RequestSpec,
+  work: (hold: ActiveHold) => unknown,
+  supervision: LoopSupervision,
+): Promise<void> {
+  const changed = new Condition();
+  const acquisition = new PersistentAcquisition(transport, spec, changed);
+  const busy = new Set<string | undefined>();
+  const stopping = new AbortController();
+  const errors: unknown[] = [];
+  const stop = (): void => {
+    if (stopping.signal.aborted) return;
+    acquisition.request.declineMore();
+    stopping.abort();
+    changed.notify();
+  };
+  const fail = (error: unknown): void => {
+    errors.push(error);
+    stop();
+  };
+  const servePartition = async (grant: Grant): Promise<void> => {
+    busy.add(grant.name);
+    const outcome = await new ActiveHold(grant, { ...supervision, signal: stopping.signal }).execute(work);
+    try {
+      if (!outcome.wasLost) unwrap(outcome);
+    } catch (error) {
+      fail(error);
+    }
+    await grant.owner.release(grant);
+    busy.delete(grant.name);
+    changed.notify();
+  };
+
+  const unsubscribe = onAbort(supervision.signal, stop);
+  try {
+    while (!stopping.signal.aborted) {
+      const grant = acquisition.take(busy);
+      if (grant === null) await changed.wait();
+      else void servePartition(grant);
+    }
+  } catch (error) {
+    fail(error);
+  }
+  unsubscribe();
+  while (busy.size > 0) await changed.wait();
+  await acquisition.request.close(true);
+  if (errors.length > 0) throw errors[0];
+}

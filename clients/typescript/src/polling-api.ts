@@ -1,0 +1,116 @@
+/** The HTTP API for one lock or share under one client ID. */
+import { SidecarError } from "./errors.ts";
+import { ROUNDING_MS } from "./grant.ts";
+import { newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
+import type { RequestSpec, WaitStatus } from "./transport.ts";
+
+const RESIGN_TIMEOUT_MS = 5_000;
+
+export interface HeldLock {
+  readonly name: string | undefined;
+  readonly token: number;
+  readonly wanted?: boolean;
+}
+
+/** The fields of the responses of `/leader`, `/locks/NAME/leader` and `/shares/SET` that the client uses. */
+interface ResponseBody {
+  readonly isLeader?: boolean;
+  readonly name?: string | null;
+  readonly token: number;
+  readonly locks?: readonly HeldLock[];
+  readonly remainingMs: number;
+  readonly deadlineMonotonicNs?: string | null;
+  readonly reason: string;
+  readonly index: number;
+  readonly client?: string | null;
+}
+
+export interface PollResult extends WaitStatus {
+  readonly locks: readonly HeldLock[];
+  readonly index: number;
+  readonly remainingMs: number;
+  readonly deadlineMs: number;
+  /** False if the deadline had to be counted from the time at which the request was sent. */
+  readonly sharesClock: boolean;
+}
+
+export class PollingApi {
+  readonly connection: PersistentConnection;
+  readonly #url: string;
+  readonly #spec: RequestSpec;
+  readonly #client = newClientId();
+  readonly #path: string;
+
+  constructor(url: string, spec: RequestSpec) {
+    this.connection = new PersistentConnection(url);
+    this.#url = url;
+    this.#spec = spec;
+    this.#path = `${pollPath(spec)}?client=${this.#client}`;
+  }
+
+  /** Acquires or renews. `query` may let the sidecar delay its response by up to `waitMs`. */
+  async poll(query: string, waitMs: number, acceptsMore: boolean): Promise<PollResult> {
+    const { name, of } = this.#spec;
+    const sentMs = performance.now();
+    const body = await this.connection.send({
+      method: name === undefined ? "GET" : "PUT",
+      path: this.#path + query,
+      body: of === undefined ? undefined : { of, more: acceptsMore },
+      timeoutMs: waitMs + RESPONSE_TIMEOUT_MS,
+    });
+    return this.#parse(body as ResponseBody, sentMs);
+  }
+
+  /** Declines further partitions and lists the current ones. Returns null if the sidecar does not respond. */
+  async listShare(): Promise<readonly HeldLock[] | null> {
+    const path = `${this.#path}&index=0&wait=0ms`;
+    const body = { of: this.#spec.of, more: false };
+    try {
+      const response = await sendOnce(this.#url, { method: "PUT", path, body, timeoutMs: RESPONSE_TIMEOUT_MS });
+      return this.#parse(response as ResponseBody, 0).locks;
+    } catch {
+      return null;
+    }
+  }
+
+  /** Without a token, the client ID selects the hold. That works only for named locks. */
+  async resign(name: string | undefined, token?: number, keepMs = 0): Promise<"released" | "not held" | "failed"> {
+    const path = name === undefined ? "/resign" : `/locks/${encodeName(name)}/resign?client=${this.#client}`;
+    const body = keepMs > 0 ? { token, keepMs: Math.ceil(keepMs) } : { token };
+    try {
+      await sendOnce(this.#url, { method: "POST", path, body, timeoutMs: RESIGN_TIMEOUT_MS });
+      return "released";
+    } catch (error) {
+      return error instanceof SidecarError && error.code === "not_holder" ? "not held" : "failed";
+    }
+  }
+
+  #parse(body: ResponseBody, sentMs: number): PollResult {
+    const { index, remainingMs, reason, client, name: holder = null } = body;
+    const locks = body.locks ?? (body.isLeader === true ? [{ name: this.#spec.name, token: body.token }] : []);
+    const isValid = locks.every(({ token }) => typeof token === "number" && typeof remainingMs === "number");
+    if (typeof index !== "number" || !isValid) throw new Error("the response is not from a tenure sidecar");
+    const exactMs = exactDeadline(body, sentMs);
+    const deadlineMs = exactMs ?? sentMs + remainingMs;
+    return { locks, index, remainingMs, deadlineMs, sharesClock: exactMs !== null, holder, reason, client };
+  }
+}
+
+/** Converts the sidecar's deadline to `performance.now()`. Returns null if the sidecar evidently has another clock. */
+function exactDeadline({ deadlineMonotonicNs, remainingMs }: ResponseBody, sentMs: number): number | null {
+  if (typeof deadlineMonotonicNs !== "string") return null;
+  // This clock is read first, so that a pause between the two readings can only make the deadline earlier.
+  const nowMs = performance.now();
+  const deadlineMs = nowMs + Number(BigInt(deadlineMonotonicNs) - process.hrtime.bigint()) / 1e6;
+  const issuedMs = deadlineMs - remainingMs;
+  return issuedMs >= sentMs - ROUNDING_MS && issuedMs <= nowMs + ROUNDING_MS ? deadlineMs : null;
+}
+
+function pollPath({ name, of }: RequestSpec): string {
+  if (name === undefined) return "/leader";
+  return of === undefined ? `/locks/${encodeName(name)}/leader` : `/shares/${encodeName(name)}`;
+}
+
+function encodeName(name: string): string {
+  return name === "." || name === ".." ? name.replaceAll(".", "%2E") : encodeURIComponent(name);
+}

@@ -1,0 +1,295 @@
+/** The transport for the default lock, and for sidecars without sessions. Each request polls on its own connection. */
+import { setTimeout as delay } from "node:timers/promises";
+import { SidecarError } from "./errors.ts";
+import { Grant, type GrantOwner } from "./grant.ts";
+import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
+import { Outage } from "./log.ts";
+import { type HeldLock, PollingApi, type PollResult } from "./polling-api.ts";
+import {
+  type LockRequest,
+  type RequestListener,
+  type RequestSpec,
+  RETRY_MS,
+  SHORT_JOB_TIMEOUT_MS,
+  type Transport,
+  TRY_TIMEOUT_MS,
+} from "./transport.ts";
+import { Condition } from "./waiting.ts";
+
+/** The longest keep time that `POST /locks/NAME/resign` accepts. */
+const MAX_KEEP_MS = 3_600_000;
+const WAITER_POLL_MS = 10_000;
+const MIN_HOLDER_POLL_MS = 100;
+const MAX_HOLDER_POLL_MS = 500;
+/** Leaves time for the probe of `/session` that precedes the first try, however short the keep time is. */
+const FIRST_TRY_WITHIN_MS = 1_000;
+
+export class PollingTransport implements Transport {
+  readonly #url: string;
+  readonly #outage: Outage;
+  /** The latest request for each lock that has not reached the sidecar's queue yet. */
+  readonly #arriving = new Map<string | undefined, Promise<void>>();
+
+  constructor(url: string) {
+    this.#url = url;
+    this.#outage = new Outage(url);
+  }
+
+  open(spec: RequestSpec, listener: RequestListener): LockRequest {
+    const request = new PollingRequest(new PollingApi(this.#url, spec), spec, listener, this.#outage);
+    // Separate connections can overtake each other, so a waiter starts only after its predecessor has been queued.
+    const predecessor = isQueued(spec) ? this.#arriving.get(spec.name) : undefined;
+    const arrival = (predecessor ?? Promise.resolve()).then(() => request.start());
+    if (isQueued(spec)) this.#arriving.set(spec.name, arrival);
+    void arrival.then(() => this.#arriving.get(spec.name) === arrival && this.#arriving.delete(spec.name));
+    return request;
+  }
+}
+
+function isQueued({ isTry = false, job }: RequestSpec): boolean {
+  return !isTry && job === undefined;
+}
+
+/** The latest grant of one lock. It is remembered after its release, so that its token is never used again. */
+interface Entry {
+  readonly grant: Grant;
+  /** As far as the client knows, the sidecar is waiting for this token to be resigned. */
+  needsResign: boolean;
+  isReleased: boolean;
+  /** Responses up to this poll number may predate the resignation. */
+  staleUntilPoll: number;
+}
+
+class PollingRequest implements LockRequest, GrantOwner {
+  readonly #api: PollingApi;
+  readonly #spec: RequestSpec;
+  readonly #listener: RequestListener;
+  readonly #outage: Outage;
+  readonly #entries = new Map<string | undefined, Entry>();
+  /** Polling is suspended until these grants are released, because a poll would renew or reacquire their locks. */
+  readonly #suspendedBy = new Set<Grant>();
+  readonly #changed = new Condition();
+  #pollNumber = 0;
+  #isPolling = false;
+  /** The index of the previous response, or null if the next response must not be delayed. */
+  #index: number | null = null;
+  #sharesClock = true;
+  #isDraining = false;
+  #acceptsMore = true;
+  #hasDeclinedMore = false;
+  /** The sidecar may have granted a named lock in a response that the client has not read. */
+  #mayBeGranted = false;
+  #keepsProcessAlive = true;
+  #hasEnded = false;
+
+  constructor(api: PollingApi, spec: RequestSpec, listener: RequestListener, outage: Outage) {
+    this.#api = api;
+    this.#spec = spec;
+    this.#listener = listener;
+    this.#outage = outage;
+  }
+
+  get outage(): string | null {
+    return this.#outage.description;
+  }
+
+  get jobTimeoutMs(): number {
+    return this.#tryTimeoutMs() + (this.#isPolling && !this.#hasGrant() ? RESPONSE_TIMEOUT_MS : 0);
+  }
+
+  /** Starts polling, and resolves after the first attempt. */
+  async start(): Promise<void> {
+    const firstAttempt = this.#hasEnded ? Promise.resolve(false) : this.#poll();
+    void this.#keepPolling(firstAttempt);
+    await firstAttempt;
+  }
+
+  /** A holder polls continuously, and a long poll reports every change, so there is nothing to request. */
+  renew(): void {}
+
+  declineMore(): void {
+    this.#acceptsMore = false;
+  }
+
+  unref(): void {
+    this.#keepsProcessAlive = false;
+    this.#api.connection.unref();
+  }
+
+  /** One poll renews a whole share, so abandoning one partition also lets the others expire. */
+  abandon(grant: Grant): void {
+    this.#suspendedBy.add(grant);
+    this.#api.connection.close();
+    grant.lose();
+  }
+
+  async release(grant: Grant): Promise<void> {
+    // Until the sidecar knows that the share is stopping, it could assign the released partition to it again.
+    const mustDecline = (): boolean => !this.#acceptsMore && !this.#hasDeclinedMore;
+    while (mustDecline() && !this.#hasEnded && this.#suspendedBy.size === 0) await this.#changed.wait();
+    const entry = this.#entries.get(grant.name);
+    if (entry?.grant === grant) {
+      entry.isReleased = true;
+      // If renewals have stopped arriving, the next response shows whether there is still anything to resign.
+      const isCurrent = grant.isLost || performance.now() < grant.stopAtMs;
+      if (entry.needsResign && isCurrent) await this.#resign(entry);
+    }
+    this.#suspendedBy.delete(grant);
+    this.#changed.notify();
+  }
+
+  async close(): Promise<void> {
+    // The connection is closed first. Otherwise a pending long poll could reacquire the lock.
+    this.#end();
+    const { name, of } = this.#spec;
+    if (of !== undefined) return this.#releaseShare();
+    const entry = this.#entries.get(name);
+    const keepMs = entry?.grant.wasUsed === true ? this.#remainingKeepMs() : 0;
+    if (entry?.needsResign === true && (await this.#api.resign(name, entry.grant.token, keepMs)) !== "not held") return;
+    if (this.#mayBeGranted) await this.#api.resign(name, undefined, keepMs);
+  }
+
+  async #releaseShare(): Promise<void> {
+    const listed = this.#mayBeGranted ? await this.#api.listShare() : null;
+    if (listed === null) return;
+    const tokens = new Map<string | undefined, number>();
+    for (const [name, { grant, needsResign }] of this.#entries) if (needsResign) tokens.set(name, grant.token);
+    for (const { name, token } of listed) tokens.set(name, token);
+    for (const [name, token] of tokens) if ((await this.#api.resign(name, token)) === "failed") return;
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#api.connection.close();
+    this.#changed.notify();
+  }
+
+  async #keepPolling(firstAttempt: Promise<boolean>): Promise<void> {
+    for (let hasSucceeded = await firstAttempt; !this.#hasEnded; hasSucceeded = await this.#poll()) {
+      if (!hasSucceeded) await delay(RETRY_MS, undefined, { ref: this.#keepsProcessAlive });
+      while (this.#suspendedBy.size > 0 && !this.#hasEnded) {
+        this.#index = null;
+        await this.#changed.wait();
+      }
+      if (this.#hasEnded) return;
+    }
+  }
+
+  /** Sends one request. Returns false if the next one should follow only after a pause. */
+  async #poll(): Promise<boolean> {
+    const isTrying = !isQueued(this.#spec) && !this.#hasGrant();
+    const waitMs = isTrying ? this.#remainingTryMs() : this.#longPollMs();
+    if (isTrying && waitMs <= 0) return false;
+    const longPoll = this.#index === null ? "" : `&index=${this.#index}&wait=${waitMs}ms`;
+    const acceptsMore = this.#acceptsMore;
+    this.#pollNumber += 1;
+    this.#isPolling = true;
+    // The default lock cannot be released by client ID, and a release without a token could hit another process.
+    this.#mayBeGranted = this.#spec.name !== undefined;
+    try {
+      const result = await this.#api.poll(isTrying ? `&try=${waitMs}ms` : longPoll, waitMs, acceptsMore);
+      if (this.#hasEnded) return false;
+      this.#outage.end();
+      this.#apply(result);
+      if (result.locks.length === 0) this.#reportWaiting(result, isTrying);
+      return !isTrying || this.#hasGrant();
+    } catch (error) {
+      this.#index = null;
+      if (!this.#hasEnded && this.#suspendedBy.size === 0) this.#reportFailure(error);
+      return false;
+    } finally {
+      this.#isPolling = false;
+      this.#hasDeclinedMore = !acceptsMore;
+      this.#changed.notify();
+    }
+  }
+
+  #apply(result: PollResult): void {
+    this.#index = result.index;
+    this.#isDraining = result.reason === "draining";
+    if (result.locks.length > 0) this.#sharesClock = result.sharesClock;
+    const tokens = new Map(result.locks.map(({ name, token }) => [name, token]));
+    for (const [name, entry] of this.#entries) if (tokens.get(name) !== entry.grant.token) this.#applyLoss(entry);
+    for (const lock of result.locks) this.#applyGrant(lock, result);
+  }
+
+  #applyLoss(entry: Entry): void {
+    entry.needsResign &&= this.#isDraining;
+    if (entry.isReleased && entry.needsResign) void this.#resign(entry);
+    if (!entry.isReleased && this.#spec.of === undefined) this.#suspendedBy.add(entry.grant);
+    entry.grant.lose();
+  }
+
+  #applyGrant({ name, token, wanted = false }: HeldLock, { deadlineMs, remainingMs }: PollResult): void {
+    const known = this.#entries.get(name);
+    const isNew = known?.grant.token !== token;
+    if (!isNew && known.isReleased) {
+      if (this.#pollNumber > known.staleUntilPoll) void this.#resign(known);
+      return;
+    }
+    const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs) : known.grant;
+    if (isNew) this.#entries.set(name, { grant, needsResign: true, isReleased: false, staleUntilPoll: 0 });
+    grant.isWanted = wanted;
+    grant.measureLease(deadlineMs, remainingMs);
+    grant.extend(deadlineMs);
+    if (isNew) this.#listener.granted(grant);
+  }
+
+  #reportWaiting(result: PollResult, isTrying: boolean): void {
+    if (!isTrying || (result.holder === null && result.reason !== "kept")) return this.#listener.waiting(result);
+    this.#mayBeGranted = false;
+    this.#end();
+    this.#listener.denied(result);
+  }
+
+  #reportFailure(error: unknown): void {
+    if (!(error instanceof SidecarError)) {
+      return this.#outage.record(error, error instanceof ResponseTimeoutError ? error.overdueMs : 0);
+    }
+    this.#outage.end();
+    if (!error.isTemporary) this.#end();
+    this.#listener.rejected(error);
+  }
+
+  async #resign(entry: Entry): Promise<void> {
+    entry.needsResign = false;
+    entry.staleUntilPoll = Infinity;
+    await this.#api.resign(entry.grant.name, entry.grant.token);
+    entry.staleUntilPoll = this.#pollNumber;
+  }
+
+  #hasGrant(): boolean {
+    return this.#entries.get(this.#spec.name)?.isReleased === false;
+  }
+
+  /** A holder uses short polls, because only a response extends its deadline. */
+  #longPollMs(): number {
+    if (this.#index === null) return 0;
+    const held = [...this.#entries.values()].find(({ needsResign }) => needsResign);
+    if (held === undefined) return WAITER_POLL_MS;
+    // Without a shared clock, the time that a poll waits is deducted from the deadline.
+    if (!this.#sharesClock) return MIN_HOLDER_POLL_MS;
+    const quarterMs = Math.ceil((held.grant.deadlineMs - performance.now()) / 4);
+    return Math.max(MIN_HOLDER_POLL_MS, Math.min(MAX_HOLDER_POLL_MS, quarterMs));
+  }
+
+  /**
+   * Only the keep time prevents a duplicate run here. A job that waited longer than that could acquire the lock after
+   * another pod had completed the same run.
+   */
+  #tryTimeoutMs(): number {
+    const { job } = this.#spec;
+    if (job === undefined) return TRY_TIMEOUT_MS;
+    const timeoutMs = job.keepMs > 0 ? Math.min(SHORT_JOB_TIMEOUT_MS, job.keepMs / 2) : SHORT_JOB_TIMEOUT_MS;
+    return this.#pollNumber === 0 ? Math.max(timeoutMs, FIRST_TRY_WITHIN_MS) : timeoutMs;
+  }
+
+  #remainingTryMs(): number {
+    return Math.floor(this.#spec.startedMs + this.#tryTimeoutMs() - performance.now());
+  }
+
+  #remainingKeepMs(): number {
+    const { job, startedMs } = this.#spec;
+    return job === undefined ? 0 : Math.min(MAX_KEEP_MS, startedMs + job.keepMs - performance.now());
+  }
+}

@@ -1,0 +1,211 @@
+/** One request of a session. It uses a new protocol ID each time it has to enter the sidecar's queue again. */
+import { SidecarError } from "./errors.ts";
+import { Grant, type GrantOwner } from "./grant.ts";
+import type { SessionEvent } from "./session-connection.ts";
+import {
+  type LockRequest,
+  type RequestListener,
+  type RequestSpec,
+  RETRY_MS,
+  SHORT_JOB_TIMEOUT_MS,
+  type Transport,
+} from "./transport.ts";
+
+/** Long enough for a failover, and for the lock of a crashed holder to expire. */
+const JOB_TIMEOUT_MS = 30_000;
+
+/** The parts of a session that its requests use. */
+export interface SessionLink {
+  /** The transport to use instead, if the sidecar does not support sessions. */
+  readonly fallback: Transport | null;
+  readonly isConnected: boolean;
+  readonly outage: string | null;
+  readonly leaseMs: number;
+  /** Returns a new protocol ID, whose events are routed to the request. */
+  register(request: SessionRequest): number;
+  unregister(id: number): void;
+  /** The request with this ID no longer keeps the process alive. */
+  unref(id: number): void;
+  /** Discards the message while the session is disconnected. */
+  send(message: object): Promise<void>;
+  /** Applies later renewals on the current connection to this grant. */
+  startRenewing(grant: Grant): void;
+  stopRenewing(grant: Grant): void;
+  renewSoon(): void;
+  /** Resolves when the sidecar has processed all earlier messages, or after a bounded wait. */
+  barrier(): Promise<void>;
+}
+
+export class SessionRequest implements LockRequest, GrantOwner {
+  readonly #session: SessionLink;
+  readonly #spec: RequestSpec;
+  readonly #listener: RequestListener;
+  /** The grants that have not been released, by lock name. */
+  readonly #grants = new Map<string | undefined, Grant>();
+  /** Null while the sidecar has no such request. */
+  #id: number | null = null;
+  /** Replaces this request once the sidecar has turned out not to support sessions. */
+  #delegate: LockRequest | undefined;
+  #retryTimer: NodeJS.Timeout | undefined;
+  #wasSent = false;
+  #acceptsMore = true;
+  #hasEnded = false;
+
+  constructor(session: SessionLink, spec: RequestSpec, listener: RequestListener) {
+    this.#session = session;
+    this.#spec = spec;
+    this.#listener = listener;
+    this.#start();
+  }
+
+  get outage(): string | null {
+    return (this.#delegate ?? this.#session).outage;
+  }
+
+  get jobTimeoutMs(): number {
+    return this.#delegate?.jobTimeoutMs ?? (this.#wasSent ? JOB_TIMEOUT_MS : SHORT_JOB_TIMEOUT_MS);
+  }
+
+  renew(): void {
+    if (this.#id !== null) this.#session.renewSoon();
+  }
+
+  declineMore(): void {
+    this.#acceptsMore = false;
+    this.#delegate?.declineMore();
+    const { name, of } = this.#spec;
+    void this.#send({ op: "share", name, of, at: performance.now(), more: false });
+  }
+
+  unref(): void {
+    this.#delegate?.unref();
+    if (this.#id !== null) this.#session.unref(this.#id);
+  }
+
+  abandon(grant: Grant): void {
+    if (grant.isLost) return;
+    void this.#send({ op: "abandon", name: this.#spec.of === undefined ? undefined : grant.name });
+    this.#lose(grant);
+  }
+
+  async release(grant: Grant): Promise<void> {
+    const { name, token } = grant;
+    if (this.#grants.get(name) !== grant) return;
+    const written = this.#spec.of === undefined ? this.#releaseAll() : this.#send({ op: "release", name, token });
+    this.#session.stopRenewing(grant);
+    this.#grants.delete(name);
+    this.#start();
+    await written;
+  }
+
+  async close(confirm: boolean): Promise<void> {
+    this.#hasEnded = true;
+    clearTimeout(this.#retryTimer);
+    if (this.#delegate !== undefined) return this.#delegate.close(confirm);
+    if (this.#id === null) return;
+    const written = this.#releaseAll();
+    await (confirm ? this.#session.barrier() : written);
+  }
+
+  /** Sends the request on a new connection, resuming the grants that are not lost. */
+  submit(): void {
+    const { name, of, isTry = false, job } = this.#spec;
+    const held = [...this.#grants.values()].filter(({ isLost }) => !isLost);
+    const at = performance.now();
+    this.#wasSent = true;
+    if (of !== undefined) {
+      const tokens = Object.fromEntries(held.map((grant) => [String(grant.name), grant.token]));
+      const options = { ...(!this.#acceptsMore && { more: false }), ...(held.length > 0 && { held: tokens }) };
+      void this.#send({ op: "share", name, of, at, ...options });
+    } else if (this.#grants.size === 0) {
+      void this.#send({ op: "acquire", name, at, try: isTry || undefined, job });
+    } else if (held[0] !== undefined) {
+      void this.#send({ op: "acquire", name, at, token: held[0].token });
+    }
+  }
+
+  receive(event: SessionEvent): void {
+    const { holder = null, reason = "", client } = event;
+    const grant = this.#grants.get(this.#spec.of === undefined ? this.#spec.name : event.name);
+    switch (event.event) {
+      case "granted":
+        return this.#receiveGrant(event, grant);
+      case "waiting":
+        return this.#listener.waiting({ holder, reason, client });
+      case "denied":
+        this.#hasEnded = true;
+        this.#detach();
+        return this.#listener.denied({ holder, reason });
+      case "wanted":
+        if (grant !== undefined) grant.isWanted = event.wanted === true;
+        return;
+      case "lost":
+        if (grant !== undefined && grant.token === (event.token ?? grant.token)) this.#lose(grant);
+        return;
+      case "error":
+        return this.reject(new SidecarError(event.code ?? "unknown", event.message ?? ""));
+      default:
+    }
+  }
+
+  reject(error: SidecarError): void {
+    this.#detach();
+    if (error.isTemporary) this.#retryTimer = setTimeout(() => this.#start(), RETRY_MS);
+    else this.#hasEnded = true;
+    this.#listener.rejected(error);
+  }
+
+  /** Moves the request to the fallback transport, as soon as it has released its grants. */
+  fallBack(): void {
+    this.#detach();
+    this.#start();
+  }
+
+  /** Enters the sidecar's queue, unless work may still be running under an earlier grant of this request. */
+  #start(): void {
+    if (this.#hasEnded || this.#id !== null || this.#delegate !== undefined || this.#grants.size > 0) return;
+    this.#delegate = this.#session.fallback?.open(this.#spec, this.#listener);
+    if (this.#delegate !== undefined) {
+      if (!this.#acceptsMore) this.#delegate.declineMore();
+      return;
+    }
+    this.#id = this.#session.register(this);
+    if (this.#session.isConnected) this.submit();
+  }
+
+  #receiveGrant({ name = this.#spec.name, token, at, ttlMs }: SessionEvent, known: Grant | undefined): void {
+    if (typeof token !== "number" || typeof at !== "number" || typeof ttlMs !== "number") return;
+    const isNew = known?.token !== token;
+    if (isNew && known !== undefined) this.#lose(known);
+    const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs, this.#session.leaseMs) : known;
+    if (grant.isLost) return;
+    this.#grants.set(name, grant);
+    if (ttlMs > 0) grant.extend(at + ttlMs);
+    this.#session.startRenewing(grant);
+    if (isNew) this.#listener.granted(grant);
+  }
+
+  #releaseAll(): Promise<void> {
+    // A keep time of 0 lets another pod run a job that was never started here.
+    const isUnstartedJob = this.#spec.job !== undefined && this.#grants.get(this.#spec.name)?.wasUsed !== true;
+    const written = this.#send({ op: "release", keepMs: isUnstartedJob ? 0 : undefined });
+    this.#detach();
+    return written;
+  }
+
+  /** Forgets the protocol ID, after either side has ended the request. */
+  #detach(): void {
+    if (this.#id !== null) this.#session.unregister(this.#id);
+    this.#id = null;
+    for (const grant of this.#grants.values()) this.#lose(grant);
+  }
+
+  #lose(grant: Grant): void {
+    this.#session.stopRenewing(grant);
+    grant.lose();
+  }
+
+  #send(message: object): Promise<void> {
+    return this.#id === null ? Promise.resolve() : this.#session.send({ id: this.#id, ...message });
+  }
+}

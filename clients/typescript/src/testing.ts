@@ -1,0 +1,56 @@
+/** `tenure-client/testing`: unit-test code that uses locks, without a sidecar. */
+import { FakeTransport } from "./fake-transport.ts";
+import { overrideDefaultTransport } from "./sidecar.ts";
+
+export interface HeldLock {
+  /** Undefined for the default lock. */
+  readonly name: string | undefined;
+  readonly token: number;
+}
+
+/**
+ * An in-memory replacement for the sidecar. It grants every free lock with an increasing token, queues callers, and
+ * skips duplicate runs of a job.
+ *
+ * In each method, omit `name` for the default lock. The name of a share or semaphore selects all of its locks.
+ */
+export class FakeSidecar {
+  readonly #transport = new FakeTransport();
+  readonly #restore = overrideDefaultTransport(this.#transport);
+
+  private constructor() {}
+
+  /** Routes all calls that use the default address to a new fake, until `uninstall` is called. */
+  static install(): FakeSidecar {
+    return new FakeSidecar();
+  }
+
+  /** Calls that are already active keep using the fake. */
+  uninstall(): void {
+    this.#restore();
+  }
+
+  /** Simulates a holder in another pod: new callers wait or are skipped. A current hold is not affected. */
+  deny(name?: string): void {
+    this.#transport.setDenied(name, true);
+  }
+
+  /** Reverses `deny`, and grants the lock to the first waiter. */
+  grant(name?: string): void {
+    this.#transport.setDenied(name, false);
+  }
+
+  /** Ends the current hold as if its deadline had passed. Call `deny` first to keep the lock from being reacquired. */
+  revoke(name?: string): void {
+    this.#transport.revoke(name);
+  }
+
+  isHeld(name?: string): boolean {
+    return this.#transport.holders.has(name);
+  }
+
+  /** Lists the locks that are held, in the order of their tokens. */
+  held(): HeldLock[] {
+    return [...this.#transport.holders.values()].map(({ name, token }) => ({ name, token }));
+  }
+}

@@ -1,0 +1,77 @@
+/** The interface between the public functions and the three transports: session, HTTP polling and the test fake. */
+import type { SidecarError } from "./errors.ts";
+import type { Grant } from "./grant.ts";
+
+/** How long a try waits for the state of the lock to become known. */
+export const TRY_TIMEOUT_MS = 2_000;
+/** How long a job waits for a sidecar that is unreachable, or that keeps no job records. */
+export const SHORT_JOB_TIMEOUT_MS = 10_000;
+/** The pause before a failed or rejected request is sent again. */
+export const RETRY_MS = 100;
+
+/** One run of a scheduled job, in the format of the session protocol. */
+export interface Job {
+  readonly run: string;
+  readonly calledAt: number;
+  readonly keepMs: number;
+  readonly dueAt?: number | undefined;
+  readonly name?: string | undefined;
+}
+
+export interface RequestSpec {
+  /** The name of the lock or of the set. Undefined for the default lock. */
+  readonly name: string | undefined;
+  /** Requests a share of a set with this many partitions. */
+  readonly of?: number | undefined;
+  /** Requests the lock without queueing. */
+  readonly isTry?: boolean;
+  readonly job?: Job;
+  readonly stopMs?: number | undefined;
+  /** When the application made the call, on the clock of `performance.now()`. */
+  readonly startedMs: number;
+}
+
+/** Why a request has not been granted. */
+export interface WaitStatus {
+  /** The pod that holds the lock. */
+  readonly holder: string | null;
+  readonly reason: string;
+  /** The client ID of the holder, if it is in this pod and the sidecar reports it. */
+  readonly client?: string | null | undefined;
+}
+
+export interface RequestListener {
+  /** Every grant must eventually be released, either by itself or by closing the request. */
+  granted(grant: Grant): void;
+  waiting(status: WaitStatus): void;
+  /** A try or a job was not granted, and the request has ended. */
+  denied(status: WaitStatus): void;
+  /** The transport retries after a temporary error until the request is closed. Any other error ends the request. */
+  rejected(error: SidecarError): void;
+}
+
+export interface LockRequest {
+  /** A description of the failure while the sidecar is unreachable, otherwise null. */
+  readonly outage: string | null;
+  /** How long after `startedMs` a job should stop waiting for a result. It can change while the request is open. */
+  readonly jobTimeoutMs: number;
+  /** Requests a new deadline and the current wait status soon. */
+  renew(): void;
+  /** Keeps the current partitions of a share, and declines further ones. */
+  declineMore(): void;
+  /** Lets the process exit although the request is open. */
+  unref(): void;
+  /**
+   * Leaves the queue and releases everything that was granted. Call it only after all work has stopped. It never
+   * rejects, because a lock that cannot be released expires at its deadline.
+   *
+   * @param confirm whether to wait, for a bounded time, until the sidecar has processed the release
+   */
+  close(confirm: boolean): Promise<void>;
+}
+
+export interface Transport {
+  /** Whether the locks are simulated, so that an overrun is harmless. */
+  readonly isFake?: boolean;
+  open(spec: RequestSpec, listener: RequestListener): LockRequest;
+}
