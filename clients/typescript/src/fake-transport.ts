@@ -80,7 +80,10 @@ export class FakeTransport implements Transport {
     const isQueued = spec.isTry !== true && spec.job === undefined;
     if (!this.#isAvailable(name)) {
       const isHeldHere = this.holders.has(name);
-      const status = { holder: isHeldHere ? "this-pod" : "other-pod", reason: isHeldHere ? "other-process" : "follower" };
+      const status = {
+        holder: isHeldHere ? "this-pod" : "other-pod",
+        reason: isHeldHere ? "other-process" : "follower",
+      };
       if (!isQueued) return listener.denied(status);
       listener.waiting(status);
     } else if (spec.job !== undefined && !this.#recordRun(spec.job.name ?? name, spec.job)) {

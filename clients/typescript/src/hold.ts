@@ -125,7 +125,7 @@ export class ActiveHold implements Hold {
     const endMs = performance.now() + ms;
     this.#check();
     // Even a wait of 0 ms yields to the event loop, which has to process the renewals.
-    for (let remainingMs = ms; !this.#isLost; ) {
+    for (let remainingMs = ms; !this.#isLost;) {
       await this.#lossSignalled.wait(remainingMs);
       remainingMs = endMs - performance.now();
       if (!(remainingMs > 0)) break;

@@ -40,7 +40,12 @@ export async function withLock<T>(
   checkPositiveDuration("maxHoldMs", maxHoldMs);
   signal?.throwIfAborted();
 
-  const waiter = new Waiter(transportFor(options.url), { name, stopMs, startedMs: performance.now() }, slots, timeoutMs);
+  const waiter = new Waiter(
+    transportFor(options.url),
+    { name, stopMs, startedMs: performance.now() },
+    slots,
+    timeoutMs,
+  );
   const unsubscribe = onAbort(signal, waiter.changed.notify);
   let grant: Grant | null;
   try {
@@ -58,7 +63,8 @@ export async function withLock<T>(
   const outcome = await new ActiveHold(grant, { maxHoldMs }).execute(work);
   await waiter.close();
   const value = unwrap(outcome);
-  if (outcome.wasLate) throw new LockLostError(`the lock ${JSON.stringify(name)} was lost before the function finished`);
+  if (outcome.wasLate)
+    throw new LockLostError(`the lock ${JSON.stringify(name)} was lost before the function finished`);
   return value;
 }
 
