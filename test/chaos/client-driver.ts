@@ -1,4 +1,4 @@
-/** Drives named locks and shares through the shipped TypeScript client, which requires the sidecar's own clock. */
+/** Drives named locks and shares through the shipped TypeScript client. */
 import {
   type Hold,
   LockLostError,

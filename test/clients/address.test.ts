@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { addressOf } from "../../clients/typescript/src/address.ts";
+import { parseAddress } from "../../clients/typescript/src/address.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { FakeSidecar } from "./fake-sidecar.ts";
 
@@ -17,16 +17,16 @@ describe("the client for TypeScript", () => {
     ["HTTP://[::1]:4041/leader", "http://[::1]:4041"],
     ["[::1]", "http://[::1]:4040"],
     ["http://localhost/", "http://localhost:80"],
-  ])("normalizes %j to %s", (given, expected) => expect(addressOf(given)).toBe(expected));
+  ])("normalizes %j to %s", (given, expected) => expect(parseAddress(given)).toBe(expected));
 
   it.each([
-    ["https://127.0.0.1:4040", "is not of http"],
-    ["unix:/run/tenure.sock", "is not of http"],
+    ["https://127.0.0.1:4040", "does not use the http scheme"],
+    ["unix:/run/tenure.sock", "does not use the http scheme"],
     ["http://", "has no valid host and port"],
     ["127.0.0.1:4040s", "has no valid host and port"],
     ["127.0.0.1:0", "has no port from 1 to 65535"],
     ["http://127.0.0.1:70000", "has no port from 1 to 65535"],
-  ])("rejects %s", (given, message) => expect(() => addressOf(given)).toThrow(message));
+  ])("rejects %s", (given, message) => expect(() => parseAddress(given)).toThrow(message));
 });
 
 describe.skipIf(!existsSync(TENURE_RUN))("tenure-run (needs go, and npm run build)", () => {

@@ -1,44 +1,68 @@
 /**
- * The client for TypeScript on Node 20, which can collect the signal of a timeout while only AbortSignal.any refers to
- * it. So garbage is collected all the time here.
+ * Runs scenarios with the TypeScript client on Node 20, the oldest supported version. Node 20 can collect a timeout
+ * signal to which only `AbortSignal.any` refers, so the driver collects garbage continuously.
  */
 import { spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { build } from "esbuild";
-import { expect, it, onTestFinished } from "vitest";
-import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { play } from "./play.ts";
+import { afterAll, beforeAll, describe, it } from "vitest";
 import { retryTimeouts } from "../support/safety.ts";
+import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { play } from "./play.ts";
 
 retryTimeouts();
 
-const programs = (process.env["PATH"] ?? "").split(delimiter).map((directory) => join(directory, "node"));
-const node = programs.find((program) => spawnSync(program, ["--version"]).stdout?.toString().startsWith("v20."));
+const candidates = (process.env["PATH"] ?? "").split(delimiter).map((directory) => join(directory, "node"));
+const node = candidates.find((program) => spawnSync(program, ["--version"]).stdout?.toString().startsWith("v20."));
 
-it.skipIf(node === undefined)("ends beside a silent sidecar (needs Node 20 in PATH)", async () => {
-  const directory = await createTemporaryDirectory();
-  onTestFinished(() => directory.remove());
-  const program = join(directory.path, "driver.mjs");
-  const { errors } = await build({
-    entryPoints: [join(import.meta.dirname, "drivers", "driver.ts")],
-    outfile: program,
-    bundle: true,
-    platform: "node",
-    target: "node20",
-    format: "esm",
-    banner: { js: "setInterval(gc, 50).unref();" },
+describe.skipIf(node === undefined)("the TypeScript client on Node 20 (needs Node 20 in PATH)", () => {
+  let directory: TemporaryDirectory;
+  let driver: readonly string[] = [];
+  beforeAll(async () => {
+    directory = await createTemporaryDirectory();
+    const outfile = join(directory.path, "driver.mjs");
+    await build({
+      entryPoints: [join(import.meta.dirname, "drivers", "driver.ts")],
+      outfile,
+      bundle: true,
+      platform: "node",
+      target: "node20",
+      format: "esm",
+      banner: { js: "setInterval(gc, 50).unref();" },
+    });
+    driver = [node ?? "", "--expose-gc", outfile];
   });
-  expect(errors).toEqual([]);
-  const scenario = [
-    { sidecar: "holds", token: 7 },
-    { program: "runs" },
-    { seen: "held", token: 7 },
-    { sidecar: "hangs" },
-    { signal: "SIGTERM" },
-    { seen: "lost" },
-    { program: "returns" },
-    { seen: "ended" },
-    { seen: "exit", status: 0 },
-  ] as const;
-  await play(scenario, [node ?? "", "--expose-gc", program]);
+  afterAll(() => directory.remove());
+
+  it.concurrent("stops on SIGTERM although the sidecar hangs", async () => {
+    const scenario = [
+      { sidecar: "holds", token: 7 },
+      { program: "runs" },
+      { seen: "held", token: 7 },
+      { sidecar: "hangs" },
+      { signal: "SIGTERM" },
+      { seen: "lost" },
+      { program: "returns" },
+      { seen: "ended" },
+      { seen: "exit", status: 0 },
+    ] as const;
+    await play(scenario, driver);
+  });
+
+  it.concurrent.for(["session", "polling"] as const)("runs a job with a step over %s", async (transport) => {
+    const scenario = [
+      { lock: "report" },
+      { sidecar: "holds", token: 7 },
+      { program: "tries" },
+      { seen: "held", token: 7 },
+      { program: "steps" },
+      { seen: "step", token: 7 },
+      { seen: "time is up" },
+      { program: "returns" },
+      { seen: "release", token: 7 },
+      { seen: "ran" },
+      { seen: "exit", status: 0 },
+    ] as const;
+    await play(scenario, driver, { transport });
+  });
 });

@@ -1,6 +1,6 @@
 /**
- * The clients as a release publishes them, and from the address of a repository: each is installed outside of this one,
- * in an environment of its own, and can be used there.
+ * Installs each client from its release package or from a git URL into a clean environment outside the repository, and
+ * uses it there.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -14,11 +14,18 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../support/te
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { readonly version: string };
-/** No such repository is ever asked. */
+/** A placeholder. No request is ever sent to this repository. */
 const MODULE = "github.com/owner/tenure";
 const TIMEOUT_MS = 600_000;
+/** Works only if both entry points of the npm package share their module state. */
+const FAKE_PROGRAM = `import { withLock } from "tenure-client";
+import { FakeSidecar } from "tenure-client/testing";
+process.env.TENURE_URL = "invalid://";
+FakeSidecar.install();
+console.log(await withLock("a", ({ token }) => "token " + token));
+`;
 
-/** The packages for Python need a newer build backend than machines have. */
+/** Building the Python package requires a newer backend than distributions ship. */
 const findBackend = `exec python3 -m pip download -q --no-deps -d "${tmpdir()}/tenure-backend" 'setuptools>=77'`;
 const missing =
   missingProgram(["python3", "git", "go", "javac", "mvn"]) ??
@@ -34,41 +41,42 @@ describe.skipIf(missing !== null)(`the packages${missing === null ? "" : ` (need
   }, TIMEOUT_MS);
   afterAll(() => directory.remove());
 
-  /** What these commands print in a new directory with these files. */
-  const printedBy = (name: string, files: Readonly<Record<string, string>>, ...commands: readonly string[]): string => {
+  /** Runs shell commands in a new directory that contains these files, and returns their output. */
+  const runIn = (name: string, files: Readonly<Record<string, string>>, ...commands: readonly string[]): string => {
     const cwd = join(directory.path, name);
     mkdirSync(cwd);
     for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
-    const of = (end: string): string => packages.find((path) => path.endsWith(end)) ?? "";
+    const packageWith = (extension: string): string => packages.find((path) => path.endsWith(extension)) ?? "";
     const env = {
       ...process.env,
       ROOT,
       CLONE: join(directory.path, "clone"),
-      WHEEL: of(".whl"),
-      TARBALL: of(".tgz"),
-      ZIP: of(".zip"),
+      WHEEL: packageWith(".whl"),
+      TARBALL: packageWith(".tgz"),
+      ZIP: packageWith(".zip"),
     };
     return execFileSync("sh", ["-ec", commands.join("\n")], { cwd, env, encoding: "utf8" });
   };
 
   it.each([
     ["its wheel", '"$WHEEL"'],
-    ["a git address", '"git+file://$CLONE#subdirectory=clients/python"'],
+    ["a git URL", '"git+file://$CLONE#subdirectory=clients/python"'],
   ])("work in Python, from %s", { timeout: TIMEOUT_MS }, (name, source) => {
     const program = `import tenure, importlib.metadata as m; print(tenure.__version__, m.version("tenure-client"))`;
-    const printed = printedBy(
+    const output = runIn(
       name,
       {},
       `python3 -m venv e`,
       `e/bin/pip install -q ${source}`,
       `e/bin/python -c '${program}'`,
     );
-    expect(printed).toBe(`${version} ${version}\n`);
+    expect(output).toBe(`${version} ${version}\n`);
   });
 
   it("work in TypeScript and JavaScript, as modules and as CommonJS", { timeout: TIMEOUT_MS }, () => {
+    const imports = 'import { run } from "tenure-client";\nimport { FakeSidecar } from "tenure-client/testing";\n';
     const use = "void run(async (hold) => { const token: string = hold.token; console.log(token); });\n";
-    const printed = printedBy(
+    const output = runIn(
       "node",
       {
         "package.json": '{ "name": "app", "private": true }',
@@ -76,22 +84,24 @@ describe.skipIf(missing !== null)(`the packages${missing === null ? "" : ` (need
         "esm.mjs":
           'import { run } from "tenure-client"; console.log(run === (await import("./same.cjs")).default.run);',
         "same.cjs": 'module.exports = require("tenure-client");',
-        "typed.cts": `import { run } from "tenure-client";\n${use}`,
-        "typed.mts": `import { run } from "tenure-client";\n${use}`,
+        "fake.mjs": FAKE_PROGRAM,
+        "typed.cts": `${imports}FakeSidecar.install();\n${use}`,
+        "typed.mts": `${imports}FakeSidecar.install();\n${use}`,
       },
       'npm install --silent --offline "$TARBALL"',
       "node cjs.cjs",
       "node esm.mjs",
-      // What older compilers and Jest look for.
+      "node fake.mjs",
+      // Older compilers and Jest read these fields instead of `exports`.
       `node -p 'const at = "./node_modules/tenure-client/", { main, types } = require(at + "package.json");
         [main, types].every((path) => fs.existsSync(at + path))'`,
       'TYPES="$ROOT/node_modules/@types"',
       'CHECK="$ROOT/node_modules/.bin/tsc --noEmit --module nodenext --types node"',
       '$CHECK --typeRoots "$TYPES" typed.cts typed.mts || true',
     );
-    const [, , , ...errors] = printed.trim().split("\n");
-    expect(printed).toMatch(/^function\ntrue\ntrue\n/u);
-    // The types are known, so both are told that a token is no string.
+    const [, , , , ...errors] = output.trim().split("\n");
+    expect(output).toMatch(/^function\ntrue\ntoken 1\ntrue\n/u);
+    // The declarations were found if both files fail to assign a token to a string.
     expect(errors).toEqual([
       expect.stringMatching(/^typed\.cts.*error TS2322/u),
       expect.stringMatching(/^typed\.mts.*error TS2322/u),
@@ -111,21 +121,21 @@ import (
 )
 func main() { fmt.Println(tenure.ErrLost, controller.Configure != nil, gocron.Locker{}.Keep) }
 `;
-    const printed = printedBy(
+    const output = runIn(
       "go",
       { "main.go": program, gitconfig: `[url "file://${clone}"]\n\tinsteadOf = https://${MODULE}\n` },
-      // In a module cache of its own: what is there once under a version stays. Other modules come from the usual one.
+      // A cached version is never fetched again, so this uses a new cache. Other modules come from the usual cache.
       "export GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY) GOMODCACHE=$PWD/modules",
       `export GIT_CONFIG_GLOBAL=$PWD/gitconfig GOPRIVATE=${MODULE} GOFLAGS="-modcacherw -trimpath" CGO_ENABLED=0`,
       "go mod init app 2>&1",
       `go get ${MODULE}/clients/go/controller@v${version} ${MODULE}/clients/go/gocron@v${version} 2>&1`,
       "go run .",
     );
-    expect(printed).toContain(`this process has lost the lock true 0s\n`);
+    expect(output).toContain(`this process has lost the lock true 0s\n`);
   });
 
-  it("work in Java, from a repository that has them beside Maven Central", { timeout: TIMEOUT_MS }, () => {
-    const printed = printedBy(
+  it("work in Java, from a local Maven repository", { timeout: TIMEOUT_MS }, () => {
+    const output = runIn(
       "java",
       {
         "pom.xml": `<project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -156,16 +166,16 @@ func main() { fmt.Println(tenure.ErrLost, controller.Configure != nil, gocron.Lo
       'mvn -B -q -ntp "-Dmaven.repo.local=$PWD/empty" "-Dmdep.outputFile=$PWD/path" \\',
       "  org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath >&2",
       'javac -cp "$(cat path)" -d . App.java && java -cp "$(cat path):." App',
-      // What Maven Central asks for: https://central.sonatype.org/publish/requirements/
+      // Maven Central requires these: https://central.sonatype.org/publish/requirements/
       "for part in name description license developer scm; do",
       "  grep -L \"<$part>\" $(find released -name '*.pom')",
       "done",
       "find released -name '*.jar' | wc -l",
     );
-    expect(printed).toBe("class tenure.shedlock.TenureLockProvider null\n6\n");
+    expect(output).toBe("class tenure.shedlock.TenureLockProvider null\n6\n");
   });
 
-  it("have pages whose links lead to this version", () => {
+  it("have READMEs whose links point to this version", () => {
     const page = "[a](../../docs/a.md#b) [c](https://example.org) [d](#e)";
     expect(rewriteLinks("clients/go", page, "1.0.0", "https://example.org/t")).toBe(
       "[a](https://example.org/t/blob/v1.0.0/docs/a.md#b) [c](https://example.org) [d](#e)",

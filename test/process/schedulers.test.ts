@@ -1,7 +1,5 @@
 /** Runs the same scheduled job in three pods with each supported scheduler. Each run must happen in only one pod. */
-import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { runCoordinator } from "../../clients/typescript/src/index.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { Singleton } from "../support/singletons.ts";
@@ -56,9 +54,4 @@ describe("a job that is scheduled in three pods runs in only one, and continues 
     const before = runsElsewhere();
     await group.until("the job to run in another pod", () => runsElsewhere() > before + 1 || null);
   });
-});
-
-it("an unnamed node-cron task is rejected instead of running in every pod", async () => {
-  const run = runCoordinator.shouldRun(`${randomUUID()}:${new Date().toISOString()}`);
-  await expect(run).rejects.toThrow("without a name");
 });

@@ -1,0 +1,121 @@
+/** Behavior of the TypeScript client that is specific to Node.js: process lifetime, listeners, threads and workers. */
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { FakeSidecar, type Resignation, type Transport } from "./fake-sidecar.ts";
+
+const CLIENT = new URL("../../clients/typescript/src/index.ts", import.meta.url).href;
+
+interface Execution {
+  readonly stdout: string;
+  readonly stderr: string;
+  readonly releases: readonly Resignation[];
+  readonly sidecar: FakeSidecar;
+}
+
+/** Runs a program against a sidecar that grants every lock. Rejects unless it exits by itself with status 0. */
+async function execute(transport: Transport, source: string): Promise<Execution> {
+  const releases: Resignation[] = [];
+  const sidecar = await FakeSidecar.start((release) => releases.push(release), transport);
+  onTestFinished(() => sidecar.close());
+  sidecar.play("grants all", 7);
+  const directory = await createTemporaryDirectory();
+  onTestFinished(() => directory.remove());
+  const program = join(directory.path, "program.mjs");
+  writeFileSync(program, `import * as tenure from ${JSON.stringify(CLIENT)};\n${source}`);
+  const env = { ...process.env, TENURE_URL: sidecar.url };
+  const output = await promisify(execFile)(process.execPath, [program], {
+    env,
+    timeout: 60_000,
+    killSignal: "SIGKILL",
+  });
+  expect(sidecar.violations).toEqual([]);
+  return { ...output, releases, sidecar };
+}
+
+describe.each(["session", "polling"] as const)("the TypeScript client over %s", (transport) => {
+  it("keeps the process alive while a lock is held, and lets it exit afterwards", async () => {
+    const { stdout } = await execute(
+      transport,
+      `const sleepUnreferenced = () => new Promise((resolve) => setTimeout(resolve, 300, "done").unref());
+       console.log(await tenure.withLock("a", sleepUnreferenced, { timeoutMs: 3e9, maxHoldMs: 3e9 }));`,
+    );
+    expect(stdout).toBe("done\n");
+  });
+
+  it("has sent the release when withLock resolves", async () => {
+    const { releases } = await execute(transport, `await tenure.withLock("a", () => {}); process.exit();`);
+    await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(1);
+  });
+
+  it("causes no listener warnings with many concurrent calls", async () => {
+    const { stderr, releases } = await execute(
+      transport,
+      `const { signal } = new AbortController();
+       const many = (call) => Promise.all(Array.from({ length: 15 }, (_, index) => call(index)));
+       const work = (hold) => many(() => hold.wait(20));
+       await many((index) => Promise.all([
+         tenure.withLock("mutex" + index, work, { signal }),
+         tenure.tryRun("job" + index, work, { signal }),
+         tenure.run(work, { lock: "stoppable" + index, signal }),
+         tenure.run(work, { lock: "loop" + index }),
+       ]));`,
+    );
+    expect(stderr).not.toContain("Warning");
+    await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(60);
+  });
+
+  it("installs signal listeners only while run is active", async () => {
+    const { stdout } = await execute(
+      transport,
+      `const count = () => console.log(process.listenerCount("SIGTERM") + process.listenerCount("SIGINT"));
+       await tenure.withLock("a", count);
+       await new Promise((resolve) => {
+         const election = tenure.elect({ lock: "b", onElected: () => void resolve((count(), election.close())) });
+       });
+       await tenure.run(count, { lock: "c" });
+       count();`,
+    );
+    expect(stdout).toBe("0\n0\n2\n0\n");
+  });
+
+  it("releases the lock and exits if node-cron never completes a run", async () => {
+    const { stdout, releases } = await execute(
+      transport,
+      `console.log(await tenure.runCoordinator.shouldRun("report:2030-01-01T00:00:00.000Z", 3_600_000));
+       await new Promise((resolve) => setTimeout(resolve, 700));`,
+    );
+    expect(stdout).toBe("true\n");
+    expect(releases).toMatchObject([{ token: 7 }]);
+  });
+
+  it("does not repeat a function that blocked the event loop while the lock was still held", async () => {
+    const { stdout } = await execute(
+      transport,
+      `const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
+       await tenure.run((hold) => (block(), console.log(hold.token)), { lock: "a", stopMs: 1_700 });`,
+    );
+    expect(stdout).toBe("7\n");
+  });
+});
+
+it("the TypeScript client opens one session in each thread and cluster worker", async () => {
+  const { sidecar, releases } = await execute(
+    "session",
+    `import cluster from "node:cluster";
+     import { once } from "node:events";
+     import { isMainThread, Worker } from "node:worker_threads";
+     const role = !isMainThread ? "thread" : cluster.isWorker ? "worker" : "main";
+     await tenure.withLock(role, async () => {
+       await tenure.withLock(role + "-nested", () => {});
+       const children = role === "main" ? [new Worker(import.meta.filename), cluster.fork()] : [];
+       await Promise.all(children.map((child) => once(child, "exit")));
+     });
+     if (role === "worker") process.disconnect();`,
+  );
+  await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(6);
+  expect(sidecar.counts.sessionRequests).toBe(3);
+});
