@@ -61,6 +61,7 @@ class Hold:
         self._interruptible_steps: list[float] = []
         #: The main thread, if SIGALRM can interrupt its steps.
         self._interruptible_thread = 0
+        self._has_alarm_handler = False
         self._latest_step: Step | None = None
 
     @property
@@ -140,6 +141,9 @@ class Hold:
     def _has_steps(self) -> bool:
         return bool(self._steps or self._interruptible_steps)
 
+    def _interrupt_at(self) -> float:
+        return min(self._interruptible_steps, default=inf) if self._has_alarm_handler else inf
+
     def _check(self) -> None:
         """Enforces the maximum hold time, the stop time, the deadline and the timeouts of interruptible steps."""
         now = monotonic()
@@ -156,14 +160,14 @@ class Hold:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", on_overrun)
-        if now >= min(self._interruptible_steps, default=inf):
+        if now >= self._interrupt_at():
             signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
         self._schedule_check()
 
     def _schedule_check(self) -> None:
         """A renewal does not reschedule the timer: the timer fires early and then schedules itself again."""
         when = inf if self._is_expired else max(self._stop_at or self._deadline, self._grace_until)
-        interrupt_at = max(min(self._interruptible_steps, default=inf), monotonic() + _INTERRUPT_INTERVAL)
+        interrupt_at = max(self._interrupt_at(), monotonic() + _INTERRUPT_INTERVAL)
         when = min(when, interrupt_at, self._abandon_at)
         if when < self._timer.when:
             self._timer.cancel()

@@ -11,6 +11,7 @@ from types import FrameType
 from typing import TypeVar
 
 from ._hold import Hold, StepInterrupt
+from ._reactor import mutex
 
 T = TypeVar("T")
 
@@ -60,11 +61,15 @@ def call_interruptibly(function: Callable[..., T], hold: Hold, /, *args: object,
         if not is_installed:
             return function(hold, *args, **kwargs)
         hold._interruptible_thread = get_ident()
+        hold._has_alarm_handler = True
         _interruptible.append(hold)
         try:
             return function(hold, *args, **kwargs)
         finally:
-            _interruptible.remove(hold)
+            # SIGALRM terminates the process once the handler is removed, so no further signal may be sent.
+            with mutex:
+                hold._has_alarm_handler = False
+                _interruptible.remove(hold)
 
 
 def _interrupt_step(_number: int, frame: FrameType | None) -> None:
