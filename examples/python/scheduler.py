@@ -1,8 +1,8 @@
 """A scheduled job with APScheduler 3. Every pod runs this program, and every two seconds one of them runs the job."""
 
-import tenure
 from datetime import datetime
 
+import tenure
 from apscheduler.schedulers.blocking import BlockingScheduler
 from tenure.apscheduler import ThreadPoolExecutor
 

@@ -22,6 +22,7 @@ export interface SchedulerExample {
 const GOCRON = "github.com/go-co-op/gocron/v2";
 const NODE_CRON = "node-cron@4.6.0";
 const CELERY = ["celery==5.7.0", "setuptools==84.2.1"];
+const APSCHEDULER = ["apscheduler==3.11.4"];
 
 export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
@@ -89,6 +90,15 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       const path = `PYTHONPATH=${directory}:${join(EXAMPLES, "python")}`;
       const beat = ["-m", "celery", "-A", "beat", "beat", "-S", "tenure", "-l", "info", "--pidfile="];
       return ["env", "CELERY_BROKER_URL=memory://", path, pythonWith(CELERY), ...beat];
+    },
+  },
+  {
+    name: "APScheduler",
+    needs: ["python3"],
+    install: () => installPython(APSCHEDULER),
+    command: () => {
+      const path = `PYTHONPATH=${join(ROOT, "clients", "python", "src")}`;
+      return ["env", path, pythonWith(APSCHEDULER), join(EXAMPLES, "python", "scheduler.py")];
     },
   },
 ];
