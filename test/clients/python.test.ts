@@ -89,6 +89,15 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     expect(sidecar.violations).toEqual([]);
   });
 
+  it("treats a function that keeps the interpreter lock past the deadline as a process pause", async () => {
+    const sidecar = await startSidecar();
+    sidecar.play("grants all", 7);
+    const program = `import ctypes, tenure\nwith tenure.lock("orders/7"): ctypes.PyDLL(None).sleep(5)`;
+    const driver = new Driver(["env", `PYTHONPATH=${SOURCES}`, "python3", "-c", program], sidecar.url);
+    onTestFinished(() => driver.kill("SIGKILL"));
+    expect(await driver.next()).toEqual({ seen: "exit", status: 0 });
+  });
+
   describe.each(["session", "polling"] as const)("with the %s transport", (transport) => {
     it("releases the lock when run_async is cancelled just after the function has returned", async () => {
       const { driver } = await startCancelling("return", transport);

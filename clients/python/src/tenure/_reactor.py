@@ -100,7 +100,10 @@ class Reactor:
             self._compact_at = max(_MIN_TIMERS_TO_COMPACT, 2 * len(self._timers))
         timer = Timer(when, action)
         heappush(self._timers, (when, next(self._sequence), timer))
-        if when < self._wakes_by:
+        now = monotonic()
+        if min(when, now + _HEARTBEAT) < self._wakes_by:
+            # Recorded here, because the caller may keep the interpreter lock so that the thread cannot run.
+            self._wakes_by = min(self._wakes_by, now)
             self._wake()
         return timer
 
