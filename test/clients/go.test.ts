@@ -55,7 +55,6 @@ describe("the Go client", { timeout: TIMEOUT_MS }, () => {
     const [repository, app] = [join(directory.path, "tenure"), join(directory.path, "app")];
     const env = {
       GIT_CONFIG_GLOBAL: join(directory.path, "gitconfig"),
-      GIT_ALLOW_PROTOCOL: "file",
       GOPRIVATE: "git.example.com",
       GOPROXY: "off",
       GOMODCACHE: join(directory.path, "modules"),
@@ -63,6 +62,8 @@ describe("the Go client", { timeout: TIMEOUT_MS }, () => {
     };
     const redirects = ["tenure.git", "tenure"].map((name) => `insteadOf = https://git.example.com/team/${name}`);
     const config = ["[user]", "name = test", "email = test@example.com", `[url "file://${repository}"]`, ...redirects];
+    // Git must not contact the example host, even if a redirect is missing.
+    config.push("[protocol]", "allow = never", '[protocol "file"]', "allow = always");
     writeFileSync(env.GIT_CONFIG_GLOBAL, `${config.join("\n")}\n`);
     cpSync(CLIENT, join(repository, "clients", "go"), { recursive: true });
     await run(repository, env, "sh", "-c", "git init -q && git add . && git commit -qm client");
