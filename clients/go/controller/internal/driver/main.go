@@ -15,6 +15,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	runtime "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
@@ -31,7 +32,7 @@ func main() {
 }
 
 func run() error {
-	options := optionsWithoutMetrics()
+	options := manager.Options{Metrics: server.Options{BindAddress: "0"}}
 	if err := controller.Configure(&options); err != nil {
 		return err
 	}

@@ -5,26 +5,12 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 )
 
-// This file uses reflection for the two APIs that differ between the supported versions of controller-runtime, so that
-// the driver can be built with any of them.
-
-func optionsWithoutMetrics() manager.Options {
-	var options manager.Options
-	fields := reflect.ValueOf(&options).Elem()
-	address := fields.FieldByName("MetricsBindAddress")
-	if !address.IsValid() {
-		address = fields.FieldByName("Metrics").FieldByName("BindAddress")
-	}
-	address.SetString("0")
-	return options
-}
-
-// watchOneRequest enqueues a single request when the controller starts.
+// watchOneRequest enqueues a single request when the controller starts. It uses reflection because the signatures
+// of Watch and source.Func differ between the supported versions of controller-runtime.
 func watchOneRequest(target controller.Controller) error {
 	enqueue := reflect.MakeFunc(reflect.TypeOf(source.Func(nil)), func(parameters []reflect.Value) []reflect.Value {
 		for _, parameter := range parameters {
