@@ -374,7 +374,8 @@ func (h *Hold) checkLease(needed time.Duration) error {
 		most = h.longest
 	}
 	if available := most - h.stopTime(); most > 0 && available <= needed {
-		return fmt.Errorf("tenure: the lease is too short: it leaves %v for work, but %v is required", available, needed)
+		const format = "tenure: the lease is too short: it leaves %v for work, but %v is required"
+		return fmt.Errorf(format, available, needed)
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ const (
 	maxPermits = 64
 	// tryTimeout is how long TryAcquire waits while the lock's state is unknown.
 	tryTimeout = 2 * time.Second
+	// withdrawTimeout is how long a caller that gives up waits for its releases to be sent.
+	withdrawTimeout = 250 * time.Millisecond
 )
 
 // Acquire is [Lock.Acquire] for a named lock with default options.
@@ -93,6 +95,10 @@ func (l *Lock) acquireAny(
 	}
 	var winner *request
 	defer func() {
+		if winner == nil {
+			withdraw(requests)
+			return
+		}
 		for _, r := range requests {
 			if r != winner {
 				r.ticket.Close(false, backend.Queued)
@@ -120,6 +126,27 @@ func (l *Lock) acquireAny(
 		}
 	}
 	return nil, l.waitError(ctx.Err(), requests[0].explain())
+}
+
+// withdraw ends the requests of a failed wait. It waits briefly for the releases, because the process may be about to
+// exit, but an unresponsive sidecar must not extend the caller's timeout by much.
+func withdraw(requests []*request) {
+	closed := make(chan struct{}, len(requests))
+	for _, r := range requests {
+		go func() {
+			r.ticket.Close(false, backend.Written)
+			closed <- struct{}{}
+		}()
+	}
+	timeout := time.NewTimer(withdrawTimeout)
+	defer timeout.Stop()
+	for range requests {
+		select {
+		case <-closed:
+		case <-timeout.C:
+			return
+		}
+	}
 }
 
 // waitError returns a cancellation unchanged, and reports any other end of the wait as a timeout.

@@ -103,7 +103,8 @@ func TestRevokedHoldIsLost(t *testing.T) {
 	hold := acquire(t, tenure.Lock{Name: "a"})
 	sidecar.Revoke("a")
 	expectError(t, context.Cause(hold.Context()), tenure.ErrLost)
-	expectError(t, hold.Step(context.Background(), 0, func(context.Context, int64) error { return nil }), tenure.ErrLost)
+	err := hold.Step(context.Background(), 0, func(context.Context, int64) error { return nil })
+	expectError(t, err, tenure.ErrLost)
 	expectError(t, hold.Release(), tenure.ErrLost)
 }
 

@@ -123,8 +123,8 @@ func (t *ticket) free(name string) {
 
 // forgetRun removes the record of a job that did not start.
 func (t *ticket) forgetRun() {
-	if job, runs := t.request.Job, t.table.runs; job != nil {
-		runs[t.request.Name] = slices.DeleteFunc(runs[t.request.Name], func(run *backend.Job) bool { return run == job })
+	if name, job, runs := t.request.Name, t.request.Job, t.table.runs; job != nil {
+		runs[name] = slices.DeleteFunc(runs[name], func(run *backend.Job) bool { return run == job })
 	}
 }
 
