@@ -16,7 +16,7 @@ const activeRuns = new Map<string, () => Promise<unknown>>();
  * `runCoordinator` option. The task needs a `name` and `distributed: true`.
  */
 export const runCoordinator = {
-  /** @param ttlMs the task's `distributedLease`, after which the lock is released even without `onComplete` */
+  /** @param ttlMs node-cron's lease for the run, after which the lock is released even without `onComplete` */
   shouldRun(key: string, ttlMs = Infinity): Promise<boolean> {
     const { task, due } = RUN_KEY.exec(key)?.groups ?? {};
     const occurrence = task === undefined || due === undefined ? {} : { jobName: toLockName(task), due: new Date(due) };
