@@ -13,6 +13,7 @@ import { createClientTracker, hasDisconnected, parseLockQuery, parseLongPoll, pa
 import { sendFailure, sendError, sendJson } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
+import { SESSION_PATH, type SessionServer } from "./session.ts";
 import type { Waiters } from "./waiters.ts";
 
 /** The name extends up to the last path segment, so it may contain unencoded slashes. */
@@ -29,7 +30,12 @@ const ALLOWED_METHODS: Readonly<Record<string, readonly string[]>> = {
 /** Handles a request, or returns false if its path is not one of these routes. */
 export type LockRoutes = (req: IncomingMessage, res: ServerResponse) => boolean;
 
-export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: OnFault): LockRoutes {
+export function createLockRoutes(
+  locks: NamedLocks,
+  sessions: SessionServer,
+  waiters: Waiters,
+  onFault: OnFault,
+): LockRoutes {
   const callers = createClientTracker(locks);
   const handle = async (
     req: IncomingMessage,
@@ -41,7 +47,7 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
     const methods = ALLOWED_METHODS[action] ?? [];
     if (!methods.includes(req.method ?? "")) {
       const allowed = methods.join(", ");
-      return sendError(res, "method_not_allowed", `allowed here: ${allowed}`, ["Allow", allowed]);
+      return sendError(res, "method_not_allowed", `method not allowed; use ${allowed}`, ["Allow", allowed]);
     }
     if (action === "") return sendJson(res, 200, locks.list());
     const query = queryOf(req);
@@ -65,6 +71,10 @@ export function createLockRoutes(locks: NamedLocks, waiters: Waiters, onFault: O
   };
   return (req, res) => {
     const path = pathOf(req);
+    if (path === SESSION_PATH) {
+      sendFailure(sessions.rejectionOf(req), path, res, onFault);
+      return true;
+    }
     const { name = "", action = "" } = (LOCK_PATH.exec(path) ?? SHARE_PATH.exec(path))?.groups ?? {};
     if (action === "" && path !== "/locks") return false;
     handle(req, res, name, action).catch((error: unknown) => sendFailure(error, "/locks", res, onFault));

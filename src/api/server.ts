@@ -3,7 +3,7 @@
  * clocks at the moment it is written; none is cached.
  *
  * A plain `GET /leader` is handled here, because applications send it constantly and express has a fifth of the
- * throughput of node:http. The other routes are in routes.ts and named-lock-routes.ts.
+ * throughput of node:http. The other routes are in routes.ts, named-lock-routes.ts and session.ts.
  */
 import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
@@ -14,17 +14,20 @@ import {
   MAX_HTTP_CONNECTIONS,
   MAX_LOCK_WAITERS,
   MAX_PIPELINED_REQUESTS,
+  MAX_SESSIONS,
   MAX_WAITERS,
   MAX_WATCH_QUEUE_BYTES,
   WATCH_COMMENT_INTERVAL_MS,
 } from "../base/limits.ts";
-import { createHttpPort, type OnFault } from "../net/http-port.ts";
+import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
+import type { Sessions } from "../ports/session.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLockRoutes } from "./named-lock-routes.ts";
 import { sendFailure, sendError, sendLeader } from "./reply.ts";
 import { createRoutes } from "./routes.ts";
+import { SessionServer } from "./session.ts";
 import { createWaiters } from "./waiters.ts";
 
 /** The limits of the API. Only tests override the defaults from src/base/limits.ts. */
@@ -32,6 +35,7 @@ export interface LockApiLimits {
   readonly maxConnections: number;
   readonly maxWaiters: number;
   readonly maxLockWaiters: number;
+  readonly maxSessions: number;
   readonly maxWatchQueueBytes: number;
   readonly watchCommentIntervalMs: number;
   readonly settings: ServerOptions;
@@ -41,6 +45,7 @@ const DEFAULT_LIMITS: LockApiLimits = {
   maxConnections: MAX_HTTP_CONNECTIONS,
   maxWaiters: MAX_WAITERS,
   maxLockWaiters: MAX_LOCK_WAITERS,
+  maxSessions: MAX_SESSIONS,
   maxWatchQueueBytes: MAX_WATCH_QUEUE_BYTES,
   watchCommentIntervalMs: WATCH_COMMENT_INTERVAL_MS,
   settings: {},
@@ -49,7 +54,7 @@ const DEFAULT_LIMITS: LockApiLimits = {
 export interface LockApiOptions {
   readonly application: Application;
   readonly overview: Overview;
-  readonly locks: NamedLocks;
+  readonly locks: NamedLocks & Sessions;
   /** A local address, normally 127.0.0.1. */
   readonly host: string;
   /** 0 selects a free port. */
@@ -77,7 +82,8 @@ export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
   const waiters = createWaiters(application, limits.maxWaiters);
   const routes = createRoutes({ application, overview, waiters, limits, onFault });
   const lockWaiters = createWaiters(application, limits.maxLockWaiters);
-  const lockRoutes = createLockRoutes(locks, lockWaiters, onFault);
+  const sessions = new SessionServer(locks, limits.maxSessions);
+  const lockRoutes = createLockRoutes(locks, sessions, lockWaiters, onFault);
   const handle: RequestListener = (req, res) => {
     const isPlainLeaderRequest = req.url === "/leader" && (req.method === "GET" || req.method === "HEAD");
     if (!isPlainLeaderRequest || req.headers.origin !== undefined) {
@@ -92,14 +98,19 @@ export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
   };
   const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, isSingleRequest: false, lifetimeMs: null };
   const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };
-  const tcp = createHttpPort(portOptions, (req, res) => {
+  const loopbackSessions: Upgrader = {
+    accepts: (req) => isLoopbackRequest(req) && sessions.accepts(req),
+    upgrade: (req, socket) => sessions.upgrade(req, socket),
+  };
+  const tcp = createHttpPort({ ...portOptions, upgrader: loopbackSessions }, (req, res) => {
     if (isLoopbackRequest(req)) handle(req, res);
     else sendError(res, "host_forbidden", "the Host header must be a loopback name, such as localhost");
   });
-  const unix = createHttpPort(portOptions, handle);
+  const unix = createHttpPort({ ...portOptions, upgrader: sessions }, handle);
   const close = async (): Promise<void> => {
     waiters.close();
     lockWaiters.close();
+    sessions.close();
     await Promise.all([tcp.close(), unix.close()]);
   };
   try {

@@ -99,6 +99,16 @@ export const MAX_WAITERS = 1_024;
  * `/leader`, and both limits together leave a quarter of MAX_HTTP_CONNECTIONS for requests that do not wait.
  */
 export const MAX_LOCK_WAITERS = 2_048;
+/** Maximum open sessions. A process needs one, so this allows for a large pre-forking server. */
+export const MAX_SESSIONS = 512;
+/** Maximum length of a client's message in a session. The longest valid one resumes MAX_SHARED_LOCKS partitions. */
+export const MAX_SESSION_MESSAGE_BYTES = 262_144;
+/** A session with more unread output is closed. It is twice the size of a grant for every possible request. */
+export const MAX_SESSION_OUTPUT_BYTES = 4_194_304;
+/** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
+export const MAX_SESSION_MESSAGES_PER_TURN = 256;
+/** A renewal visits all locks of a session. One that follows another within this time repeats its deadline. */
+export const MIN_RENEWAL_INTERVAL_MS = 40;
 /**
  * Client names that one connection keeps connected. A pooled connection may carry a new name with every request, so the
  * least recently used name counts as disconnected.
@@ -260,6 +270,8 @@ export const REBALANCE_DELAY_MS = 3_000;
 export const MAX_REBALANCE_DELAY_MS = 10_000;
 /** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
+/** Maximum keep time of a scheduled job: 31 days, which covers a monthly schedule. */
+export const MAX_JOB_KEEP_MS = 31 * 86_400_000;
 
 /** Maximum length of a Unix socket path: `sun_path` holds 108 bytes including the terminating NUL (unix(7)). */
 export const MAX_SOCKET_PATH_BYTES = 107;

@@ -26,6 +26,8 @@ export type LockInput =
    * stays unavailable for `keepMs`. A stale token is ignored.
    */
   | { readonly kind: "release"; readonly name: string; readonly token: FencingToken; readonly keepMs: number }
+  /** The current hold of this lock gets no further deadline. It is renewed until it is released. */
+  | { readonly kind: "revoke"; readonly name: string }
   /**
    * A pod that is ineligible or shutting down requests no locks and issues no deadlines. The locks that it holds are
    * renewed until they are released.
@@ -74,7 +76,7 @@ export type LocalLockReason =
   | "unknown"
   /** This pod may not hold locks. */
   | "ineligible"
-  /** The pod became ineligible during this client's hold, and the client still has to release it. */
+  /** The client's hold was revoked, or the pod became ineligible during it. The client still has to release it. */
   | "draining"
   /** The leader has refused the request because its table is full. */
   | "too-many-locks";
@@ -125,6 +127,8 @@ export interface LocalHold {
   readonly issuedDeadline: MonotonicMs | null;
   /** The hold gets no further deadline, and must be released. */
   readonly isDraining: boolean;
+  /** The leader has requested the release of this partition, to rebalance its set. */
+  readonly isWanted: boolean;
 }
 
 /** One lock of the leader's table, as shown by `/locks`, the CLI and the metrics. */

@@ -7,7 +7,14 @@
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { MAX_LOCKS } from "../base/limits.ts";
-import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
+import {
+  type FencingToken,
+  type LogIndex,
+  type Member,
+  type MonotonicMs,
+  monotonicMs,
+  type Now,
+} from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
@@ -70,6 +77,16 @@ export class LockStateMachine {
   /** Like `issueStatus`, for a share. Returns null if the client has not requested the share. */
   issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
     return this.#member.shares.issueStatus(share, now);
+  }
+
+  /** Records and returns a new deadline for one hold. Null if the hold has ended or is draining. */
+  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
+    return this.#member.issueDeadline(name, client, token, now);
+  }
+
+  /** The state of a share request, without its locks or a deadline. Null if the client has not requested it. */
+  shareStatus(share: ShareId): ShareStatus | null {
+    return this.#member.shares.status(share);
   }
 
   /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
@@ -144,6 +161,8 @@ export class LockStateMachine {
         return member.cancel(input.interest);
       case "release":
         return member.release(input.name, input.token, input.keepMs, now, outbox);
+      case "revoke":
+        return member.revoke(input.name, outbox);
       case "setEligible":
         return member.setEligible(input.eligible, outbox);
       case "stop":

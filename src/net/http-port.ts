@@ -5,7 +5,7 @@
  * A pipelined request is handled only when its response can be written. A response therefore never reports a state that
  * became stale while it was queued.
  */
-import { createServer, type RequestListener, type ServerOptions } from "node:http";
+import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from "node:http";
 import type { ListenOptions, Socket } from "node:net";
 import type { ErrorCode } from "../base/errors.ts";
 import {
@@ -32,8 +32,17 @@ export interface HttpPortOptions {
   readonly isSingleRequest: boolean;
   /** Each connection is reset after this time, even if it is active. Null means no limit. */
   readonly lifetimeMs: number | null;
+  /** Without it, every request is served as plain HTTP. */
+  readonly upgrader?: Upgrader;
   /** Overrides the server's default options, for tests. */
   readonly settings?: ServerOptions;
+}
+
+/** Takes over connections that switch to another protocol. They no longer count against the port's limits. */
+export interface Upgrader {
+  /** If false, the Upgrade header is ignored. Some clients, such as Java's, offer HTTP/2 with every request. */
+  accepts(req: IncomingMessage): boolean;
+  upgrade(req: IncomingMessage, socket: Socket): void;
 }
 
 export interface HttpPort {
@@ -51,7 +60,7 @@ interface Client extends Evictable {
 }
 
 export function createHttpPort(options: HttpPortOptions, handler: RequestListener): HttpPort {
-  const { name, onFault, maxConnections, maxRequests, isSingleRequest, lifetimeMs } = options;
+  const { name, onFault, maxConnections, maxRequests, isSingleRequest, lifetimeMs, upgrader } = options;
   const server = createServer({
     requestTimeout: HTTP_REQUEST_TIMEOUT_MS,
     keepAliveTimeout: HTTP_KEEP_ALIVE_TIMEOUT_MS,
@@ -59,6 +68,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     maxHeaderSize: MAX_HTTP_HEADER_BYTES,
     // The request handler validates the Host header itself.
     requireHostHeader: false,
+    shouldUpgradeCallback: (req) => upgrader?.accepts(req) === true,
     ...options.settings,
   });
   /** Ordered oldest first. */
@@ -95,6 +105,8 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     else handler(req, res);
   });
 
+  if (upgrader !== undefined) handleUpgrades(server, upgrader, clients);
+
   return {
     listen: (where) => listen(server, where),
     async close() {
@@ -108,6 +120,17 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
       clearTimeout(timer);
     },
   };
+}
+
+function handleUpgrades(server: Server, upgrader: Upgrader, clients: Map<Socket, Client>): void {
+  server.on("upgrade", (req: IncomingMessage, _stream, head: Buffer) => {
+    const { socket } = req;
+    // The response to an earlier, pipelined request would be written into the new protocol.
+    if (clients.get(socket)?.requests !== 0 || !upgrader.accepts(req)) return void socket.destroy();
+    clients.delete(socket);
+    if (head.length > 0) socket.unshift(head);
+    upgrader.upgrade(req, socket);
+  });
 }
 
 /**

@@ -219,6 +219,11 @@ export class NodeWorld {
     this.#machine(ordinal).apiTiming = timing;
   }
 
+  /** Schedules an action in simulated time. */
+  after(delayMs: number, action: () => void): void {
+    this.#world.env.scheduler.after(delayMs, action);
+  }
+
   pause(ordinal: number): void {
     this.#machine(ordinal).pause();
   }

@@ -10,8 +10,9 @@ import type {
   ShareReason,
   ShareRequest,
 } from "../../src/ports/named-locks.ts";
+import type { Sessions } from "../../src/ports/session.ts";
 
-export interface FakeLocks extends NamedLocks {
+export interface FakeLocks extends NamedLocks, Sessions {
   /** Makes every holder unknown, with this reason; null restores normal behavior. */
   setUnknown(why: LockReason | null): void;
   /** Makes every request fail with this error; null restores normal behavior. */
@@ -82,6 +83,20 @@ export function createFakeLocks(): FakeLocks {
     if (failure !== null) throw failure;
   };
   return {
+    /** Logs each message, and responds to `renew` only. */
+    openSession(client, send) {
+      calls.push(`session ${client} opened`);
+      send({ event: "hello", leaseMs: HELD_MS });
+      return {
+        receive(messages) {
+          for (const message of messages) {
+            calls.push(`session ${client} ${JSON.stringify(message)}`);
+            if (message.op === "renew") send({ event: "renewed", at: message.at, ttlMs: 0 });
+          }
+        },
+        close: () => void calls.push(`session ${client} closed`),
+      };
+    },
     calls,
     requestLock({ name, client, wants }: LockRequest) {
       check();

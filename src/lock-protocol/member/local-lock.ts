@@ -35,10 +35,10 @@ export interface Hold {
   /** The share to which the lock belongs, or null if it was requested by name. */
   readonly share: LocalShare | null;
   /** The leader has requested the release of the lock, to rebalance its set. */
-  isRevoking: boolean;
+  isWanted: boolean;
   /**
-   * The pod became ineligible during this hold, so its client may already have sent a release. The hold never gets
-   * another deadline, even if the pod becomes eligible again.
+   * The hold was revoked or the pod became ineligible during it, so its client may already have sent a release. The
+   * hold never gets another deadline, even if the pod becomes eligible again.
    */
   isDraining: boolean;
 }
@@ -142,8 +142,8 @@ export class LocalLock {
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, issued, isDraining } = hold;
-    return { name, share: hold.share?.id ?? null, token, client, issuedDeadline: issued.until, isDraining };
+    const { client, issued, isDraining, isWanted } = hold;
+    return { name, share: hold.share?.id ?? null, token, client, issuedDeadline: issued.until, isDraining, isWanted };
   }
 
   isBlocked(now: Now): boolean {
@@ -165,7 +165,7 @@ export class LocalLock {
 
   /** A digest of the state that clients can observe, except for the remaining time. Used to detect changes. */
   get visibleState(): string {
-    return `${this.holder} ${this.isKnown} ${this.isRefused} ${this.token} ${this.hold?.isRevoking}`;
+    return `${this.holder} ${this.isKnown} ${this.isRefused} ${this.token} ${this.hold?.isWanted}`;
   }
 
   /** Builds the row for a report that is being sent now. */
@@ -202,14 +202,20 @@ export class LocalLock {
     return { isLeader: true, token: this.token, remainingMs, deadline, reason: "holder", ...common };
   }
 
+  /** Records and returns a new deadline, if the client holds the lock under this token and the hold is not draining. */
+  issueDeadline(client: string, token: FencingToken, now: Now): MonotonicMs | null {
+    const { hold } = this;
+    if (hold?.client !== client || this.token !== token || hold.isDraining) return null;
+    const expiresAt = expiryOf(hold);
+    if (now.holderMs >= expiresAt) return null;
+    const { deadline } = deadlineOf(expiresAt, now);
+    hold.issued = hold.issued.extendedTo(deadline);
+    return deadline;
+  }
+
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
-  acquire(
-    { client, share }: LocalGrantee,
-    isRevoking: boolean,
-    confirmedBy: LeaderSession<ReportItem>,
-    now: Now,
-  ): void {
-    const initial = { keptUntil: null, issued: IssuedDeadline.NONE, isRevoking, isDraining: false };
+  acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>, now: Now): void {
+    const initial = { keptUntil: null, issued: IssuedDeadline.NONE, isWanted, isDraining: false };
     this.#waiters.delete(client);
     const confirmedAfter = confirmedBy.renewals.count;
     this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };
@@ -298,16 +304,19 @@ export class LocalShare {
     const held = [...this.holds].flatMap(({ name, token, hold }) =>
       token !== null && hold?.isDraining === false && now.holderMs < expiryOf(hold) ? [{ name, token, hold }] : [],
     );
-    if (held.length === 0) {
-      const fallback = isEligible ? this.#reason : "ineligible";
-      const reason = [...this.holds].some(({ hold }) => hold?.isDraining === true) ? "draining" : fallback;
-      return { locks: [], remainingMs: 0, deadline: null, reason, isAnswered: this.#isAnswered };
-    }
+    if (held.length === 0) return this.statusWithoutLocks(isEligible);
     const expiresAt = held.reduce((earliest, { hold }) => Math.min(earliest, expiryOf(hold)), Infinity);
     const { deadline, remainingMs } = deadlineOf(holderMs(expiresAt), now);
     for (const { hold } of held) hold.issued = hold.issued.extendedTo(deadline);
-    const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isRevoking }));
+    const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isWanted }));
     return { locks, remainingMs, deadline, reason: "holder", isAnswered: true };
+  }
+
+  /** The state of the request itself. Issues no deadline. */
+  statusWithoutLocks(isEligible: boolean): ShareStatus {
+    const fallback = isEligible ? this.#reason : "ineligible";
+    const reason = [...this.holds].some(({ hold }) => hold?.isDraining === true) ? "draining" : fallback;
+    return { locks: [], remainingMs: 0, deadline: null, reason, isAnswered: this.#isAnswered };
   }
 
   get #isAnswered(): boolean {

@@ -53,6 +53,11 @@ export class LocalShares {
     return this.#shares.get(shareKey(id))?.issueStatus(this.#isEligible, now) ?? null;
   }
 
+  /** Like `issueStatus`, but lists no locks and issues no deadline. */
+  status(id: ShareId): ShareStatus | null {
+    return this.#shares.get(shareKey(id))?.statusWithoutLocks(this.#isEligible) ?? null;
+  }
+
   applyUpdate({ shares = [], heard: ackedReportAt }: LockUpdate, outbox: LockOutbox): void {
     if (shares.length === 0) return;
     const rows = new Map(shares.map((row) => [row.set, row]));

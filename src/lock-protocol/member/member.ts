@@ -121,6 +121,13 @@ export class LockMember {
     this.#markChanged(lock, outbox);
   }
 
+  revoke(name: string, outbox: LockOutbox): void {
+    const lock = this.#locks.get(name);
+    if (lock === undefined || lock.hold === null) return;
+    lock.hold.isDraining = true;
+    this.#markChanged(lock, outbox);
+  }
+
   setEligible(isEligible: boolean, outbox: LockOutbox): void {
     if (this.#isEligible === isEligible) return;
     this.#isEligible = isEligible;
@@ -143,6 +150,10 @@ export class LockMember {
   issueStatus(interest: LockInterest, now: Now): LockStatus {
     const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
     return lock.issueStatus(interest, this.#isEligible, now);
+  }
+
+  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
+    return this.#locks.get(name)?.issueDeadline(client, token, now) ?? null;
   }
 
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
@@ -294,7 +305,7 @@ export class LockMember {
       lock.hold.until = expiryOf(lock.hold);
       lock.hold.confirmedBy = session;
       lock.hold.confirmedAfter = session.renewals.count;
-      lock.hold.isRevoking = wanted === true;
+      lock.hold.isWanted = wanted === true;
       return;
     }
     const recipient = decodeRowRecipient(row);

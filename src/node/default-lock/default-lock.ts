@@ -16,7 +16,7 @@ import type { Input } from "../../raft/effect.ts";
 import type { PodState } from "../pod-state.ts";
 import { type Drain, type DrainCause, Drainer } from "./drain.ts";
 import {
-  IssuedDeadline,
+  DeadlineIssuer,
   type LeaderStatus,
   nextChangeAt,
   notHolderError,
@@ -44,7 +44,7 @@ export class DefaultLock {
   readonly #clock: Clock;
   readonly #pod: PodState;
   readonly #bootedAt: MonotonicMs;
-  readonly #issued: IssuedDeadline;
+  readonly #issued: DeadlineIssuer;
   readonly #drainer: Drainer;
 
   constructor(options: DefaultLockOptions) {
@@ -52,7 +52,7 @@ export class DefaultLock {
     this.#core = options.core;
     this.#clock = options.clock;
     this.#pod = options.pod;
-    this.#issued = new IssuedDeadline(options.pod.activity.sessions);
+    this.#issued = new DeadlineIssuer(options.pod.activity.sessions);
     this.#bootedAt = options.clock.monotonic();
     this.#drainer = new Drainer({
       ...options,

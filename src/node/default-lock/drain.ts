@@ -13,7 +13,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
-import type { IssuedDeadline } from "./status.ts";
+import type { DeadlineIssuer } from "./status.ts";
 
 /**
  * Why a drain started. The values appear in logs.
@@ -98,7 +98,7 @@ export class Drain {
 export interface DrainerOptions {
   readonly clock: Clock;
   readonly pod: PodState;
-  readonly issued: IssuedDeadline;
+  readonly issued: DeadlineIssuer;
   /** Called once the application has stopped. Resolves when the lock has been released. */
   readonly release: (drain: Drain, now: Now) => Promise<void>;
   /** Called after the release, from which point this pod may acquire the lock again. */

@@ -9,6 +9,7 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
+import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { Reason } from "../../ports/application.ts";
 import type { LockView } from "../../raft/view.ts";
 import type { ClientSessions } from "../client-sessions.ts";
@@ -48,15 +49,13 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
     const reason = reasonOf(view, context, now);
     return { isLeader: false, name, token: null, term, remainingMs: 0, deadline: null, reason, client: null };
   }
-  const leftMs = held.end - now.holderMs;
   const { owner } = context;
   return {
     isLeader: true,
     name,
     token: held.tenure.token,
     term,
-    remainingMs: Math.floor(leftMs),
-    deadline: monotonicMs(now.monotonicMs + leftMs),
+    ...deadlineOf(held.end, now),
     reason: "holder",
     client: owner?.token === held.tenure.token ? owner.name : null,
   };
@@ -79,7 +78,7 @@ export function capDeadline(deadline: MonotonicMs, status: LeaderStatus, now: No
  * the expiry of its lease, but a hung disk would block that step.
  */
 export function nextChangeAt(view: LockView, { bootedAt }: StatusContext, now: Now): MonotonicMs | null {
-  const held = view.held === null ? null : monotonicMs(now.monotonicMs + (view.held.end - now.holderMs));
+  const held = view.held === null ? null : deadlineOf(view.held.end, now).deadline;
   const deadlines = [held, view.currentUntil, leaderTimeoutAt(view, bootedAt)];
   const upcoming = deadlines.filter((end) => end !== null).filter((end) => end > now.monotonicMs);
   return upcoming.length === 0 ? null : monotonicMs(Math.min(...upcoming));
@@ -117,9 +116,9 @@ function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
 }
 
 /** Tracks until when the application may act, and which of its processes owns the token. */
-export class IssuedDeadline {
+export class DeadlineIssuer {
   readonly #sessions: ClientSessions;
-  #until: MonotonicMs | null = null;
+  #issued = IssuedDeadline.NONE;
   #owner: Owner | null = null;
 
   constructor(sessions: ClientSessions) {
@@ -128,7 +127,7 @@ export class IssuedDeadline {
 
   /** The latest issued deadline, or null if there is none. */
   get until(): MonotonicMs | null {
-    return this.#until;
+    return this.#issued.until;
   }
 
   /** The owner of the most recent token that had one. */
@@ -138,7 +137,7 @@ export class IssuedDeadline {
 
   /** Forgets the deadline once the application has stopped. */
   clear(): void {
-    this.#until = null;
+    this.#issued = IssuedDeadline.NONE;
   }
 
   /**
@@ -151,11 +150,11 @@ export class IssuedDeadline {
     const name = status.client ?? client;
     if (name !== null && status.client === null) this.#owner = { token, name };
     if (client !== null && client !== name) return status;
-    if (client === null && name !== null && this.#until !== null && !this.#sessions.isAlive(name)) {
+    if (client === null && name !== null && this.until !== null && !this.#sessions.isAlive(name)) {
       // Do not extend the deadline for a dead owner, or anonymous requests would keep the lock from the next process.
-      return capDeadline(this.#until, status, now);
+      return capDeadline(this.until, status, now);
     }
-    if (this.#until === null || deadline > this.#until) this.#until = deadline;
+    this.#issued = this.#issued.extendedTo(deadline);
     return { ...status, client: name };
   }
 
@@ -167,7 +166,7 @@ export class IssuedDeadline {
 
   /** When `isOwnerGone` becomes true unless the owner sends another request. Null if there is no such time. */
   ownerGoneAt(token: FencingToken | undefined): MonotonicMs | null {
-    if (this.#owner === null || this.#owner.token !== token || this.#until === null) return null;
-    return this.#sessions.expiresAt(this.#owner.name, this.#until);
+    if (this.#owner === null || this.#owner.token !== token || this.until === null) return null;
+    return this.#sessions.expiresAt(this.#owner.name, this.until);
   }
 }

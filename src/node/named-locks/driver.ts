@@ -2,7 +2,7 @@
  * Runs the named-lock state machine (src/lock-protocol) for one replica: it supplies inputs and the time, carries out
  * the effects, and sets the timer for the next tick. Nothing here waits for a disk write.
  */
-import type { Member, Now } from "../../base/types.ts";
+import type { FencingToken, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { LocalHold, LockInput, LockStatus, ShareStatus, LockListing } from "../../lock-protocol/effect.ts";
 import type { Interest, LockInterest, ShareId, Topic } from "../../lock-protocol/interest.ts";
@@ -72,6 +72,14 @@ export class NamedLockDriver {
 
   issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
     return this.#stateMachine.issueShareStatus(share, now);
+  }
+
+  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
+    return this.#stateMachine.issueDeadline(name, client, token, now);
+  }
+
+  shareStatus(share: ShareId): ShareStatus | null {
+    return this.#stateMachine.shareStatus(share);
   }
 
   get holds(): readonly LocalHold[] {

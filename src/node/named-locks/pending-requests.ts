@@ -14,7 +14,7 @@
  */
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import { WAITER_TIMEOUT_MS } from "../../base/limits.ts";
-import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -49,6 +49,9 @@ export class PendingRequests {
   readonly #reviews = new DeadlineQueue<PendingRequest>();
   /** By client: the requests that were last reviewed or repeated while the client was connected. */
   readonly #connected = new Map<string, Set<PendingRequest>>();
+  /** By lock name: the holds that are released at their issued deadline, even if their client is connected. */
+  readonly #expiring = new Map<string, FencingToken>();
+  readonly #expiries = new DeadlineQueue<string>();
   readonly #timer: DeadlineTimer;
   #driver: NamedLockDriver | null = null;
   #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
@@ -146,8 +149,10 @@ export class PendingRequests {
       else this.#openPolls.delete(key);
       const request = this.#requests.get(key);
       if (request === undefined) return;
-      request.lastPollAt = this.#clock.monotonic();
-      if (!this.#followsConnection(interest)) this.#review(request, this.#clock.now());
+      const now = this.#clock.now();
+      request.lastPollAt = now.monotonicMs;
+      if (this.#followsConnection(interest)) this.#schedule(request, now.monotonicMs + WAITER_TIMEOUT_MS, now);
+      else this.#review(request, now);
     };
   }
 
@@ -181,6 +186,32 @@ export class PendingRequests {
     this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
+  /** Releases the hold as soon as its issued deadline has passed. */
+  expire(hold: LocalHold): void {
+    const { name, token, issuedDeadline } = hold;
+    const now = this.#clock.now();
+    if (issuedDeadline === null || issuedDeadline <= now.monotonicMs) return this.release(hold, 0);
+    this.#expiring.set(name, token);
+    this.#expiries.add(name, issuedDeadline);
+    this.#timer.rearm(now);
+  }
+
+  /** Undoes `expire`, because the hold has a client again. */
+  cancelExpiry(name: string): void {
+    if (this.#expiring.delete(name)) this.#expiries.delete(name);
+  }
+
+  /**
+   * Takes a lock from its client without an overlap: the hold gets no further deadline, and is released when the client
+   * resigns or the last issued deadline has passed. Returns the hold, or null if no client in this pod holds the lock.
+   */
+  revoke(name: string): LocalHold | null {
+    this.#driver?.step({ kind: "revoke", name });
+    const hold = this.#driver?.holdOf(name) ?? null;
+    if (hold !== null) this.expire(hold);
+    return hold;
+  }
+
   holdsOf(interest: Interest): readonly LocalHold[] {
     return this.#driver?.holdsOf(interest) ?? [];
   }
@@ -207,8 +238,8 @@ export class PendingRequests {
   #review(request: PendingRequest, now: Now): void {
     const at = now.monotonicMs;
     const { interest, lastPollAt } = request;
-    // A grant or an expiry does not trigger a review, so no request goes unreviewed for longer than this.
-    let next = at + WAITER_TIMEOUT_MS;
+    // A grant or an expiry does not trigger a review, so a request is reviewed periodically unless a poll is open.
+    let next = this.hasOpenPoll(interest) ? Infinity : at + WAITER_TIMEOUT_MS;
     let isHolding = false;
     for (const hold of this.holdsOf(interest)) {
       const releaseAt = this.#releaseTimeOf(hold, request);
@@ -249,20 +280,26 @@ export class PendingRequests {
     if (this.#followsConnection(request.interest)) {
       this.#connected.set(client, (this.#connected.get(client) ?? new Set<PendingRequest>()).add(request));
     }
+    if (reviewAt === Infinity) return;
     this.#reviews.add(request, monotonicMs(reviewAt));
     this.#timer.rearm(now);
   }
 
   /** A review that is already due needs no new timer: one is armed or firing, and `#reviewDue` rearms it afterwards. */
   #nextReviewAt(now: Now): MonotonicMs | null {
-    const { next } = this.#reviews;
-    if (next === null || next <= now.monotonicMs) return null;
+    const next = Math.min(this.#reviews.next ?? Infinity, this.#expiries.next ?? Infinity);
+    if (next === Infinity || next <= now.monotonicMs) return null;
     return monotonicMs(Math.max(next, now.monotonicMs + MIN_REVIEW_INTERVAL_MS));
   }
 
   #reviewDue(): void {
     const now = this.#clock.now();
     for (const request of this.#reviews.takeDue(now.monotonicMs)) this.#review(request, now);
+    for (const name of this.#expiries.takeDue(now.monotonicMs)) {
+      const [token, hold] = [this.#expiring.get(name), this.#driver?.holdOf(name) ?? null];
+      this.#expiring.delete(name);
+      if (hold !== null && hold.token === token) this.expire(hold);
+    }
     this.#timer.rearm(now);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Implements the NamedLocks port (src/ports/named-locks.ts) for a node: it registers the clients' requests, builds
- * their responses, and notifies pending long polls.
+ * their responses, and notifies pending long polls and sessions.
  *
  * The index of a lock or share increases whenever its status changes for a client in this pod. All indexes come from
  * one counter, which starts from the wall clock so that the indexes of a restarted sidecar exceed all earlier ones. It
@@ -18,6 +18,7 @@ import {
   type Topic,
   topicOf,
 } from "../../lock-protocol/interest.ts";
+import { lockTimingOf } from "../../lock-protocol/timing.ts";
 import type { Application, Reason } from "../../ports/application.ts";
 import type {
   LockListResponse,
@@ -30,10 +31,13 @@ import type {
   ShareRequest,
   ShareResponse,
 } from "../../ports/named-locks.ts";
+import type { Session, SessionEvent, Sessions } from "../../ports/session.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
 import type { PendingRequests, TopicEvent } from "../named-locks/pending-requests.ts";
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
+import type { SessionHost } from "../session/context.ts";
+import { LockSession } from "../session/session.ts";
 
 const MICROSECONDS_PER_SECOND = 1_000_000;
 
@@ -49,11 +53,12 @@ interface Subscription {
   readonly listeners: Map<Listener, Interest>;
 }
 
-export class NodeLocks implements NamedLocks {
+export class NodeLocks implements NamedLocks, Sessions {
   readonly #node: TenureNode;
   readonly #requests: PendingRequests;
   readonly #limits: CapacityLimits;
   readonly #application: Pick<Application, "status">;
+  readonly #sessionHost: SessionHost;
   readonly #subscriptions = new Map<Topic, Subscription>();
   /** A bounded cache of indexes. Invariant: iteration is in ascending order of index. */
   readonly #indexes = new Map<Topic, number>();
@@ -76,15 +81,33 @@ export class NodeLocks implements NamedLocks {
       else for (const topic of topics) this.#scheduleNotify(topic, event);
     });
     node.onChange((now) => this.#onGroupChange(now));
+    this.#sessionHost = {
+      pod: node.pod,
+      podName: node.options.name,
+      clock: node.options.clock,
+      leaseMs: Math.floor(lockTimingOf(node.options.timing).usableTtlMs),
+      maxRequests: this.#limits.maxLockRequests,
+      requestCount: 0,
+      register: (interest, now) => this.#register(interest, now),
+      subscribe: (interest, onChange) => this.#subscribe(interest, onChange),
+      refuse: (interest) => this.#refuse(interest),
+      lockReasonOf: (status, now) => this.#lockReasonOf(status, now),
+      shareReasonOf: (status, now) => this.#shareReasonOf(status, now),
+    };
+  }
+
+  openSession(client: string, send: (event: SessionEvent) => void): Session {
+    return new LockSession(this.#sessionHost, client, send);
   }
 
   requestLock(request: LockRequest): { readonly response: LockResponse; readonly isAnswered: boolean } {
     const interest = lockInterestOf(request);
     // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
-    this.#register(interest, now);
+    const error = this.#register(interest, now);
+    if (error !== null) throw error;
     const status = this.#requests.driver?.issueStatus(interest, now) ?? null;
-    if (status?.reason === "too-many-locks") this.#refuse(interest);
+    if (status?.reason === "too-many-locks") throw this.#refuse(interest);
     const response = this.#lockResponse(topicOf(interest), status, now);
     return { response, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(response.reason) };
   }
@@ -93,9 +116,10 @@ export class NodeLocks implements NamedLocks {
     const interest = shareInterestOf(request);
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
-    this.#register(interest, now);
+    const error = this.#register(interest, now);
+    if (error !== null) throw error;
     const status = this.#requests.driver?.issueShareStatus(interest, now) ?? null;
-    if (status?.reason === "too-many-locks") this.#refuse(interest);
+    if (status?.reason === "too-many-locks") throw this.#refuse(interest);
     const { locks = [], remainingMs = 0, deadline = null, isAnswered = false } = status ?? {};
     const reason = this.#shareReasonOf(status, now);
     const time = { remainingMs, deadlineMonotonicNs: this.#toNs(deadline) };
@@ -109,19 +133,11 @@ export class NodeLocks implements NamedLocks {
   }
 
   trackWait(request: LockRequest | ShareRequest, notify: Listener): () => void {
-    const interest = interestOf(request);
-    const topic = topicOf(interest);
-    const endPoll = this.#requests.trackPoll(interest);
+    const unsubscribe = this.#subscribe(interestOf(request), notify);
     const endWait = request.client === null ? null : this.#requests.clients.trackWait(request.client);
-    const lock = interest.kind === "share" ? null : interest.name;
-    const subscription = this.#subscriptions.get(topic) ?? { lock, listeners: new Map<Listener, Interest>() };
-    subscription.listeners.set(notify, interest);
-    this.#subscriptions.set(topic, subscription);
     return () => {
-      endPoll();
+      unsubscribe();
       endWait?.();
-      subscription.listeners.delete(notify);
-      if (subscription.listeners.size === 0) this.#subscriptions.delete(topic);
     };
   }
 
@@ -181,18 +197,34 @@ export class NodeLocks implements NamedLocks {
     };
   }
 
-  #register(interest: Interest, now: Now): void {
+  #subscribe(interest: Interest, notify: Listener): () => void {
+    const topic = topicOf(interest);
+    const endPoll = this.#requests.trackPoll(interest);
+    const lock = interest.kind === "share" ? null : interest.name;
+    const subscription = this.#subscriptions.get(topic) ?? { lock, listeners: new Map<Listener, Interest>() };
+    subscription.listeners.set(notify, interest);
+    this.#subscriptions.set(topic, subscription);
+    return () => {
+      endPoll();
+      subscription.listeners.delete(notify);
+      if (subscription.listeners.size === 0) this.#subscriptions.delete(topic);
+    };
+  }
+
+  /** Returns an error if the pod has reached its limit. */
+  #register(interest: Interest, now: Now): TenureError | null {
     const requests = this.#requests;
     const { maxLockRequests } = this.#limits;
-    if (requests.size >= maxLockRequests && !requests.has(interest)) throw podIsFull(maxLockRequests);
+    if (requests.size >= maxLockRequests && !requests.has(interest)) return podIsFull(maxLockRequests);
     if (clientIdOf(interest.client) !== null) requests.clients.touch(interest.client);
     requests.add(interest, now);
+    return null;
   }
 
   /** A refusal ends the request, so that the client's next one is sent to the leader again. */
-  #refuse(interest: Interest): never {
+  #refuse(interest: Interest): TenureError {
     this.#requests.cancel(interest);
-    throw groupIsFull(this.#limits.maxLocks);
+    return groupIsFull(this.#limits.maxLocks);
   }
 
   #lockResponse(topic: Topic, status: LockStatus | null, now: Now): LockResponse {

@@ -1,0 +1,232 @@
+/**
+ * `GET /session`: upgrades the connection to newline-delimited JSON (docs/reference/session-protocol.md).
+ *
+ * This module does the framing and enforces the limits. All sessions share a budget of messages per event loop turn, so
+ * that no amount of input delays heartbeats or `/leader`. A connection with unprocessed input is paused, which applies
+ * TCP backpressure to its client.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
+import { TenureError } from "../base/errors.ts";
+import {
+  HTTP_CLOSE_GRACE_MS,
+  MAX_SESSION_MESSAGE_BYTES,
+  MAX_SESSION_MESSAGES_PER_TURN,
+  MAX_SESSION_OUTPUT_BYTES,
+} from "../base/limits.ts";
+import type { ClientMessage, Session, SessionEvent, Sessions } from "../ports/session.ts";
+import { rejectCrossOrigin } from "./host.ts";
+import { parseClient, pathOf, queryOf } from "./request.ts";
+import { parseClientMessage } from "./session-codec.ts";
+
+export const SESSION_PATH = "/session";
+const SESSION_PROTOCOL = "tenure-session";
+
+const ACCEPTED = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${SESSION_PROTOCOL}\r\n\r\n`;
+
+export class SessionServer {
+  readonly #sessions: Sessions;
+  readonly #maxSessions: number;
+  /** By client ID. */
+  readonly #connections = new Map<string, SessionConnection>();
+  /** The connections with unprocessed input, in the order in which they are served. */
+  readonly #backlog = new Set<SessionConnection>();
+  #budget = MAX_SESSION_MESSAGES_PER_TURN;
+  #isClosed = false;
+
+  constructor(sessions: Sessions, maxSessions: number) {
+    this.#sessions = sessions;
+    this.#maxSessions = maxSessions;
+  }
+
+  /** A request that is not accepted is served as ordinary HTTP, and gets the response of `rejectionOf`. */
+  accepts(req: IncomingMessage): boolean {
+    return pathOf(req) === SESSION_PATH && this.#errorOf(req) === null;
+  }
+
+  /** The error for a request for SESSION_PATH that was not upgraded. */
+  rejectionOf(req: IncomingMessage): TenureError {
+    return this.#errorOf(req) ?? upgradeRequired();
+  }
+
+  /** Takes over the socket of an accepted request. */
+  upgrade(req: IncomingMessage, socket: Duplex): void {
+    const client = this.#validate(req);
+    this.#connections.get(client)?.close();
+    socket.write(ACCEPTED);
+    const connection: SessionConnection = new SessionConnection(socket, {
+      open: (send) => this.#sessions.openSession(client, send),
+      onInput: () => this.#serve(connection),
+      onClose: () => {
+        this.#connections.delete(client);
+        this.#backlog.delete(connection);
+      },
+    });
+    this.#connections.set(client, connection);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const connection of this.#connections.values()) connection.close();
+  }
+
+  #errorOf(req: IncomingMessage): TenureError | null {
+    try {
+      this.#validate(req);
+      return null;
+    } catch (error) {
+      if (error instanceof TenureError) return error;
+      throw error;
+    }
+  }
+
+  /** Returns the client ID, or throws the reason why the request cannot open a session. */
+  #validate(req: IncomingMessage): string {
+    rejectCrossOrigin(req);
+    const { upgrade, "content-length": length = "0", "transfer-encoding": encoding } = req.headers;
+    const hasBody = length !== "0" || encoding !== undefined;
+    if (req.method !== "GET" || hasBody || upgrade?.toLowerCase() !== SESSION_PROTOCOL) throw upgradeRequired();
+    const client = parseClient(queryOf(req));
+    if (client === null) throw new TenureError("query_invalid", "a session requires a client ID: /session?client=ID");
+    if (this.#isClosed) throw new TenureError("shutting_down", "the sidecar is shutting down");
+    if (this.#connections.size >= this.#maxSessions && !this.#connections.has(client)) {
+      throw new TenureError("too_many_waiters", `this pod already has ${this.#maxSessions} sessions, the limit`);
+    }
+    return client;
+  }
+
+  #serve(connection: SessionConnection): void {
+    const before = this.#budget;
+    if (before > 0) this.#budget -= connection.process(before);
+    if (connection.hasInput) this.#backlog.add(connection);
+    if (before === MAX_SESSION_MESSAGES_PER_TURN && this.#budget < before) setImmediate(() => this.#nextTurn());
+  }
+
+  #nextTurn(): void {
+    this.#budget = MAX_SESSION_MESSAGES_PER_TURN;
+    for (const connection of this.#backlog) {
+      if (this.#budget <= 0) return;
+      this.#backlog.delete(connection);
+      this.#serve(connection);
+    }
+  }
+}
+
+function upgradeRequired(): TenureError {
+  const headers = `"Connection: Upgrade" and "Upgrade: ${SESSION_PROTOCOL}"`;
+  return new TenureError("upgrade_required", `a session requires a GET request without a body, with the headers ${headers}`);
+}
+
+interface ConnectionOptions {
+  readonly open: (send: (event: SessionEvent) => void) => Session;
+  /** Input has arrived, and `process` has to be called. */
+  readonly onInput: () => void;
+  readonly onClose: () => void;
+}
+
+class SessionConnection {
+  readonly #socket: Duplex;
+  readonly #onClose: () => void;
+  readonly #session: Session;
+  /** Complete lines that have not been processed. */
+  #lines: string[] = [];
+  #partialLine = "";
+  #output = "";
+  #hasEnded = false;
+  #isClosed = false;
+
+  constructor(socket: Duplex, { open, onInput, onClose }: ConnectionOptions) {
+    this.#socket = socket;
+    this.#onClose = onClose;
+    this.#session = open((event) => this.#send(event));
+    const decoder = new StringDecoder("utf8");
+    socket.on("data", (chunk: Buffer) => {
+      this.#read(decoder.write(chunk));
+      if (this.hasInput) onInput();
+      if (this.hasInput) socket.pause();
+    });
+    // A client may release its locks and exit at once, so its remaining input is processed first.
+    socket.on("end", () => {
+      this.#hasEnded = true;
+      if (!this.hasInput) this.close();
+    });
+    socket.on("error", () => this.close());
+    socket.on("close", () => this.close());
+  }
+
+  get hasInput(): boolean {
+    return this.#lines.length > 0;
+  }
+
+  /** Passes up to `limit` lines to the session, and returns their number. */
+  process(limit: number): number {
+    const lines = this.#lines.splice(0, limit);
+    const messages: ClientMessage[] = [];
+    let error: TenureError | null = null;
+    for (const line of lines) {
+      const isTooLong = line.length > MAX_SESSION_MESSAGE_BYTES;
+      if (!isTooLong && line.trim() === "") continue;
+      const parsed = isTooLong ? tooLong() : parseClientMessage(line);
+      if (parsed instanceof TenureError) {
+        error = parsed;
+        break;
+      }
+      messages.push(parsed);
+    }
+    if (messages.length > 0) this.#session.receive(messages);
+    if (error !== null) this.#fail(error);
+    else if (!this.hasInput && this.#hasEnded) this.close();
+    else if (!this.hasInput) this.#socket.resume();
+    return lines.length;
+  }
+
+  /** Ends the session immediately, and the connection once its output has been written. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#lines = [];
+    this.#session.close();
+    this.#onClose();
+    if (this.#socket.destroyed) return;
+    this.#socket.end(this.#output, () => this.#socket.destroy());
+    setTimeout(() => this.#socket.destroy(), HTTP_CLOSE_GRACE_MS).unref();
+  }
+
+  #read(chunk: string): void {
+    if (this.#isClosed) return;
+    const lines = chunk.split("\n");
+    lines[0] = this.#partialLine + (lines[0] ?? "");
+    const last = lines.pop() ?? "";
+    // An overlong line is rejected when its turn comes, without waiting for its end.
+    if (last.length > MAX_SESSION_MESSAGE_BYTES) lines.push(last);
+    this.#partialLine = last.length > MAX_SESSION_MESSAGE_BYTES ? "" : last;
+    this.#lines = this.#lines.concat(lines);
+  }
+
+  #fail({ code, message }: TenureError): void {
+    this.#send({ event: "error", code, message });
+    this.close();
+  }
+
+  /** Events that are produced together share one write. */
+  #send(event: SessionEvent): void {
+    if (this.#output === "") queueMicrotask(() => this.#flush());
+    this.#output += `${JSON.stringify(event)}\n`;
+    // The session cannot be closed from within its own call.
+    if (event.event === "error" && event.id === undefined) queueMicrotask(() => this.close());
+  }
+
+  #flush(): void {
+    if (this.#isClosed) return;
+    this.#socket.write(this.#output);
+    this.#output = "";
+    if (this.#socket.writableLength <= MAX_SESSION_OUTPUT_BYTES) return;
+    this.#socket.destroy();
+    this.close();
+  }
+}
+
+function tooLong(): TenureError {
+  return new TenureError("message_invalid", `the message is longer than ${MAX_SESSION_MESSAGE_BYTES} bytes`);
+}

@@ -1,0 +1,180 @@
+/**
+ * One connection of a client process, over which it holds and awaits any number of named locks and shares
+ * (docs/reference/session-protocol.md). This class routes messages to their locks, renews all grants together, and
+ * detects a client that has stopped sending.
+ *
+ * Deadlines are issued only with a grant or in response to `renew`, so a frozen process loses its locks.
+ */
+import { unreachable } from "../../base/assert.ts";
+import { TenureError } from "../../base/errors.ts";
+import { MAX_LOCK_NAME_BYTES, MIN_RENEWAL_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../base/limits.ts";
+import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import { isLockName, isSetName } from "../../lock-protocol/name.ts";
+import type { AcquireMessage, ClientMessage, Session, SessionEvent, ShareMessage } from "../../ports/session.ts";
+import { DeadlineTimer } from "../timers.ts";
+import { SessionContext, type SessionHost } from "./context.ts";
+import { LockQueue } from "./lock-queue.ts";
+import { SessionShare } from "./share.ts";
+import type { Target } from "./target.ts";
+
+export class LockSession implements Session {
+  readonly #context: SessionContext;
+  readonly #disconnect: () => void;
+  readonly #timer: DeadlineTimer;
+  /** By lock name. */
+  readonly #queues = new Map<string, LockQueue>();
+  /** By set name. */
+  readonly #shares = new Map<string, SessionShare>();
+  /** By request ID. */
+  readonly #requests = new Map<number, Target>();
+  #lastMessageAt: MonotonicMs;
+  #lastRenewalAt = -Infinity;
+  /** The client has been silent for WAITER_TIMEOUT_MS, and all targets are paused. */
+  #isPaused = false;
+
+  constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
+    this.#context = new SessionContext(host, client, send);
+    this.#disconnect = host.pod.lockRequests.trackConnection(client);
+    this.#lastMessageAt = host.clock.monotonic();
+    this.#timer = new DeadlineTimer(
+      host.clock,
+      (now) => (this.#silentAt > now.monotonicMs ? this.#silentAt : null),
+      () => this.#pauseIfSilent(),
+    );
+    send({ event: "hello", leaseMs: host.leaseMs });
+  }
+
+  receive(messages: readonly ClientMessage[]): void {
+    const { host, client } = this.#context;
+    const now = host.clock.now();
+    this.#lastMessageAt = now.monotonicMs;
+    this.#timer.rearm(now);
+    host.pod.lockRequests.clients.touch(client);
+    const wasPaused = this.#isPaused;
+    this.#isPaused = false;
+    if (wasPaused) for (const target of this.#targets()) target.activate();
+    for (const message of messages) this.#handle(message, now);
+    // After the messages, which may cancel requests that would otherwise be queued again.
+    if (wasPaused) for (const target of this.#targets()) target.refresh(now);
+    if (messages.some(({ op }) => op === "renew")) this.#renew(now);
+  }
+
+  close(): void {
+    this.#timer.stop();
+    for (const target of this.#targets()) target.close();
+    this.#context.host.requestCount -= this.#requests.size;
+    this.#requests.clear();
+    this.#queues.clear();
+    this.#shares.clear();
+    this.#disconnect();
+  }
+
+  #handle(message: ClientMessage, now: Now): void {
+    if ("at" in message) this.#context.recordTimestamp(message.at, now);
+    switch (message.op) {
+      case "acquire":
+        return this.#acquire(message, now);
+      case "share":
+        return this.#share(message, now);
+      case "release":
+        return this.#requests.get(message.id)?.release(message, now);
+      case "abandon":
+        return this.#requests.get(message.id)?.abandon(message.id, message.name);
+      case "renew":
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  #acquire(message: AcquireMessage, now: Now): void {
+    const { id, name } = message;
+    if (!this.#admit(id, name, isLockName(name))) return;
+    const queue = this.#queues.get(name) ?? this.#openQueue(name);
+    this.#addRequest(id, queue);
+    queue.add(message, now);
+  }
+
+  #openQueue(name: string): LockQueue {
+    const queue = new LockQueue(this.#context, name, (id) => {
+      this.#removeRequest(id);
+      if (!queue.isEmpty) return;
+      this.#queues.delete(name);
+      queue.close();
+    });
+    this.#queues.set(name, queue);
+    queue.activate();
+    return queue;
+  }
+
+  #share(message: ShareMessage, now: Now): void {
+    const { id, name } = message;
+    const existing = this.#shares.get(name);
+    if (existing !== undefined && this.#requests.get(id) === existing) return existing.update(message, now);
+    if (!this.#admit(id, name, isSetName(name, message.of))) return;
+    if (existing !== undefined) {
+      const text = `this session already has a share of ${JSON.stringify(name)}; release it first`;
+      return this.#context.reject(id, new TenureError("message_invalid", text));
+    }
+    const share = new SessionShare(this.#context, message, () => {
+      this.#removeRequest(id);
+      this.#shares.delete(name);
+      share.close();
+    });
+    this.#shares.set(name, share);
+    this.#addRequest(id, share);
+    share.activate();
+    share.update(message, now);
+  }
+
+  /** Returns false after it has sent an error. */
+  #admit(id: number, name: string, isValidName: boolean): boolean {
+    const { host } = this.#context;
+    if (this.#requests.has(id)) {
+      // An error with this ID would make the client believe that the first request has ended.
+      this.#context.send({ event: "error", code: "message_invalid", message: `request ID ${id} is already in use` });
+    } else if (!isValidName) {
+      const quoted = JSON.stringify(name.slice(0, MAX_LOCK_NAME_BYTES));
+      const expected = `1 to ${MAX_LOCK_NAME_BYTES} bytes without control characters`;
+      this.#context.reject(id, new TenureError("lock_invalid", `invalid lock name ${quoted}: expected ${expected}`));
+    } else if (host.requestCount >= host.maxRequests) {
+      const text = `the clients of this pod already have ${host.maxRequests} lock requests, the limit per pod`;
+      this.#context.reject(id, new TenureError("too_many_waiters", text));
+    } else return true;
+    return false;
+  }
+
+  #addRequest(id: number, target: Target): void {
+    this.#requests.set(id, target);
+    this.#context.host.requestCount += 1;
+  }
+
+  #removeRequest(id: number): void {
+    if (this.#requests.delete(id)) this.#context.host.requestCount -= 1;
+  }
+
+  /** A renewal visits every grant, so one that closely follows another repeats the deadline of that one. */
+  #renew(now: Now): void {
+    if (now.monotonicMs - this.#lastRenewalAt >= MIN_RENEWAL_INTERVAL_MS) {
+      this.#lastRenewalAt = now.monotonicMs;
+      this.#context.beginRenewal();
+      for (const target of this.#targets()) target.renew(now);
+    }
+    this.#context.sendRenewal();
+  }
+
+  get #silentAt(): MonotonicMs {
+    return monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
+  }
+
+  /** A lock that was granted to a frozen client would be idle until its deadline. */
+  #pauseIfSilent(): void {
+    if (this.#isPaused || this.#context.host.clock.monotonic() < this.#silentAt) return;
+    this.#isPaused = true;
+    for (const target of this.#targets()) target.pause();
+  }
+
+  #targets(): readonly Target[] {
+    return [...this.#queues.values(), ...this.#shares.values()];
+  }
+}

@@ -1,0 +1,55 @@
+/** The base class of a session's state for one lock (lock-queue.ts) or one share (share.ts). */
+import type { Now } from "../../base/types.ts";
+import type { Interest } from "../../lock-protocol/interest.ts";
+import type { ReleaseMessage } from "../../ports/session.ts";
+import type { Grant, SessionContext } from "./context.ts";
+
+/** Called when a request has ended, whether the client or the sidecar ended it. */
+export type OnEnd = (id: number) => void;
+
+export abstract class Target {
+  protected readonly context: SessionContext;
+  protected readonly onEnd: OnEnd;
+  /** Null while the target is paused. */
+  #unsubscribe: (() => void) | null = null;
+
+  constructor(context: SessionContext, onEnd: OnEnd) {
+    this.context = context;
+    this.onEnd = onEnd;
+  }
+
+  /** Starts following the lock protocol, or resumes after `pause`. */
+  activate(): void {
+    const { host } = this.context;
+    this.#unsubscribe ??= host.subscribe(this.interest, () => this.refresh(host.clock.now()));
+  }
+
+  /** The client is unresponsive, so it is passed over. Its locks are subject to the application timeout from now on. */
+  pause(): void {
+    this.#unsubscribe?.();
+    this.#unsubscribe = null;
+    this.context.host.pod.lockRequests.suspend(this.interest);
+  }
+
+  /** Leaves the queue. Locks that have not been released stay held until their issued deadlines. */
+  close(): void {
+    this.pause();
+    this.context.host.pod.lockRequests.cancel(this.interest);
+    for (const grant of this.grants) this.context.detach(grant);
+  }
+
+  /** Compares the requests with the state of the lock protocol, and notifies the client of the differences. */
+  abstract refresh(now: Now): void;
+
+  /** Extends or loses each grant, and reports the obstacles of waiting requests. */
+  abstract renew(now: Now): void;
+
+  abstract release(message: ReleaseMessage, now: Now): void;
+
+  abstract abandon(id: number, name: string | undefined): void;
+
+  protected abstract get interest(): Interest;
+
+  /** Including those that are lost but have not been released. */
+  protected abstract get grants(): Iterable<Grant>;
+}

@@ -1,0 +1,322 @@
+/** The session protocol on whole nodes in simulated time. */
+import { describe, expect, it } from "vitest";
+import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { D } from "../support/timing.ts";
+import { LockPods } from "./support/lock-pods.ts";
+import { SessionClient } from "./support/session-client.ts";
+
+const NAME = "orders/7";
+/** A few round trips. */
+const PROMPT_MS = 50;
+const TIMEOUT_MS = 10 * D;
+const acquire = (id: number, name = NAME) => ({ op: "acquire", id, name }) as const;
+const release = (id: number) => ({ op: "release", id }) as const;
+
+async function group(options: Parameters<typeof LockPods.start>[1] = {}) {
+  const pods = await LockPods.start(3, { applicationTimeoutMs: TIMEOUT_MS, ...options });
+  const [leader = 0, first = 0, second = 0] = pods.byRole;
+  const connect = (client = "a") => new SessionClient(pods, client === "a" ? first : second, client);
+  const { world } = pods;
+  return { pods, world, leader, first, connect, a: connect("a"), b: connect("b"), now: () => world.clock.nowMs };
+}
+
+/** `a` holds the lock with request 1, and `b` waits for it with request 1. */
+async function contended(options: Parameters<typeof group>[0] = {}) {
+  const fixture = await group(options);
+  fixture.a.send(acquire(1));
+  const { token } = await fixture.a.until("granted", 1);
+  fixture.b.send(acquire(1));
+  await fixture.b.until("waiting", 1);
+  return { ...fixture, token };
+}
+
+describe("a session's locks", () => {
+  it("go to its requests in order, each with a new token", async () => {
+    const { a, world } = await group();
+    a.send(acquire(1), acquire(2), acquire(3));
+    for (const id of [1, 2, 3]) {
+      await a.until("granted", id);
+      await world.run(PROMPT_MS);
+      expect(a.all("granted")).toHaveLength(id);
+      a.send(release(id));
+    }
+    const tokens = a.all("granted").map(({ token }) => token);
+    expect(tokens).toEqual([...new Set(tokens)].toSorted((x, y) => x - y));
+  });
+
+  it("alternate with another process's when both have a queue", async () => {
+    const { a, b, world } = await contended();
+    a.send(acquire(2));
+    await world.run(D);
+    a.send(release(1));
+    await b.until("granted", 1);
+    expect(a.all("granted", 2)).toEqual([]);
+    b.send(release(1));
+    await a.until("granted", 2);
+  });
+
+  it("are all kept by one renewal, through a crash of the Raft leader", async () => {
+    const { a, world, leader, now } = await group();
+    a.send(...Array.from({ length: 300 }, (_, index) => acquire(index + 1, `job-${index}`)));
+    await a.until("granted", 300);
+    await world.kill(leader);
+    for (let elapsed = 0; elapsed < 2 * TIMEOUT_MS; elapsed += D / 10) {
+      await world.run(D / 10);
+      expect(a.deadlineMs).toBeGreaterThan(now());
+    }
+    expect(a.all("lost")).toEqual([]);
+  });
+
+  it("are lost when the pod is partitioned, and move only after the last deadline", async () => {
+    const { a, b, world, first, now } = await contended();
+    world.isolate(first);
+    await b.until("granted", 1);
+    expect(now()).toBeGreaterThanOrEqual(a.deadlineMs);
+    expect(a.all("lost", 1)).toMatchObject([{ reason: "expired" }]);
+  });
+
+  it("are not acquired again for a request that was lost", async () => {
+    const { a, world, first, pods } = await group();
+    a.send(acquire(1));
+    await a.until("granted", 1);
+    world.isolate(first);
+    await a.until("lost", 1);
+    world.heal();
+    await world.run(10 * D);
+    expect([a.all("granted").length, pods.held(first)]).toEqual([1, []]);
+  });
+
+  it("are released even if the client has not read the grant", async () => {
+    const { a, b, now } = await contended();
+    const from = now();
+    a.send(release(1));
+    await b.until("granted", 1);
+    expect(now() - from).toBeLessThan(PROMPT_MS);
+  });
+
+  it("are not released by a request that has lost an earlier token", async () => {
+    const { a, b, world } = await group();
+    a.send(acquire(1), acquire(2));
+    await a.until("granted", 1);
+    a.send({ op: "abandon", id: 1 });
+    await a.until("granted", 2);
+    a.send(release(1));
+    b.send(acquire(1));
+    await world.run(5 * D);
+    expect([a.all("lost", 2), b.all("granted")]).toEqual([[], []]);
+  });
+});
+
+describe("a waiting request", () => {
+  it("is told which pod holds the lock", async () => {
+    const { b, world, first } = await contended();
+    expect(b.all("waiting", 1)).toMatchObject([{ holder: world.self(first).name, reason: "follower" }]);
+  });
+
+  it("leaves the queue when it is released", async () => {
+    const { a, b, world, pods } = await contended();
+    b.send(release(1));
+    await world.run(PROMPT_MS);
+    a.send(release(1));
+    await world.run(D);
+    expect([b.all("granted"), world.ordinals().flatMap((pod) => pods.held(pod))]).toEqual([[], []]);
+  });
+
+  it("is passed over while its client is frozen, and served afterwards", async () => {
+    const { a, b, world } = await contended();
+    b.isFrozen = true;
+    await world.run(WAITER_TIMEOUT_MS + D);
+    a.send(release(1), acquire(2));
+    await a.until("granted", 2);
+    expect(b.all("granted")).toEqual([]);
+    b.isFrozen = false;
+    a.send(release(2));
+    await b.until("granted", 1);
+  });
+});
+
+describe("a try", () => {
+  it("is denied if another pod or the same session holds the lock, and leaves no waiter", async () => {
+    const { a, b, world, first, pods } = await group();
+    a.send({ ...acquire(1), try: true }, { ...acquire(2), try: true });
+    await a.until("granted", 1);
+    b.send({ ...acquire(1), try: true });
+    expect(await a.until("denied", 2)).toMatchObject({ reason: "other-process" });
+    expect(await b.until("denied", 1)).toMatchObject({ holder: world.self(first).name });
+    a.send(release(1));
+    await world.run(D);
+    expect(world.ordinals().flatMap((pod) => pods.held(pod))).toEqual([]);
+  });
+
+  it("waits through an election", async () => {
+    const { a, world, leader } = await group();
+    await world.kill(leader);
+    a.send({ ...acquire(1), try: true });
+    await a.until("granted", 1);
+  });
+});
+
+describe("a holder that stops renewing", () => {
+  it("keeps its lock through a pause that is longer than its deadline", async () => {
+    const { a, b, world, now } = await contended();
+    a.isFrozen = true;
+    await world.run(TIMEOUT_MS / 2);
+    expect(a.deadlineMs).toBeLessThan(now());
+    a.send({ op: "renew" });
+    expect([a.deadlineMs > now(), a.all("lost"), b.all("granted")]).toEqual([true, [], []]);
+  });
+
+  it("loses it after the application timeout, and learns that before its next renewal", async () => {
+    const { a, b, now } = await contended();
+    a.isFrozen = true;
+    const from = now();
+    await b.until("granted", 1);
+    expect(now() - from).toBeGreaterThan(TIMEOUT_MS - D);
+    expect(now() - from).toBeLessThan(TIMEOUT_MS + D);
+    a.send({ op: "renew" });
+    expect(a.events.slice(-2)).toMatchObject([{ event: "lost" }, { event: "renewed", ttlMs: 0 }]);
+  });
+});
+
+describe.each([
+  { how: "is abandoned", reason: "abandoned" },
+  { how: "is revoked", reason: "revoked" },
+  { how: "belongs to a closed connection", reason: null },
+] as const)("a hold that $how", ({ reason }) => {
+  it("moves at its last deadline, although the client goes on renewing", async () => {
+    const { a, b, world, first, connect, now } = await contended();
+    if (reason === "abandoned") a.send({ op: "abandon", id: 1 });
+    else if (reason === "revoked") world.node(first).pod.lockRequests.revoke(NAME);
+    else {
+      a.close();
+      connect("a").send(acquire(2, "another"));
+    }
+    await b.until("granted", 1);
+    expect(now()).toBeGreaterThanOrEqual(a.deadlineMs);
+    expect(now()).toBeLessThan(a.deadlineMs + PROMPT_MS);
+    expect(a.all("lost").map((event) => event.reason)).toEqual(reason === null ? [] : [reason]);
+  });
+});
+
+describe("after a reconnect", () => {
+  it("a hold continues if it is resumed by its token", async () => {
+    const { a, b, world, token, connect } = await contended();
+    a.close();
+    const again = connect("a");
+    again.send({ ...acquire(1), token });
+    await world.run(2 * TIMEOUT_MS);
+    expect([again.all("granted"), again.all("lost"), b.all("granted")]).toMatchObject([[{ token }], [], []]);
+  });
+
+  it("a request without the token gets a new one, after the old deadline", async () => {
+    const { a, connect, now } = await group();
+    a.send(acquire(1));
+    const { token } = await a.until("granted", 1);
+    a.close();
+    const again = connect("a");
+    again.send(acquire(2));
+    expect((await again.until("granted", 2)).token).toBeGreaterThan(token);
+    expect(now()).toBeGreaterThanOrEqual(a.deadlineMs);
+    expect(now()).toBeLessThan(a.deadlineMs + PROMPT_MS);
+  });
+
+  it("a hold that has moved on is lost", async () => {
+    const { a, b, token, connect } = await contended();
+    a.close();
+    await b.until("granted", 1);
+    const again = connect("a");
+    again.send({ ...acquire(1), token });
+    expect(again.events.slice(1)).toMatchObject([{ event: "lost", token }]);
+  });
+
+  it("a second request with the same token cannot release the first one's hold", async () => {
+    const { a, b, world, token } = await contended();
+    a.send({ ...acquire(2), token }, release(2));
+    await world.run(D);
+    expect([a.all("lost").map(({ id }) => id), b.all("granted")]).toEqual([[2], []]);
+  });
+});
+
+describe("a drain", () => {
+  it("reports the loss, and moves the lock when the client has released it", async () => {
+    const { a, b, world, first } = await contended();
+    world.node(first).pod.setEligible(false, TIMEOUT_MS);
+    expect(await a.until("lost", 1)).toMatchObject({ reason: "draining" });
+    await world.run(TIMEOUT_MS / 2);
+    expect(b.all("granted")).toEqual([]);
+    a.send(release(1));
+    await world.run(PROMPT_MS);
+    expect(b.all("granted")).toHaveLength(1);
+  });
+});
+
+describe("a share", () => {
+  const share = { op: "share", id: 1, name: "orders", of: 4 } as const;
+
+  async function sharing() {
+    const fixture = await group();
+    fixture.a.send(share);
+    await fixture.world.until("a has all partitions", () => fixture.a.all("granted").length === 4);
+    return fixture;
+  }
+
+  it("is rebalanced as its client releases the wanted partitions", async () => {
+    const { a, b, world } = await sharing();
+    b.send(share);
+    await world.until("two are wanted", () => a.all("wanted").length === 2);
+    for (const { name } of a.all("wanted")) a.send({ op: "release", id: 1, name });
+    await world.run(D);
+    const namesOf = (events: readonly { readonly name: string }[]) => events.map(({ name }) => name).toSorted();
+    expect(namesOf(b.all("granted"))).toEqual(namesOf(a.all("wanted")));
+  });
+
+  it("keeps the resumed partitions, and gets the others under new tokens", async () => {
+    const { a, world, connect } = await sharing();
+    const kept = a.all("granted").slice(0, 2);
+    a.close();
+    const again = connect("a");
+    again.send({ ...share, held: Object.fromEntries(kept.map(({ name, token }) => [name, token])) });
+    expect(again.all("granted")).toMatchObject(kept.map(({ name, token }) => ({ name, token })));
+    await world.until("the others return", () => again.all("granted").length === 4);
+    for (const { name, token } of again.all("granted").slice(2)) {
+      expect(token).toBeGreaterThan(a.all("granted").find((old) => old.name === name)?.token ?? Infinity);
+    }
+    expect(again.all("lost")).toEqual([]);
+  });
+
+  it("gets no released partition back once it has declined more", async () => {
+    const { a, world, pods, first } = await sharing();
+    a.send({ ...share, more: false }, { op: "release", id: 1, name: "orders/0" });
+    await world.run(10 * D);
+    expect([a.all("granted").length, pods.held(first).length]).toEqual([4, 3]);
+    a.send(release(1));
+    expect(pods.held(first)).toEqual([]);
+  });
+});
+
+describe("a request is rejected", () => {
+  it.each(["", "a\tb", "x".repeat(129), "\uD800"])("for the name %j", async (name) => {
+    const { a } = await group();
+    a.send(acquire(1, name));
+    expect(a.all("error")).toMatchObject([{ id: 1, code: "lock_invalid" }]);
+  });
+
+  it("when the group's table is full, and succeeds once there is room", async () => {
+    const { a } = await group({ limits: { maxLocks: 2 } });
+    a.send(acquire(1, "x"), acquire(2, "y"), acquire(3, "z"));
+    expect(await a.until("error")).toMatchObject({ id: 3, code: "too_many_locks" });
+    a.send(release(1), acquire(4, "z"));
+    await a.until("granted", 4);
+  });
+
+  it("when the pod has too many requests, until a session closes", async () => {
+    const { a, pods, first } = await group({ limits: { maxLockRequests: 3 } });
+    const other = new SessionClient(pods, first, "other");
+    a.send(acquire(1), acquire(2), acquire(3));
+    other.send(acquire(1, "x"));
+    expect(other.all("error")).toMatchObject([{ id: 1, code: "too_many_waiters" }]);
+    a.close();
+    other.send(acquire(2, "x"));
+    await other.until("granted", 2);
+  });
+});
