@@ -26,7 +26,7 @@
     </dependency>
     <dependency>
       <groupId>com.example.tenure</groupId>
-      <artifactId>shedlock-provider-tenure</artifactId>
+      <artifactId>tenure-spring</artifactId>
       <version>0.6.0</version>
     </dependency>
   </dependencies>

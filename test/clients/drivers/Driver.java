@@ -3,16 +3,22 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tenure.Election;
 import tenure.Hold;
 import tenure.LockLostException;
+import tenure.LockTimeoutException;
 import tenure.LockUnknownException;
 import tenure.Step;
 import tenure.TenureLock;
@@ -21,10 +27,20 @@ import tenure.TenureLock;
 public final class Driver {
     /** For the function of each lock. */
     private static final Map<String, BlockingQueue<String>> ORDERS = new ConcurrentHashMap<>();
+    /** The threads of the mutex calls, by label. */
+    private static final Map<String, Thread> CALLS = new ConcurrentHashMap<>();
+    private static final Semaphore CONTINUES = new Semaphore(0);
+    /** Further calls of run, which must end before the driver exits. */
+    private static final Queue<Thread> RUNS = new ConcurrentLinkedQueue<>();
+    private static Election election;
 
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         String first = input.readLine();
+        if (wordOf(first, "program").matches("locks|elects")) {
+            dispatch(first);
+            readOn(input);
+        }
         Thread main = Thread.currentThread();
         Thread reads = new Thread(() -> readOn(input));
         reads.setDaemon(true);
@@ -32,19 +48,84 @@ public final class Driver {
         // After SIGTERM, the JVM would end with another status, and before the last line.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> pause(main::join)));
         start(first);
+        for (Thread run : RUNS) pause(run::join);
         Runtime.getRuntime().halt(0);
     }
 
     private static void readOn(BufferedReader input) {
         try {
-            for (String line; (line = input.readLine()) != null; ) {
-                if (wordOf(line, "program").equals("runs")) start(line);
-                else ordersFor(wordOf(line, "lock")).add(line);
-            }
+            for (String line; (line = input.readLine()) != null; ) dispatch(line);
             Runtime.getRuntime().halt(1); // the test is gone
         } catch (IOException e) {
             throw new IllegalStateException(e);
         }
+    }
+
+    private static void dispatch(String order) {
+        String call = wordOf(order, "call") == null ? "a" : wordOf(order, "call");
+        switch (wordOf(order, "program")) {
+            case "runs" -> RUNS.add(spawn(() -> start(order)));
+            case "locks" -> CALLS.put(call, spawn(() -> callMutex(order, call)));
+            case "cancels" -> CALLS.get(call).interrupt();
+            case "elects" -> elect(order);
+            case "continues" -> CONTINUES.release();
+            case "checks" -> say(election.isLeader() ? "leading" : "not leading", "");
+            case "closes" -> spawn(() -> {
+                election.close();
+                say("closed", "");
+            });
+            default -> ordersFor(CALLS.containsKey(call) ? call : wordOf(order, "lock")).add(order);
+        }
+    }
+
+    private static Thread spawn(Runnable task) {
+        Thread thread = new Thread(task);
+        thread.start();
+        return thread;
+    }
+
+    private static void callMutex(String order, String call) {
+        String label = ",\"call\":" + quote(call);
+        TenureLock lock = new TenureLock(wordOf(order, "lock")).maxHold(durationOf(order, "maxHoldMs"));
+        if (wordOf(order, "permits") != null) lock.permits(Integer.parseInt(wordOf(order, "permits")));
+        Duration timeout = durationOf(order, "timeoutMs");
+        String result = "returned";
+        try (Hold hold = timeout == null ? lock.acquire() : lock.acquire(timeout)) {
+            say("held", label + ",\"token\":" + hold.token() + about(hold));
+            hold.onLost(() -> say("lost", label));
+            if (wordOf(takeUninterruptibly(call), "program").equals("fails")) throw new IOException("the body failed");
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            System.err.println(e.getMessage());
+            result = resultOf(e);
+        }
+        say(result, label);
+    }
+
+    private static String resultOf(Exception error) {
+        if (error instanceof IOException) return "failed";
+        if (error instanceof InterruptedException) return "cancelled";
+        if (error instanceof LockTimeoutException) return "timed out";
+        if (error instanceof LockLostException) return "lock lost";
+        if (error instanceof LockUnknownException) return "unknown";
+        return error instanceof IllegalArgumentException ? "invalid" : error.toString();
+    }
+
+    private static String takeUninterruptibly(String call) {
+        while (true) {
+            try {
+                return ordersFor(call).take();
+            } catch (InterruptedException e) {
+                // The body does not end when the lock is lost.
+            }
+        }
+    }
+
+    private static void elect(String order) {
+        TenureLock lock = new TenureLock(wordOf(order, "lock")).maxHold(durationOf(order, "maxHoldMs"));
+        election = lock.elect(hold -> say("elected", ",\"token\":" + hold.token()), () -> {
+            say("revoked", "");
+            if ("true".equals(wordOf(order, "blocks")) && !pause(CONTINUES::acquire)) say("wrong interrupt", "");
+        });
     }
 
     /** @param lock its name, or null */
@@ -62,6 +143,8 @@ public final class Driver {
         if (stopMs != null) lock.stopTime(Duration.ofMillis(Long.parseLong(stopMs)));
         String keepMs = wordOf(order, "keepMs");
         if (keepMs != null) lock.keep(Duration.ofMillis(Long.parseLong(keepMs)));
+        lock.maxHold(durationOf(order, "maxHoldMs")).period(durationOf(order, "periodMs"));
+        if (wordOf(order, "dueAt") != null) lock.due(Instant.ofEpochMilli(Long.parseLong(wordOf(order, "dueAt"))));
         try {
             if (wordOf(order, "program").equals("tries")) {
                 say(lock.tryRun(Driver::work) ? "ran" : "skipped", "");
@@ -71,26 +154,24 @@ public final class Driver {
             say("ended", "");
         } catch (LockUnknownException e) {
             System.err.println(e.getMessage());
-            say("unknown", "");
+            say(wordOf(order, "program").equals("tries") ? "unknown" : "failed", "");
         } catch (IllegalStateException e) {
             say("refused", "");
         } catch (IOException | IllegalArgumentException e) {
-            say("failed", "");
+            System.err.println(e.getMessage());
+            say(e.getMessage().contains("invalid lock name") ? "invalid" : "failed", "");
         }
     }
 
     private static void work(Hold hold) throws IOException {
         String lock = about(hold);
         say("held", ",\"token\":" + hold.token() + lock);
+        hold.onLost(() -> say("lost", lock));
         Thread watch = new Thread(() -> {
-            for (boolean isTold = false; !hold.isLost(); ) {
-                if (!isTold && hold.isWanted()) {
-                    isTold = true;
-                    say("wanted", lock);
-                }
+            while (!hold.isWanted()) {
                 if (!pause(() -> Thread.sleep(20))) return;
             }
-            if (!Thread.currentThread().isInterrupted()) say("lost", lock);
+            say("wanted", lock);
         });
         watch.setDaemon(true);
         watch.start();
@@ -181,7 +262,7 @@ public final class Driver {
     }
 
     private static String about(Hold hold) {
-        return hold.name() == null ? "" : ",\"lock\":\"" + hold.name() + "\"";
+        return hold.name() == null ? "" : ",\"lock\":" + quote(hold.name());
     }
 
     private static void say(String seen, String more) {
@@ -190,7 +271,39 @@ public final class Driver {
 
     /** The value of a field, or null. */
     private static String wordOf(String order, String field) {
-        Matcher found = Pattern.compile("\"" + field + "\":\"?([^\",}]+)").matcher(order);
-        return found.find() ? found.group(1) : null;
+        Matcher found = Pattern.compile("\"" + field + "\":(?:\"((?:[^\"\\\\]|\\\\.)*)\"|([^,}]+))").matcher(order);
+        if (!found.find()) return null;
+        return found.group(1) == null ? found.group(2) : unescape(found.group(1));
+    }
+
+    private static Duration durationOf(String order, String field) {
+        String millis = wordOf(order, field);
+        return millis == null ? null : Duration.ofMillis(Long.parseLong(millis));
+    }
+
+    private static String unescape(String text) {
+        StringBuilder value = new StringBuilder();
+        for (int index = 0; index < text.length(); index++) {
+            char next = text.charAt(index);
+            if (next != '\\') {
+                value.append(next);
+            } else if (text.charAt(++index) == 'u') {
+                value.append((char) Integer.parseInt(text, index + 1, index + 5, 16));
+                index += 4;
+            } else {
+                value.append("\"\\/\b\f\n\r\t".charAt("\"\\/bfnrt".indexOf(text.charAt(index))));
+            }
+        }
+        return value.toString();
+    }
+
+    /** Returns ASCII, because the encoding of standard output depends on the locale. */
+    private static String quote(String text) {
+        StringBuilder quoted = new StringBuilder("\"");
+        for (char next : text.toCharArray()) {
+            if (next > '~' || next == '"' || next == '\\') quoted.append(String.format("\\u%04x", (int) next));
+            else quoted.append(next);
+        }
+        return quoted.append('"').toString();
     }
 }

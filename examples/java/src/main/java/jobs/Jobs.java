@@ -11,6 +11,7 @@ import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import tenure.Hold;
 import tenure.shedlock.TenureLockProvider;
+import tenure.spring.DueTimeConfigurer;
 
 /** An application of Spring, for each pod: every two seconds, one of them writes the report. */
 @SpringBootApplication
@@ -25,6 +26,11 @@ public class Jobs {
     @Bean
     LockProvider lockProvider() {
         return new TenureLockProvider();
+    }
+
+    @Bean
+    DueTimeConfigurer dueTimeConfigurer() {
+        return new DueTimeConfigurer();
     }
 
     @Scheduled(cron = "*/2 * * * * *")

@@ -1,10 +1,14 @@
 package tenure;
 
-/** This process has lost the lock, or is about to. So nothing new begins. You need not catch it. */
+/** This process has lost the lock, or is about to. So nothing new begins. */
 public final class LockLostException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     LockLostException() {
         super("the lock is lost, or this process is asked to stop");
+    }
+
+    LockLostException(String name) {
+        super(Names.describe(name) + " expired before it was released, so another process may have held it meanwhile");
     }
 }

@@ -4,11 +4,7 @@ package tenure;
 public final class LockUnknownException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    LockUnknownException(String why) {
-        super("nobody could say who has the lock: " + why);
-    }
-
-    LockUnknownException(CapacityException rejection) {
-        super(rejection.getMessage());
+    LockUnknownException(String message) {
+        super(message);
     }
 }

@@ -1,6 +1,7 @@
 package tenure;
 
 import java.time.Duration;
+import tenure.internal.Clock;
 
 /** One piece of work, with one time limit for all of it. */
 public final class Step {
@@ -21,7 +22,7 @@ public final class Step {
 
     /** What is left of its time. Pass it on to what takes no notice of an interrupt, such as a query of JDBC. */
     public Duration remaining() {
-        return Duration.ofNanos(Math.max(0, end - Client.now()));
+        return Duration.ofNanos(Math.max(0, end - Clock.now()));
     }
 
     boolean isTimeUp() {

@@ -2,15 +2,15 @@ package tenure;
 
 /** What SIGTERM does to a function that runs: it is told to end, and the JVM waits until the lock is handed over. */
 final class StopHook extends Thread {
-    private final Client client;
+    private final LeaderLoop client;
     private boolean isOver;
 
-    private StopHook(Client client) {
+    private StopHook(LeaderLoop client) {
         super("tenure-stop");
         this.client = client;
     }
 
-    static StopHook add(Client client) {
+    static StopHook add(LeaderLoop client) {
         StopHook hook = new StopHook(client);
         try {
             Runtime.getRuntime().addShutdownHook(hook);
@@ -33,7 +33,7 @@ final class StopHook extends Thread {
     @Override
     public synchronized void run() {
         client.stop();
-        Client.undisturbed(() -> {
+        Threads.uninterruptibly(() -> {
             while (!isOver && !client.isExiting()) wait(50);
         });
     }

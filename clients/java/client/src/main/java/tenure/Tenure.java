@@ -1,6 +1,8 @@
 package tenure;
 
+import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * The lock of this pod's group, and its locks with a name. {@link TenureLock} is the same with settings.
@@ -16,6 +18,21 @@ import java.util.Optional;
  */
 public final class Tenure {
     private Tenure() {}
+
+    /** Waits indefinitely for a named lock. See {@link TenureLock#acquire(Duration)}. */
+    public static Hold acquire(String name) throws InterruptedException {
+        return new TenureLock(name).acquire();
+    }
+
+    /** Waits for a named lock until the timeout. See {@link TenureLock#acquire(Duration)}. */
+    public static Hold acquire(String name, Duration timeout) throws InterruptedException {
+        return new TenureLock(name).acquire(timeout);
+    }
+
+    /** Joins the election for the default lock. See {@link TenureLock#elect}. */
+    public static Election elect(Consumer<Hold> onElected, Runnable onRevoked) {
+        return new TenureLock().elect(onElected, onRevoked);
+    }
 
     /** {@link TenureLock#run} for the lock without a name. */
     public static <E extends Exception> void run(Work<E> work) throws E {

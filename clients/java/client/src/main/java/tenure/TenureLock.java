@@ -1,10 +1,10 @@
 package tenure;
 
 import java.time.Duration;
-import java.util.List;
+import java.time.Instant;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 
 /**
  * A lock of this pod's group, with settings. Choose them before you use it.
@@ -14,16 +14,17 @@ import java.util.concurrent.ConcurrentHashMap;
  * }</pre>
  */
 public final class TenureLock {
-    /** The sidecar takes no more. */
-    private static final Duration MAX_KEEP = Duration.ofHours(1);
-    /** The locks for which a function runs: address, name, and whether it is that of a set. */
-    private static final Set<List<Object>> RUNNING = ConcurrentHashMap.newKeySet();
-
     private String name;
     /** Into how many locks the set of this name is shared out. 0: it is no set. */
     private int of;
     private String url = System.getenv("TENURE_URL");
-    private Duration keep = Duration.ofSeconds(20);
+    private boolean isDefaultUrl = true;
+    private int permits = 1;
+    private Duration maxHold;
+    private Instant due;
+    private Duration period;
+    private Instant calledAt;
+    private Duration keep;
     private Duration atMost;
     private Duration stopTime;
     private Runnable onOverrun;
@@ -58,6 +59,46 @@ public final class TenureLock {
     /** Where the sidecar listens. By default TENURE_URL, or http://127.0.0.1:4040. Only host and port count. */
     public TenureLock url(String url) {
         this.url = url;
+        isDefaultUrl = url == null || url.isBlank();
+        return this;
+    }
+
+    /**
+     * Makes {@link #acquire} a semaphore with 1 to 64 permits, which are the locks {@code NAME/0}, {@code NAME/1} and
+     * so on. All processes must use the same number. With one permit, the default, the lock is {@code NAME} itself.
+     */
+    public TenureLock permits(int permits) {
+        this.permits = permits;
+        return this;
+    }
+
+    /**
+     * Limits the duration of each hold. When the time elapses, the hold is lost and no longer renewed, so the lock
+     * moves on at its last deadline even if the work is deadlocked. By default there is no limit.
+     */
+    public TenureLock maxHold(Duration maxHold) {
+        this.maxHold = maxHold;
+        return this;
+    }
+
+    /** Sets the time at which this occurrence of a job was due. The group starts each occurrence only once. */
+    public TenureLock due(Instant due) {
+        this.due = due;
+        return this;
+    }
+
+    /**
+     * Derives the due time of a job from the clock: it is the start of the current period, counted from the Unix epoch.
+     * A call that is early by up to a tenth of the period, and at most 5 s, counts for the next period.
+     */
+    public TenureLock period(Duration period) {
+        this.period = period;
+        return this;
+    }
+
+    /** Sets the time at which the scheduler called a job, from which its keep time counts. The default is now. */
+    public TenureLock calledAt(Instant calledAt) {
+        this.calledAt = calledAt;
         return this;
     }
 
@@ -78,13 +119,11 @@ public final class TenureLock {
 
     /**
      * For so long from its start, a job keeps its lock at least, so that a pod whose clock is late does not run it
-     * again. Choose less than the time between two runs, and an hour at most. By default 20 s.
+     * again. Choose less than the time between two runs, and 31 days at most. By default 20 s, or half of
+     * the {@link #period} if that is shorter.
      */
     public TenureLock keep(Duration keep) {
-        if (keep.compareTo(MAX_KEEP) > 0) {
-            throw new IllegalArgumentException(
-                    "tenure: a lock is kept for an hour at most after the start of its job, not for " + keep);
-        }
+        JobLock.validateKeep(keep);
         this.keep = keep;
         return this;
     }
@@ -93,6 +132,36 @@ public final class TenureLock {
     public TenureLock atMost(Duration atMost) {
         this.atMost = atMost;
         return this;
+    }
+
+    /** Like {@link #acquire(Duration)}, but waits indefinitely. */
+    public Hold acquire() throws InterruptedException {
+        return Mutex.acquire(mutexOptions(), permits, null);
+    }
+
+    /**
+     * Acquires the lock as a mutex. Callers are served in order, and the lock is not reentrant. Close the hold to
+     * release the lock. If the lock is lost before then, the calling thread is interrupted.
+     *
+     * @param timeout limits only the wait for the lock. Zero does not queue, and waits at most 2 s for the sidecar
+     * @throws LockTimeoutException if the lock was not acquired in time
+     * @throws LockUnknownException if the sidecar has reached a limit
+     * @throws InterruptedException if the thread is interrupted while it waits. It has then left the queue
+     */
+    public Hold acquire(Duration timeout) throws InterruptedException {
+        return Mutex.acquire(mutexOptions(), permits, Objects.requireNonNull(timeout, "timeout"));
+    }
+
+    /**
+     * Joins the election for this lock and returns immediately. The callbacks alternate strictly, on a daemon thread of
+     * the election. An exception from a callback is logged, and ends that term of leadership.
+     *
+     * @param onElected called when this process becomes the leader. If it blocks, a loss interrupts it
+     * @param onRevoked called when leadership ends. A voluntary handover waits until it returns
+     */
+    public Election elect(Consumer<Hold> onElected, Runnable onRevoked) {
+        if (of > 0) throw new IllegalStateException("tenure: elect requires a single lock. Use run for a share");
+        return Election.start(exclusiveOptions(), onElected, onRevoked);
     }
 
     /**
@@ -107,45 +176,7 @@ public final class TenureLock {
      * @throws IllegalStateException if a function runs already for this lock in this process
      */
     public <E extends Exception> void run(Work<E> work) throws E {
-        Address address = Address.of(url);
-        List<Object> key = List.of(address, name == null ? "" : name, of > 0);
-        if (Thread.currentThread().isInterrupted()) return;
-        Runnable overrun = onOverrun == null ? TenureLock::endProcess : onOverrun;
-        Share<E> share = of == 0 ? null : new Share<>(address, name, of, stopNs(), work, overrun);
-        Client client = share == null ? new Client(address, name, stopNs()) : share;
-        if (!RUNNING.add(key)) {
-            throw new IllegalStateException(
-                    "tenure: run is under way already: one function for each lock in a process");
-        }
-        StopHook hook = StopHook.add(client);
-        client.begin();
-        try {
-            if (share != null) share.serve();
-            else while (!call(client, false, work, overrun)) {}
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        } finally {
-            client.close(0);
-            RUNNING.remove(key);
-            hook.remove();
-        }
-    }
-
-    /** Calls the function once it can begin. Returns false if the lock was lost: after that, errors are ignored. */
-    static <E extends Exception> boolean call(Client client, boolean isJob, Work<E> work, Runnable onOverrun)
-            throws E, InterruptedException {
-        Lease first = client.awaitTime(isJob);
-        if (first == null) return true;
-        Hold hold = Hold.begin(client, first, onOverrun);
-        try {
-            work.run(hold);
-            return !hold.isLost();
-        } catch (Exception e) {
-            if (!hold.isLost()) throw e;
-            return false;
-        } finally {
-            hold.finish();
-        }
+        LeaderLoop.run(exclusiveOptions(), of, work);
     }
 
     /**
@@ -153,8 +184,8 @@ public final class TenureLock {
      * process gets the lock at once, and returns whether it did. It waits only while nobody can say who has the lock.
      *
      * @throws E what {@code work} throws
-     * @throws LockUnknownException if nobody could say it for 10 s, or half of {@link #keep}; immediately if the sidecar
-     *     responds with {@code too_many_locks}
+     * @throws LockUnknownException if there is no result within 30 s, the sidecar is unreachable for 10 s, or it
+     *     rejects the request
      */
     public <E extends Exception> boolean tryRun(Work<E> work) throws E {
         Optional<Hold> taken = tryHold();
@@ -170,41 +201,24 @@ public final class TenureLock {
      * thread.
      *
      * @return empty if somebody else has the lock
-     * @throws LockUnknownException if nobody could say it for 10 s, or half of {@link #keep}, or the thread is interrupted;
-     *     immediately if the sidecar responds with {@code too_many_locks}
+     * @throws LockUnknownException as in {@link #tryRun}, or if the thread is interrupted
      */
     public Optional<Hold> tryHold() {
         if (name == null || of > 0) throw new IllegalStateException("tenure: a job needs a lock with a name");
-        Client client = new Client(Address.of(url), name, stopNs());
-        long began = Client.now();
-        Hold hold = null;
-        try {
-            Lease first = client.tryNow(keep) ? client.awaitTime(true) : null;
-            if (first != null) {
-                hold = Hold.begin(client, first, onOverrun == null ? this::tellOverrun : onOverrun);
-                hold.setTimes(keep, atMost, began);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new LockUnknownException("this thread is interrupted");
-        } finally {
-            if (hold == null) client.close(0);
-        }
-        return Optional.ofNullable(hold);
+        return JobLock.tryHold(exclusiveOptions(), JobLock.describe(keep, due, period, calledAt), atMost);
     }
 
-    private long stopNs() {
-        return stopTime == null ? -1 : stopTime.toNanos();
+    private Options mutexOptions() {
+        if (name == null || of > 0) throw new IllegalStateException("tenure: acquire requires a single named lock");
+        return options();
     }
 
-    private void tellOverrun() {
-        System.getLogger("tenure").log(System.Logger.Level.WARNING,
-                "tenure: a job was still at work when it had lost its lock, and another pod may begin: " + name);
+    private Options exclusiveOptions() {
+        if (permits != 1) throw new IllegalStateException("tenure: permits applies only to acquire");
+        return options();
     }
 
-    private static void endProcess() {
-        System.err.println("tenure: the function was still at work when the lease ended. The process ends now, because "
-                + "another one may begin. End the function when its thread is interrupted.");
-        Runtime.getRuntime().halt(1); // exit would wait for the function
+    private Options options() {
+        return Options.of(url, isDefaultUrl, name, stopTime, maxHold, onOverrun);
     }
 }

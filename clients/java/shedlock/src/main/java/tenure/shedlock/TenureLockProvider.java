@@ -1,5 +1,6 @@
 package tenure.shedlock;
 
+import java.time.Instant;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -19,13 +20,17 @@ import tenure.TenureLock;
 public final class TenureLockProvider implements ExtensibleLockProvider {
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
-        TenureLock lock = new TenureLock(configuration.getName())
+        // LockConfiguration has no getter for its creation time.
+        Instant createdAt = configuration.getLockAtLeastUntil().minus(configuration.getLockAtLeastFor());
+        TenureLock lock = new TenureLock(JobNames.toLockName(configuration.getName()))
+                .calledAt(createdAt)
+                .due(Occurrence.takeDueTime(configuration.getLockAtLeastFor()))
                 .keep(configuration.getLockAtLeastFor())
                 .atMost(configuration.getLockAtMostFor());
         try {
             return lock.tryHold().map(hold -> new HeldLock(configuration, hold));
         } catch (LockUnknownException e) {
-            throw new LockException("tenure: " + configuration.getName() + " may run nowhere: " + e.getMessage(), e);
+            throw new LockException("tenure: cannot lock " + configuration.getName() + ": " + e.getMessage(), e);
         }
     }
 

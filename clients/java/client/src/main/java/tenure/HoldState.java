@@ -1,0 +1,313 @@
+package tenure;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentNavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import tenure.internal.Clock;
+import tenure.internal.Lease;
+import tenure.internal.Transport.Request;
+
+/** The implementation of {@link Hold}: it enforces the time limits of the work that runs under one lease. */
+final class HoldState {
+    /** Determines what {@link Hold#close} does. */
+    enum Kind {
+        /** Closing has no effect, because the loop that called the function releases the lock. */
+        MANAGED,
+        MUTEX,
+        JOB
+    }
+
+    /** After a pause of the process, how long a renewal may take before the loss is signalled. */
+    private static final long PAUSE_GRACE = Clock.SECOND;
+    private static final AtomicLong SEQUENCE = new AtomicLong();
+    /** The open holds of each thread, in order of acquisition. Any thread may close them, in any order. */
+    private static final ThreadLocal<ConcurrentNavigableMap<Long, Hold>> OPEN_HOLDS =
+            ThreadLocal.withInitial(ConcurrentSkipListMap::new);
+
+    final Lease lease;
+    final Hold hold = new Hold(this);
+
+    private final Kind kind;
+    private final Runnable onOverrun;
+    private final long abandonAt;
+    private final Thread owner = Thread.currentThread();
+    private final Map<Long, Hold> ownerHolds = OPEN_HOLDS.get();
+    private final long sequence = SEQUENCE.incrementAndGet();
+    private final List<Step> steps = new ArrayList<>();
+    private final List<Runnable> lossCallbacks = new ArrayList<>();
+
+    /** When the lock of a job is released although the job continues. */
+    private volatile long releaseAt = Clock.NEVER;
+    /** When the keep time ends, if the job has changed it. */
+    private volatile long extendedKeepUntil = -1;
+    /** Whether the loss has been signalled or observed. A later renewal does not undo that. */
+    private volatile boolean isLost;
+    private volatile boolean isFinished;
+    private boolean hasInterruptedOwner;
+    private boolean isAbandoned;
+    private boolean hasOverrun;
+    private long graceEnd;
+    private long graceDeadline = -1;
+    private Timers.Timer timer;
+
+    private HoldState(Lease lease, Kind kind, Duration maxHold, Runnable onOverrun) {
+        this.lease = lease;
+        this.kind = kind;
+        this.onOverrun = onOverrun;
+        abandonAt = Clock.after(Clock.now(), maxHold);
+    }
+
+    /**
+     * Starts a hold that belongs to the current thread.
+     *
+     * @param maxHold the maximum hold time, or null
+     * @param onOverrun called if the work is still running at the last deadline, or null
+     */
+    static HoldState begin(Lease lease, Kind kind, Duration maxHold, Runnable onOverrun) {
+        HoldState state = new HoldState(lease, kind, maxHold, onOverrun);
+        state.ownerHolds.put(state.sequence, state.hold);
+        lease.observe(state::handleLeaseChange);
+        synchronized (state) {
+            state.checkAt(state.stopAt());
+            state.handleLeaseChange();
+        }
+        return state;
+    }
+
+    static Hold current() {
+        Map.Entry<Long, Hold> latest = OPEN_HOLDS.get().lastEntry();
+        return latest == null ? null : latest.getValue();
+    }
+
+    /** Compares the clock without making a loss permanent. */
+    boolean isValid() {
+        return !isLost && !lease.isLost() && Clock.now() < stopAt();
+    }
+
+    /** Makes a loss permanent, because the application may already be acting on it. */
+    boolean isLost() {
+        if (isValid()) return false;
+        synchronized (this) {
+            if (!isValid()) signalLoss();
+            return isLost;
+        }
+    }
+
+    /** Like {@link #isLost}, but after a pause of the process it first waits for the outcome of the renewal. */
+    synchronized boolean isLostOnceSettled() {
+        if (isValid()) return false;
+        Threads.uninterruptibly(() -> {
+            while (!isLost && !isValid()) wait();
+        });
+        return isLost;
+    }
+
+    Duration remaining() {
+        return isLost() ? Duration.ZERO : Duration.ofNanos(Math.max(0, stopAt() - Clock.now()));
+    }
+
+    synchronized void onLost(Runnable callback) {
+        if (isFinished) return;
+        if (isLost) Threads.startDaemon("tenure-lost", callback);
+        else lossCallbacks.add(callback);
+    }
+
+    synchronized void awaitLoss() {
+        Threads.uninterruptibly(() -> {
+            while (!isLost) wait();
+        });
+    }
+
+    /** Tells the work to stop. */
+    synchronized void signalLoss() {
+        if (isLost) return;
+        isLost = true;
+        notifyAll();
+        interruptOwner();
+        for (Runnable callback : lossCallbacks) Threads.startDaemon("tenure-lost", callback);
+        lossCallbacks.clear();
+    }
+
+    synchronized Step beginStep(long atLeast) {
+        while (!isLostOnceSettled()) {
+            if (lease.stopAt() - Clock.now() > atLeast) {
+                // The step cannot end before the pending timer fires, so it needs no timer of its own.
+                Step step = new Step(lease.token(), stopAt());
+                steps.add(step);
+                return step;
+            }
+            lease.checkLength(atLeast);
+            Threads.uninterruptibly(() -> {
+                if (!isLost) wait();
+            });
+        }
+        throw new LockLostException();
+    }
+
+    synchronized void endStep(Step step) {
+        steps.remove(step);
+        if (step.isTimeUp()) Thread.interrupted();
+        if (!isLost) return;
+        interruptOwner();
+        notifyAll();
+        if (Clock.now() >= releaseAt) checkAt(releaseAt);
+    }
+
+    synchronized void setReleaseTime(long time) {
+        releaseAt = time;
+        checkAt(time);
+    }
+
+    boolean extend(Duration keep, Duration atMost) {
+        if (kind != Kind.JOB) return false;
+        JobLock.validateKeep(keep);
+        synchronized (this) {
+            if (!isLostOnceSettled()) {
+                extendedKeepUntil = Clock.after(Clock.now(), keep);
+                setReleaseTime(Clock.after(Clock.now(), atMost));
+                return true;
+            }
+            if (Clock.now() < releaseAt || !steps.isEmpty()) return false;
+        }
+        // The caller concludes that the lock has expired, so the release must not be left to the timer.
+        closeRequest();
+        lease.request().confirm();
+        return false;
+    }
+
+    void close() {
+        if (kind == Kind.MANAGED || !finish()) return;
+        boolean isLate = Clock.now() >= lease.deadline();
+        closeRequest();
+        if (kind == Kind.JOB) {
+            lease.request().confirm();
+            return;
+        }
+        lease.request().flush();
+        if (isLate) throw new LockLostException(lease.name());
+    }
+
+    /** Ends the hold after its work, and waits for its steps. Returns false if the hold had already ended. */
+    synchronized boolean finish() {
+        if (isFinished) return false;
+        if (hasStepIn(Thread.currentThread())) {
+            throw new IllegalStateException("tenure: a hold cannot be closed inside one of its own steps");
+        }
+        isFinished = true;
+        isLost = true;
+        notifyAll();
+        if (!steps.isEmpty()) {
+            Threads.uninterruptibly(() -> {
+                while (!steps.isEmpty()) wait();
+            });
+        }
+        Timers.cancel(timer);
+        ownerHolds.remove(sequence);
+        // The interrupt was meant for the work under this hold, not for the code that follows it.
+        if (hasInterruptedOwner && owner == Thread.currentThread()) Thread.interrupted();
+        return true;
+    }
+
+    /** Whether the work has called System.exit, which never returns. */
+    boolean isExiting() {
+        for (StackTraceElement frame : owner.getStackTrace()) {
+            if (frame.getClassName().equals("java.lang.Shutdown")) return true;
+        }
+        return false;
+    }
+
+    private long stopAt() {
+        return Math.min(lease.stopAt(), Math.min(abandonAt, releaseAt));
+    }
+
+    private void closeRequest() {
+        long keepUntil = extendedKeepUntil;
+        // A keep time of 0 would mean that the job never started.
+        long keepMs = keepUntil < 0 ? Request.KEEP_UNCHANGED : Math.max(1, (keepUntil - Clock.now()) / Clock.MS);
+        lease.request().close(keepMs);
+    }
+
+    private boolean hasStepIn(Thread thread) {
+        for (Step step : steps) {
+            if (step.thread == thread) return true;
+        }
+        return false;
+    }
+
+    /** A step is allowed to finish first, and a job continues undisturbed after its {@code atMost} time. */
+    private void interruptOwner() {
+        if (hasInterruptedOwner || isFinished || hasStepIn(owner) || Clock.now() >= releaseAt) return;
+        hasInterruptedOwner = true;
+        owner.interrupt();
+    }
+
+    private synchronized void handleLeaseChange() {
+        notifyAll();
+        if (lease.isLost()) signalLoss();
+        // A loss ends a grace period early, and a renewal during one can leave less time than the grace period.
+        checkAt(lease.stopAt());
+    }
+
+    /** Makes sure that {@link #check} runs no later than the given time. */
+    private void checkAt(long time) {
+        if (time == Clock.NEVER || isFinished && steps.isEmpty() || timer != null && timer.time() <= time) return;
+        Timers.cancel(timer);
+        timer = Timers.schedule(time, this::check);
+    }
+
+    /** Acts on every time limit that has passed, and sets the timer for the next one. */
+    private void check() {
+        boolean releases;
+        boolean abandons;
+        synchronized (this) {
+            if (isFinished && steps.isEmpty()) return;
+            Timers.cancel(timer);
+            timer = null;
+            long now = Clock.now();
+            for (Step step : steps) {
+                if (now >= step.end) step.timeIsUp();
+                else checkAt(step.end);
+            }
+            releases = now >= releaseAt && steps.isEmpty();
+            abandons = now >= abandonAt && !isAbandoned;
+            isAbandoned |= abandons;
+            if (now >= releaseAt || abandons) signalLoss();
+            if (!releases) {
+                if (now < releaseAt) checkAt(releaseAt);
+                if (now < abandonAt) checkAt(abandonAt);
+                checkLease(now);
+            }
+        }
+        if (releases) closeRequest();
+        else if (abandons) lease.request().abandon(lease);
+    }
+
+    private void checkLease(long now) {
+        long deadline = lease.deadline();
+        long stopAt = deadline - lease.stopTime();
+        if (now < stopAt) {
+            checkAt(stopAt);
+            return;
+        }
+        // The sidecar may have kept the lock during a pause of this process. Each deadline gets one grace period.
+        if (graceDeadline != deadline) {
+            graceDeadline = deadline;
+            graceEnd = Timers.resumedAt() + PAUSE_GRACE;
+        }
+        if (now < graceEnd && !lease.isLost()) {
+            checkAt(graceEnd);
+            return;
+        }
+        signalLoss();
+        if (now < deadline) {
+            checkAt(deadline);
+        } else if (!hasOverrun && onOverrun != null && !lease.isSimulatedExpiry()) {
+            hasOverrun = true;
+            Threads.startDaemon("tenure-overrun", onOverrun);
+        }
+    }
+}

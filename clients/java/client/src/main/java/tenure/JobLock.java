@@ -1,0 +1,88 @@
+package tenure;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import tenure.internal.Clock;
+import tenure.internal.Lease;
+import tenure.internal.Transport;
+
+/** Acquires the lock for one run of a scheduled job. */
+final class JobLock {
+    private static final long DEFAULT_KEEP_MS = 20_000;
+    private static final Duration MAX_KEEP = Duration.ofDays(31);
+    /** The most by which a call may precede the start of its period and still count for that period. */
+    private static final long MAX_EARLY_MS = 5_000;
+    private static final long CONNECT_TIMEOUT = 10 * Clock.SECOND;
+    /** Long enough for a failover. The group's record of the run makes a late start safe. */
+    private static final long RESULT_TIMEOUT = 30 * Clock.SECOND;
+
+    private JobLock() {}
+
+    static void validateKeep(Duration keep) {
+        if (keep.compareTo(MAX_KEEP) > 0) {
+            throw new IllegalArgumentException("tenure: the keep time must be at most 31 days, but is " + keep);
+        }
+    }
+
+    /** Describes a run that is requested now. Each argument may be null. */
+    static Transport.Job describe(Duration keep, Instant due, Duration period, Instant calledAt) {
+        long calledAtMs = calledAt == null ? System.currentTimeMillis() : calledAt.toEpochMilli();
+        long keepMs = DEFAULT_KEEP_MS;
+        Long dueAt = null;
+        if (period != null) {
+            long periodMs = period.toMillis();
+            if (periodMs < 1) {
+                throw new IllegalArgumentException("tenure: the period must be at least 1 ms, but is " + period);
+            }
+            dueAt = Math.floorDiv(calledAtMs + Math.min(periodMs / 10, MAX_EARLY_MS), periodMs) * periodMs;
+            keepMs = Math.min(keepMs, periodMs / 2);
+        }
+        if (due != null) dueAt = due.toEpochMilli();
+        if (keep != null) keepMs = Math.max(0, keep.toMillis());
+        return new Transport.Job(Names.randomHex(), calledAtMs, dueAt, keepMs, Clock.now());
+    }
+
+    static Optional<Hold> tryHold(Options options, Transport.Job job, Duration atMost) {
+        Lease lease;
+        try {
+            lease = acquire(options, job);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw unknown(options, "the thread was interrupted");
+        }
+        if (lease == null) return Optional.empty();
+        HoldState state = HoldState.begin(lease, HoldState.Kind.JOB, options.maxHold(), options.onOverrunOrWarn());
+        state.setReleaseTime(Clock.after(job.requestedAt(), atMost));
+        return Optional.of(state.hold);
+    }
+
+    /** Returns null if the run is denied. Repeats the request if a grant is lost before the job can start. */
+    private static Lease acquire(Options options, Transport.Job job) throws InterruptedException {
+        if (Thread.interrupted()) throw new InterruptedException();
+        long until = job.requestedAt() + RESULT_TIMEOUT;
+        Transport.Spec spec = new Transport.Spec(options.name(), 0, true, job, options.stopTime());
+        while (true) {
+            Claim claim = new Claim(Claim.Kind.JOB, options.address());
+            long connectBy = Math.min(until, Clock.now() + CONNECT_TIMEOUT);
+            Transport.Request request = options.transport().open(spec, claim);
+            boolean starts = false;
+            try {
+                Lease lease = claim.awaitGrant(connectBy);
+                if (lease == null && claim.hasConnected()) lease = claim.awaitGrant(until);
+                if (claim.isDenied()) return null;
+                starts = lease != null && claim.awaitStartable(lease, until);
+                if (starts) return lease;
+                if (lease == null || Clock.now() >= until) throw unknown(options, claim.explain());
+            } finally {
+                if (!starts) request.close(0);
+                if (!starts && !claim.isDenied()) request.confirm();
+            }
+        }
+    }
+
+    private static LockUnknownException unknown(Options options, String cause) {
+        return new LockUnknownException("cannot determine the state of " + Names.describe(options.name())
+                + ", so the job may not run in any pod: " + cause);
+    }
+}

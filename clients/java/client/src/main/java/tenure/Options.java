@@ -1,0 +1,34 @@
+package tenure;
+
+import java.time.Duration;
+import tenure.internal.Transport;
+
+/**
+ * The settings that all calls share, as they were when the call began.
+ *
+ * @param name the name of the lock or set, or null for the default lock
+ * @param stopTime the stop time, or null for a quarter of the lease
+ * @param maxHold the maximum hold time, or null
+ * @param onOverrun the application's overrun handler, or null
+ */
+record Options(Address address, Transport transport, String name, Duration stopTime, Duration maxHold,
+        Runnable onOverrun) {
+    /** Validates the settings, and selects the test fake if one is installed and the address is the default. */
+    static Options of(String url, boolean isDefaultUrl, String name, Duration stopTime, Duration maxHold,
+            Runnable onOverrun) {
+        Address address = Address.of(url);
+        if (name != null) Names.validate(name);
+        if (maxHold != null && (maxHold.isNegative() || maxHold.isZero())) {
+            throw new IllegalArgumentException("tenure: maxHold must be positive, but is " + maxHold);
+        }
+        Transport fake = isDefaultUrl ? Transport.OVERRIDE.get() : null;
+        return new Options(address, fake != null ? fake : Session.of(address), name, stopTime, maxHold, onOverrun);
+    }
+
+    /** Returns the application's overrun handler, or one that logs a warning. */
+    Runnable onOverrunOrWarn() {
+        if (onOverrun != null) return onOverrun;
+        return () -> Log.warn("work was still running at the last deadline of " + Names.describe(name)
+                + ", which another process may now hold");
+    }
+}

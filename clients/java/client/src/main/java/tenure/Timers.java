@@ -1,0 +1,73 @@
+package tenure;
+
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import tenure.internal.Clock;
+
+/** One thread that watches the deadlines of all holds. Its tasks never block and never run application code. */
+final class Timers {
+    /** While timers are pending, the thread wakes at least this often in order to detect pauses of the process. */
+    private static final long HEARTBEAT = 250 * Clock.MS;
+    private static final long MIN_PAUSE = 500 * Clock.MS;
+    private static final long IDLE_TIMEOUT = 10 * Clock.SECOND;
+
+    private static final TreeSet<Timer> PENDING = new TreeSet<>();
+    private static long sequence;
+    private static boolean isRunning;
+    private static volatile long resumedAt = Long.MIN_VALUE;
+
+    private Timers() {}
+
+    record Timer(long time, long order, Runnable task) implements Comparable<Timer> {
+        @Override
+        public int compareTo(Timer other) {
+            return time != other.time ? Long.compare(time, other.time) : Long.compare(order, other.order);
+        }
+    }
+
+    static synchronized Timer schedule(long time, Runnable task) {
+        Timer timer = new Timer(time, sequence++, task);
+        PENDING.add(timer);
+        if (!isRunning) {
+            Threads.startDaemon("tenure-timers", Timers::runTasks);
+            isRunning = true;
+        } else if (time < Clock.now() + HEARTBEAT) {
+            Timers.class.notifyAll();
+        }
+        return timer;
+    }
+
+    static synchronized void cancel(Timer timer) {
+        if (timer != null) PENDING.remove(timer);
+    }
+
+    /** Returns when the most recent pause of this process ended, such as a long garbage collection. */
+    static long resumedAt() {
+        return resumedAt;
+    }
+
+    private static void runTasks() {
+        for (Timer timer; (timer = awaitNext()) != null; ) {
+            try {
+                timer.task().run();
+            } catch (RuntimeException | Error e) {
+                // The deadlines of all other holds depend on this thread.
+                Log.error("a timer failed", e);
+            }
+        }
+    }
+
+    private static synchronized Timer awaitNext() {
+        long idleUntil = Clock.now() + IDLE_TIMEOUT;
+        while (!PENDING.isEmpty() || Clock.now() < idleUntil) {
+            long now = Clock.now();
+            long next = PENDING.isEmpty() ? Clock.NEVER : PENDING.first().time();
+            if (next <= now) return PENDING.pollFirst();
+            long wait = Math.min(HEARTBEAT, next - now);
+            Threads.uninterruptibly(() -> TimeUnit.NANOSECONDS.timedWait(Timers.class, wait));
+            if (Clock.now() - now - wait > MIN_PAUSE) resumedAt = Clock.now();
+        }
+        isRunning = false;
+        return null;
+    }
+}

@@ -1,0 +1,37 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+    xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>com.example.tenure</groupId>
+  <artifactId>tenure-spring</artifactId>
+  <version>0.6.0</version>
+  <name>Spring integration for tenure</name>
+  <description>Passes the due times of Spring's cron tasks to the ShedLock provider for tenure</description>
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+    </license>
+  </licenses>
+  <properties>
+    <!-- Maven before 3.9 ignores the release property. -->
+    <maven.compiler.source>17</maven.compiler.source>
+    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>17</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>com.example.tenure</groupId>
+      <artifactId>shedlock-provider-tenure</artifactId>
+      <version>0.6.0</version>
+    </dependency>
+    <!-- The application supplies its own version. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-context</artifactId>
+      <version>7.0.8</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+</project>
