@@ -21,7 +21,7 @@ final class HoldState {
         JOB
     }
 
-    /** After a pause of the process, how long a renewal may take before the loss is signalled. */
+    /** After a pause of the process, how long a renewal may take before the loss is signaled. */
     private static final long PAUSE_GRACE = Clock.SECOND;
     private static final AtomicLong SEQUENCE = new AtomicLong();
     /** The open holds of each thread, in order of acquisition. Any thread may close them, in any order. */
@@ -44,7 +44,7 @@ final class HoldState {
     private volatile long releaseAt = Clock.NEVER;
     /** When the keep time ends, if the job has changed it. */
     private volatile long extendedKeepUntil = -1;
-    /** Whether the loss has been signalled or observed. A later renewal does not undo that. */
+    /** Whether the loss has been signaled or observed. A later renewal does not undo that. */
     private volatile boolean isLost;
     private volatile boolean isFinished;
     private boolean hasInterruptedOwner;

@@ -71,11 +71,12 @@ final class Mutex {
                     if (request != winner) request.close(0);
                 }
                 if (claim.awaitStartable(lease, until)) {
-                    requests.remove(winner);
+                    requests.clear();
                     return lease;
                 }
             } finally {
                 for (Transport.Request request : requests) request.close(0);
+                for (Transport.Request request : requests) request.flush();
             }
         } while (Clock.now() < until);
         return null;

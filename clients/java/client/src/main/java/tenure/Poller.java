@@ -22,6 +22,7 @@ final class Poller implements Transport.Request {
     private static final long MAX_KEEP_MS = 3_600_000;
     /** The first attempt of a job may be this late, however short its keep time, to allow for the session probe. */
     private static final long FIRST_ATTEMPT_ALLOWANCE = 2 * Clock.SECOND;
+    private static final long FLUSH_TIMEOUT = Clock.SECOND;
     private static final long WAITER_POLL = 10 * Clock.SECOND;
     private static final long MAX_HOLDER_POLL = 500 * Clock.MS;
     private static final long MIN_HOLDER_POLL = 100 * Clock.MS;
@@ -50,6 +51,7 @@ final class Poller implements Transport.Request {
     private boolean isPolling = true;
     private boolean isClosed;
     private long keepMs;
+    private volatile long closedAt;
 
     private static final class Grant {
         final Lease lease;
@@ -134,6 +136,7 @@ final class Poller implements Transport.Request {
             keepMs = Math.min(MAX_KEEP_MS, requestedKeepMs == KEEP_UNCHANGED ? remainingMs : requestedKeepMs);
         }
         isClosed = true;
+        closedAt = Clock.now();
         // A pending long poll could acquire the lock again, so the connection is closed before the release.
         connection.close();
         stopPolling();
@@ -141,7 +144,7 @@ final class Poller implements Transport.Request {
 
     @Override
     public void flush() {
-        confirm();
+        Threads.awaitUninterruptibly(finished, closedAt + FLUSH_TIMEOUT - Clock.now());
     }
 
     @Override

@@ -14,6 +14,8 @@ final class Timers {
     private static final TreeSet<Timer> PENDING = new TreeSet<>();
     private static long sequence;
     private static boolean isRunning;
+    /** When the thread should next read the clock. A much later reading means that the process was paused. */
+    private static long expectedAt;
     private static volatile long resumedAt = Long.MIN_VALUE;
 
     private Timers() {}
@@ -29,6 +31,7 @@ final class Timers {
         Timer timer = new Timer(time, sequence++, task);
         PENDING.add(timer);
         if (!isRunning) {
+            expectedAt = Clock.now();
             Threads.startDaemon("tenure-timers", Timers::runTasks);
             isRunning = true;
         } else if (time < Clock.now() + HEARTBEAT) {
@@ -62,10 +65,11 @@ final class Timers {
         while (!PENDING.isEmpty() || Clock.now() < idleUntil) {
             long now = Clock.now();
             long next = PENDING.isEmpty() ? Clock.NEVER : PENDING.first().time();
-            if (next <= now) return PENDING.pollFirst();
-            long wait = Math.min(HEARTBEAT, next - now);
+            if (now - expectedAt > MIN_PAUSE) resumedAt = now;
+            long wait = Math.max(0, Math.min(HEARTBEAT, next - now));
+            expectedAt = now + wait;
+            if (wait == 0) return PENDING.pollFirst();
             Threads.uninterruptibly(() -> TimeUnit.NANOSECONDS.timedWait(Timers.class, wait));
-            if (Clock.now() - now - wait > MIN_PAUSE) resumedAt = Clock.now();
         }
         isRunning = false;
         return null;
