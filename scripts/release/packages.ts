@@ -72,7 +72,7 @@ function packTypeScript(copy: string, repository: string | null): void {
 
 /** Builds the Java bundle, including the sources, Javadoc and metadata that Maven Central requires. */
 function packJava(copy: string, version: string, repository: string | null): void {
-  const poms = ["pom.xml", "client/pom.xml", "shedlock/pom.xml"].map((name) => join(copy, name));
+  const poms = [".", "client", "shedlock", "integrations/spring"].map((module) => join(copy, module, "pom.xml"));
   const [, home = "", owner = ""] = /^(https:\/\/github\.com\/([^/]+))\//u.exec(repository ?? "") ?? [];
   if (owner !== "") {
     const more = `<url>${repository}</url>

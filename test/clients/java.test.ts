@@ -1,4 +1,4 @@
-/** What only the Java client has to take care of, and its provider with ShedLock itself. */
+/** Behavior that is specific to the Java client and its ShedLock provider. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { FakeSidecar, type Resignation } from "./fake-sidecar.ts";
+import { FakeSidecar, type Resignation, type Transport } from "./fake-sidecar.ts";
 import { compileJava } from "./languages.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
@@ -30,12 +30,12 @@ async function createDirectory(): Promise<string> {
   return directory.path;
 }
 
-/** A sidecar that gives out the lock "job", each time with the next token. */
-async function startSidecar(resigned: Resignation[]): Promise<FakeSidecar> {
+/** Starts a sidecar that grants the lock "job" with a new token after each release. */
+async function startSidecar(resigned: Resignation[], transport: Transport): Promise<FakeSidecar> {
   const sidecar = await FakeSidecar.start((resignation) => {
     resigned.push(resignation);
     sidecar.play("holds", 7 + resigned.length);
-  });
+  }, transport);
   onTestFinished(() => sidecar.close());
   sidecar.lock = "job";
   sidecar.play("holds", 7);
@@ -54,10 +54,12 @@ async function run([program = "", ...args]: readonly string[], url: string): Pro
   return { out, status };
 }
 
-describe.skipIf(missingProgram(["javac"]) !== null)("the client for Java (needs javac)", () => {
-  it("gives a thread its jobs", { timeout: TIMEOUT_MS }, async () => {
+const describeWithJava = describe.skipIf(missingProgram(["javac"]) !== null);
+
+describeWithJava.each(["session", "polling"] as const)("the client for Java, over %s (needs javac)", (transport) => {
+  it("holds, extends and releases job locks", { timeout: TIMEOUT_MS }, async () => {
     const resigned: Resignation[] = [];
-    const sidecar = await startSidecar(resigned);
+    const sidecar = await startSidecar(resigned, transport);
     const program = compileJava(await createDirectory(), "Jobs");
     const addresses = ["https://127.0.0.1:PORT", "127.0.0.1:PORTS", "127.0.0.1:9PORT"];
     const given = addresses.map((address) => address.replace("PORT", String(sidecar.port)));
@@ -73,7 +75,7 @@ lost before its time: false
 extended then: false
 still interrupted: true
 `);
-    // The function itself ends the process: nobody waits until it returns.
+    // The function calls System.exit, so the shutdown hook must not wait for it to return.
     expect(status).toBe(3);
     expect(resigned.slice(0, 2)).toMatchObject([
       { token: 7, kept: true },
@@ -82,7 +84,7 @@ still interrupted: true
   });
 
   it(
-    "gives ShedLock its locks (needs Maven, and ShedLock from its registry)",
+    "provides locks to ShedLock (needs Maven, and ShedLock from its registry)",
     { timeout: TIMEOUT_MS },
     async (context) => {
       context.skip(missingProgram(["mvn"]) !== null, "needs mvn");
@@ -92,7 +94,7 @@ still interrupted: true
       const copied = await promisify(execFile)("mvn", copy, { cwd: directory }).catch(() => null);
       context.skip(copied === null, "needs ShedLock, which Maven could not download");
       const resigned: Resignation[] = [];
-      const sidecar = await startSidecar(resigned);
+      const sidecar = await startSidecar(resigned, transport);
       const { out, status } = await run(compileJava(directory, "Sheds", join(directory, "lib", "*")), sidecar.url);
       expect(out).toBe(`token 7
 another job: false
@@ -102,7 +104,7 @@ after lockAtMostFor, the job goes on beside another one
       expect(status).toBe(0);
       expect(resigned).toMatchObject([
         { token: 7, kept: true },
-        { token: 8, kept: false },
+        { token: 8, keepMs: null },
       ]);
     },
   );

@@ -172,7 +172,7 @@ func main() { fmt.Println(tenure.ErrLost, controller.Configure != nil, gocron.Lo
       "done",
       "find released -name '*.jar' | wc -l",
     );
-    expect(output).toBe("class tenure.shedlock.TenureLockProvider null\n6\n");
+    expect(output).toBe("class tenure.shedlock.TenureLockProvider null\n9\n");
   });
 
   it("have READMEs whose links point to this version", () => {

@@ -55,7 +55,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       for (const part of ["clients", "examples"]) {
         cpSync(join(ROOT, part, "java"), join(directory, part), { recursive: true });
       }
-      const modules = ["clients/client", "clients/shedlock", "examples"].map((path) => `<module>${path}</module>`);
+      const modules = ["clients", "examples"].map((path) => `<module>${path}</module>`);
       writeFileSync(
         join(directory, "pom.xml"),
         `<project><modelVersion>4.0.0</modelVersion>

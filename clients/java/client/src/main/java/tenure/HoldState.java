@@ -44,6 +44,8 @@ final class HoldState {
     private volatile long releaseAt = Clock.NEVER;
     /** When the keep time ends, if the job has changed it. */
     private volatile long extendedKeepUntil = -1;
+    /** When the keep time of the job's request ends. */
+    private volatile long recordedKeepUntil;
     /** Whether the loss has been signaled or observed. A later renewal does not undo that. */
     private volatile boolean isLost;
     private volatile boolean isFinished;
@@ -157,9 +159,10 @@ final class HoldState {
         if (Clock.now() >= releaseAt) checkAt(releaseAt);
     }
 
-    synchronized void setReleaseTime(long time) {
-        releaseAt = time;
-        checkAt(time);
+    synchronized void setJobTimes(long keepUntil, long releaseTime) {
+        recordedKeepUntil = keepUntil;
+        releaseAt = releaseTime;
+        checkAt(releaseAt);
     }
 
     boolean extend(Duration keep, Duration atMost) {
@@ -168,7 +171,8 @@ final class HoldState {
         synchronized (this) {
             if (!isLostOnceSettled()) {
                 extendedKeepUntil = Clock.after(Clock.now(), keep);
-                setReleaseTime(Clock.after(Clock.now(), atMost));
+                releaseAt = Clock.after(Clock.now(), atMost);
+                checkAt(releaseAt);
                 return true;
             }
             if (Clock.now() < releaseAt || !steps.isEmpty()) return false;
@@ -225,9 +229,10 @@ final class HoldState {
     }
 
     private void closeRequest() {
-        long keepUntil = extendedKeepUntil;
+        long now = Clock.now();
+        boolean replacesKeep = extendedKeepUntil >= 0 && Math.max(extendedKeepUntil, recordedKeepUntil) > now;
         // A keep time of 0 would mean that the job never started.
-        long keepMs = keepUntil < 0 ? Request.KEEP_UNCHANGED : Math.max(1, (keepUntil - Clock.now()) / Clock.MS);
+        long keepMs = replacesKeep ? Math.max(1, (extendedKeepUntil - now) / Clock.MS) : Request.KEEP_UNCHANGED;
         lease.request().close(keepMs);
     }
 

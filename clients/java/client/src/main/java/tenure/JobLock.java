@@ -53,7 +53,7 @@ final class JobLock {
         }
         if (lease == null) return Optional.empty();
         HoldState state = HoldState.begin(lease, HoldState.Kind.JOB, options.maxHold(), options.onOverrunOrWarn());
-        state.setReleaseTime(Clock.after(job.requestedAt(), atMost));
+        state.setJobTimes(job.requestedAt() + job.keepMs() * Clock.MS, Clock.after(job.requestedAt(), atMost));
         return Optional.of(state.hold);
     }
 
