@@ -19,8 +19,8 @@ function errorOf(text: string, sidecar: FakeSidecar): string | undefined {
   return stderr.trim().split("\n").at(-1);
 }
 
-async function startSidecar(): Promise<FakeSidecar> {
-  const sidecar = await FakeSidecar.start(() => {});
+async function startSidecar(transport: Transport = "session"): Promise<FakeSidecar> {
+  const sidecar = await FakeSidecar.start(() => {}, transport);
   onTestFinished(() => sidecar.close());
   return sidecar;
 }
@@ -90,9 +90,10 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
   });
 
   it("treats a function that keeps the interpreter lock past the deadline as a process pause", async () => {
-    const sidecar = await startSidecar();
+    // When polling, the hold's timer is the first one, so the background thread is idle when the function starts.
+    const sidecar = await startSidecar("polling");
     sidecar.play("grants all", 7);
-    const program = `import ctypes, tenure\nwith tenure.lock("orders/7"): ctypes.PyDLL(None).sleep(5)`;
+    const program = `import ctypes, tenure\nlibc = ctypes.PyDLL(None)\nwith tenure.lock("orders/7"): libc.sleep(5)`;
     const driver = new Driver(["env", `PYTHONPATH=${SOURCES}`, "python3", "-c", program], sidecar.url);
     onTestFinished(() => driver.kill("SIGKILL"));
     expect(await driver.next()).toEqual({ seen: "exit", status: 0 });
