@@ -284,6 +284,14 @@ describe("a share", () => {
     expect(again.all("lost")).toEqual([]);
   });
 
+  it("is not revived by a message that crosses its rejection", async () => {
+    const { a } = await group({ limits: { maxLocks: 2 } });
+    a.send(share);
+    await a.until("error", 1);
+    a.send({ ...share, more: false }, { ...share, id: 2, of: 2 });
+    await a.until("granted", 2);
+  });
+
   it("gets no released partition back once it has declined more", async () => {
     const { a, world, pods, first } = await sharing();
     a.send({ ...share, more: false }, { op: "release", id: 1, name: "orders/0" });

@@ -1,11 +1,12 @@
 /**
- * Base class of the simulated lock clients. A client runs one session after another, and each session is a separate
- * process from the sidecar's point of view.
+ * Base class of the simulated lock clients. A client makes one attempt after another. Over HTTP, each attempt is a
+ * separate process from the sidecar's point of view. Otherwise it is one request in the session of its pod's process.
  */
 import { ApiConnection } from "./api-connection.ts";
 import type { Machine } from "./machine.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
 import type { Environment } from "./environment.ts";
+import { type RequestOptions, SessionProcess, type SessionRequest } from "./session-process.ts";
 
 /** The wait of a long poll while the client holds nothing, as in the client libraries. */
 export const LONG_POLL_MS = 10_000;
@@ -20,6 +21,8 @@ export interface Session {
   /** The pod in which the session started; see `Machine.pods`. */
   readonly pod: number;
   connection: ApiConnection | null;
+  /** Set instead of `connection` if the attempt uses the session protocol. */
+  multiplexed?: { readonly process: SessionProcess; readonly request: SessionRequest };
 }
 
 export abstract class LockProgram<S extends Session> {
@@ -76,6 +79,20 @@ export abstract class LockProgram<S extends Session> {
     request(session.connection);
   }
 
+  protected multiplex(session: S, options: Omit<RequestOptions, "caller">): void {
+    const process = SessionProcess.of(this.machine, this.env);
+    session.multiplexed = { process, request: process.request({ ...options, caller: session.client }) };
+  }
+
+  /** Stops working and ends the attempt, if it uses the session protocol. Returns whether it does. */
+  protected finishMultiplexed(): boolean {
+    const { multiplexed } = this.session ?? {};
+    if (multiplexed === undefined) return false;
+    multiplexed.process.release(multiplexed.request);
+    this.end();
+    return true;
+  }
+
   /** Stops working under a lock, and releases it over a separate connection if the sidecar is reachable. */
   protected release({ client, lock, token }: Hold, keepMs: number): void {
     const { checks, counters } = this.env;
@@ -93,9 +110,10 @@ export abstract class LockProgram<S extends Session> {
   /** Disconnects. Work under any lock that has not been released continues until its deadline. */
   protected end(): void {
     if (this.session === null) return;
-    const { connection } = this.session;
+    const { connection, multiplexed } = this.session;
     this.session = null;
     connection?.close();
+    multiplexed?.process.abandon(multiplexed.request);
     this.start();
   }
 }

@@ -1,6 +1,7 @@
 /**
- * A client that repeatedly acquires a named lock, works, and releases it. It waits in a long poll, polls, or uses a
- * try-lock, and may time out. It works until the last deadline that it received, whatever happens to its sidecar.
+ * A client that repeatedly acquires a named lock, works, and releases it. It waits in a session or a long poll, polls,
+ * or uses a try-lock, and may time out. It works until the last deadline that it received, whatever happens to its
+ * sidecar.
  *
  * During the fault phase it may also crash or hang while it holds the lock. Afterwards it is well behaved: its work is
  * short, and it disconnects when it gives up waiting.
@@ -31,6 +32,7 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   finish(keepMs = 0): void {
+    if (this.finishMultiplexed()) return;
     const hold = this.session?.hold ?? null;
     this.end();
     if (hold !== null) this.release(hold, keepMs);
@@ -49,7 +51,27 @@ export class LockUser extends LockProgram<Attempt> {
         this.end();
       });
     }
+    if (style !== "poll" && prng.happens(0.5)) return this.#acquireInSession(attempt);
     this.#acquire(attempt, { tryMs: style === "try" ? prng.logUniform(1, 10_000) : null, poll: null });
+  }
+
+  #acquireInSession(attempt: Attempt): void {
+    const { prng, counters } = this.env;
+    this.multiplex(attempt, {
+      name: attempt.lock,
+      of: null,
+      isTry: attempt.style === "try",
+      onGranted: (hold) => {
+        attempt.hold = hold;
+        this.#work(attempt);
+      },
+      onWanted: () => undefined,
+      onLost: () => this.later(attempt, 0, prng.happens(0.7) ? () => this.finish() : () => this.end()),
+      onEnded: (why) => {
+        if (why !== "deleted") counters[why === "denied" ? "tryLockFailed" : "lockRefused"] += 1;
+        this.later(attempt, 0, () => this.end());
+      },
+    });
   }
 
   #acquire(attempt: Attempt, query: LockQuery): void {

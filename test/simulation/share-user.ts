@@ -9,6 +9,7 @@ import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
+import { SessionProcess } from "./session-process.ts";
 
 /** The partition count of the set, and the conflicting count that a few sessions use. */
 export const PARTITIONS = 8;
@@ -31,6 +32,7 @@ export class ShareUser extends LockProgram<Membership> {
   }
 
   finish(): void {
+    if (this.finishMultiplexed()) return;
     const holds = [...(this.session?.holds.values() ?? [])];
     this.end();
     for (const hold of holds) this.release(hold, 0);
@@ -45,7 +47,31 @@ export class ShareUser extends LockProgram<Membership> {
       const lifetimeMs = prng.exponential(swarm.paceMs * (of === PARTITIONS ? prng.pick([10, 100]) : 10));
       this.later(membership, lifetimeMs, () => (prng.happens(0.5) ? this.finish() : this.end()));
     }
-    this.#request(membership, null);
+    const usesSession = prng.happens(0.5) && !SessionProcess.of(this.machine, this.env).hasShare();
+    if (usesSession) this.#requestInSession(membership);
+    else this.#request(membership, null);
+  }
+
+  #requestInSession(membership: Membership): void {
+    const { prng, swarm, counters } = this.env;
+    const releaseSoon = (hold: Hold): void =>
+      this.later(membership, prng.between(0, REVOCATION_PACES * swarm.paceMs), () => {
+        membership.multiplexed?.process.releasePartition(membership.multiplexed.request, hold);
+      });
+    this.multiplex(membership, {
+      name: "shared",
+      of: membership.of,
+      isTry: false,
+      onGranted: (hold) => {
+        counters.partitionGranted += 1;
+        membership.holds.set(hold.lock, hold);
+      },
+      onWanted: releaseSoon,
+      onLost: (hold) => {
+        if (prng.happens(0.7)) releaseSoon(hold);
+      },
+      onEnded: () => this.later(membership, swarm.paceMs / 2, () => this.end()),
+    });
   }
 
   #request(membership: Membership, poll: LongPollQuery | null): void {

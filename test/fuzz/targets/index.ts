@@ -18,6 +18,7 @@ export const TARGETS = {
   screens: async () => (await import("./screens.ts")).open(),
   sidecars: async () => (await import("./sidecars.ts")).open(),
   http: async () => (await import("./http.ts")).open(),
+  session: async () => (await import("./session.ts")).open(),
   dns: async () => (await import("./dns.ts")).open(),
   settings: async () => (await import("./settings.ts")).open(),
 } as const satisfies Readonly<Record<string, () => Promise<Target>>>;
