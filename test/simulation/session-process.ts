@@ -123,7 +123,8 @@ export class SessionProcess {
       if (request.isAbandoned && !isWorking) this.release(request);
     }
     if (isFaultPhase && prng.happens(0.02)) {
-      this.#lastDeliveryMs = Math.min(scheduler.nowMs + prng.logUniform(100, 30_000), swarm.faultPhaseMs);
+      const frozenUntilMs = Math.min(scheduler.nowMs + prng.logUniform(100, 30_000), swarm.faultPhaseMs);
+      this.#lastDeliveryMs = Math.max(this.#lastDeliveryMs, frozenUntilMs);
     }
     if (isFaultPhase && prng.happens(0.04)) this.#disconnect();
     else if (this.#requests.size > 0 && scheduler.nowMs >= this.#lastDeliveryMs) {
