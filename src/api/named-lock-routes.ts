@@ -62,7 +62,9 @@ export function createLockRoutes(
     const [name, client] = [parseName(encodedName, isLockName), callers.clientIdOf(req, query)];
     if (action === "leader") {
       const wants = req.method === "PUT" ? "lock" : "watch";
-      return handleLockRequest(res, { name, client, wants }, parseLockQuery(query), locks, waiters);
+      const lockQuery = parseLockQuery(query);
+      const isTry = wants === "lock" && lockQuery.tryMs !== null;
+      return handleLockRequest(res, { name, client, wants, isTry }, lockQuery, locks, waiters);
     }
     const { token, keepMs } = parseLockResignation(await readJson(req));
     if (await hasDisconnected(req)) return;

@@ -64,6 +64,8 @@ export const ERRORS = {
   body_too_large: { status: 413, meaning: "The body exceeds the size limit." },
   too_many_waiters: { status: 503, meaning: "The limit on concurrent long polls, event streams, sessions or session requests was reached." },
   too_many_locks: { status: 503, meaning: "The group or this pod has reached its limit on named locks." },
+  too_many_jobs: { status: 503, meaning: "The group has reached its limit on job records, and none has expired. Use fewer job names or shorter keep times." },
+  job_unrecorded: { status: 503, meaning: "The job was not started because it may already have run: the group has a sidecar older than 0.6.0, and half of the keep time has passed. Upgrade all sidecars." },
   not_holder: { status: 409, meaning: "The caller does not hold the lock, or the token in the request is not the current one." },
   unknown_target: { status: 409, meaning: "The pod named in `to` is not a reachable, eligible voter, or no other pod can take over." },
   init_refused: { status: 409, meaning: "Groups bootstrap automatically. No manual action is needed." },

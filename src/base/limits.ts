@@ -148,8 +148,8 @@ export const HTTP_CLOSE_GRACE_MS = 1_000;
 
 /** Timeout of a non-blocking CLI request; far longer than any pause of a healthy sidecar. */
 export const COMMAND_TIMEOUT_MS = 5_000;
-/** Maximum response size that the CLI reads. `/cluster` with MAX_MEMBERS long names is a tenth of this. */
-export const MAX_COMMAND_RESPONSE_BYTES = 1_048_576;
+/** Maximum response size that the CLI reads. `/jobs` with MAX_JOB_RECORDS long names takes 5 MiB. */
+export const MAX_COMMAND_RESPONSE_BYTES = 8_388_608;
 /** How long the CLI waits for the next holder after a release, in addition to three lease durations. */
 export const SUCCESSOR_WATCH_MS = 5_000;
 
@@ -270,8 +270,23 @@ export const REBALANCE_DELAY_MS = 3_000;
 export const MAX_REBALANCE_DELAY_MS = 10_000;
 /** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
-/** Maximum keep time of a scheduled job: 31 days, which covers a monthly schedule. */
+
+/** Maximum job records per group. With the longest names, a snapshot of all of them still fits in one WAL record. */
+export const MAX_JOB_RECORDS = 8_192;
+/** Occurrences that a record lists, and therefore how far out of order they may start. Older ones count as started. */
+export const MAX_JOB_OCCURRENCES = 8;
+/** Maximum keep time of a job, and how long its occurrences are retained. It covers a monthly schedule. */
 export const MAX_JOB_KEEP_MS = 31 * 86_400_000;
+/** A record that is dated further ahead than this was written under a wrong clock, and is ignored. */
+export const MAX_JOB_CLOCK_ERROR_MS = 86_400_000;
+/** Maximum operations on job records per message. The resulting entries fit in one append. */
+export const MAX_JOB_OPERATIONS = 64;
+/** Job records per message of a snapshot: at most an eighth of a frame, so that heartbeats are not delayed. */
+export const SNAPSHOT_PART_RECORDS = 128;
+/** A snapshot transfer is restarted when a part has not been acknowledged for this long. */
+export const SNAPSHOT_STALL_MS = 1_000;
+/** Additional committed entries per job record before the log is compacted, to amortize the larger snapshot. */
+export const COMPACT_ENTRIES_PER_JOB = 2;
 
 /** Maximum length of a Unix socket path: `sun_path` holds 108 bytes including the terminating NUL (unix(7)). */
 export const MAX_SOCKET_PATH_BYTES = 107;
@@ -302,6 +317,10 @@ export const EVENT_INTERVAL_MS = 10_000;
 
 /** Maximum size of a group lease file. With the longest names, a record takes a fifth of this. */
 export const MAX_GROUP_FILE_BYTES = 4_096;
+/** The part of a released group's file that job records may use. Released versions read no larger file. */
+export const MAX_FILE_JOBS_BYTES = 3_072;
+/** The same for a Kubernetes Lease: a quarter of the limit on all annotations of an object. */
+export const MAX_LEASE_JOBS_BYTES = 65_536;
 
 /** Timeout of a request to the API server. A busy server can queue a request for 15 s. */
 export const KUBERNETES_TIMEOUT_MS = 20_000;

@@ -28,8 +28,9 @@ import {
 import { join } from "node:path";
 import * as v from "valibot";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
-import { MAX_GROUP_FILE_BYTES, MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
+import { MAX_FILE_JOBS_BYTES, MAX_GROUP_FILE_BYTES, MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
 import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../ports/group-lease.ts";
+import { decodeJobs, encodeJobs } from "./job-records.ts";
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const FileSchema = v.object({
@@ -40,6 +41,7 @@ const FileSchema = v.object({
   tokenCeiling: v.exactOptional(v.pipe(Count, v.maxValue(MAX_TOKEN_BASE))),
   isReleased: v.boolean(),
   longestLeaseMs: v.exactOptional(v.pipe(Count, v.maxValue(MAX_LEASE_DURATION_MS))),
+  jobs: v.optional(v.string()),
   durationMs: v.pipe(Count, v.minValue(1)),
   leader: v.nullable(v.string()),
   holder: v.nullable(v.object({ name: v.string(), token: Count })),
@@ -94,8 +96,8 @@ export class FileGroupLease implements GroupLeaseStore {
       const buffer = Buffer.alloc(MAX_GROUP_FILE_BYTES);
       const text = buffer.toString("utf8", 0, readSync(file, buffer)).trim();
       if (text === "") return { version: `${number} ${ctime}`, record: null };
-      const { version, ...record } = parse(text, path);
-      return { version: `${number} ${ctime} ${version}`, record };
+      const { version, jobs, ...record } = parse(text, path);
+      return { version: `${number} ${ctime} ${version}`, record: { ...record, ...decodeJobs(jobs) } };
     } finally {
       closeSync(file);
     }
@@ -110,7 +112,8 @@ export class FileGroupLease implements GroupLeaseStore {
     const file = openSync(stagingPath, "wx");
     let isWritten = false;
     try {
-      writeFileSync(file, `${JSON.stringify({ version: random, ...record }, null, 2)}\n`);
+      const jobs = encodeJobs(record, MAX_FILE_JOBS_BYTES);
+      writeFileSync(file, `${JSON.stringify({ version: random, ...record, jobs }, null, 2)}\n`);
       const isLatest = (this.#read()?.version ?? null) === version;
       isWritten = isLatest && tryLink(stagingPath, join(this.#path, `${number}.json`));
       if (!isWritten) return null;

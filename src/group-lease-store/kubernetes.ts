@@ -4,10 +4,11 @@
  */
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
-import { MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
+import { MAX_LEASE_DURATION_MS, MAX_LEASE_JOBS_BYTES, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { connectToKubernetes, type KubernetesApi } from "../kubernetes/api.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord, Pair } from "../ports/group-lease.ts";
+import { decodeJobs, encodeJobs } from "./job-records.ts";
 
 export interface KubernetesGroupLeaseOptions {
   /** The name of the Lease, in this pod's namespace. */
@@ -128,6 +129,7 @@ class KubernetesGroupLease implements GroupLeaseStore {
       ...this.#tokenCeiling(annotations, output["tenure/token-base"], spec.renewTime),
       isReleased,
       ...(isReleased && longestLeaseMs !== undefined && { longestLeaseMs }),
+      ...(isReleased && decodeJobs(annotations["tenure/jobs"])),
       durationMs: spec.leaseDurationSeconds * 1_000,
       leader: output["tenure/leader"] || null,
       holder: spec.holderIdentity === "" ? null : { name: spec.holderIdentity, token: output["tenure/token"] },
@@ -195,6 +197,7 @@ function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean)
     "tenure/token-ceiling-time": renewTime,
     "tenure/released": String(record.isReleased),
     "tenure/longest-lease-ms": record.longestLeaseMs?.toString() ?? absent,
+    "tenure/jobs": encodeJobs(record, MAX_LEASE_JOBS_BYTES) ?? absent,
     "tenure/leader": record.leader ?? "",
     "tenure/token": record.holder?.token.toString(),
     "tenure/pair": record.pair?.voters.join(" ") ?? "",

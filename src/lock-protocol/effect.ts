@@ -26,6 +26,8 @@ export type LockInput =
    * stays unavailable for `keepMs`. A stale token is ignored.
    */
   | { readonly kind: "release"; readonly name: string; readonly token: FencingToken; readonly keepMs: number }
+  /** The group has recorded the keep time of this release, so the pod need not retain the lock any longer (J3). */
+  | { readonly kind: "endKeep"; readonly name: string; readonly token: FencingToken }
   /** The current hold of this lock gets no further deadline. It is renewed until it is released. */
   | { readonly kind: "revoke"; readonly name: string }
   /**

@@ -28,6 +28,7 @@ import {
   type ShareStatus,
 } from "./effect.ts";
 import type { Interest, LockInterest, ShareId } from "./interest.ts";
+import type { RecordedKeeps } from "./leader/keep.ts";
 import { LockLeader } from "./leader/leader.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
 import { LockMember } from "./member/member.ts";
@@ -41,6 +42,7 @@ export interface LockStateMachineOptions {
   readonly timing: LeaseTiming;
   /** The capacity of the table while this node leads. Default: MAX_LOCKS. */
   readonly maxLocks?: number;
+  readonly recordedKeeps?: RecordedKeeps;
   readonly startedAt: Now;
 }
 
@@ -136,8 +138,14 @@ export class LockStateMachine {
       if (isHandedOver) for (const chunk of previous.exportTable(round, now)) outbox.send(handedOverTo, chunk);
     }
     if (leading === null) return;
-    const { self, core, maxLocks = MAX_LOCKS } = this.#options;
-    const options = { self, timing: this.#timing, maxLocks, tokenOf: (index: LogIndex) => core.tokenOf(index) };
+    const { self, core, maxLocks = MAX_LOCKS, recordedKeeps } = this.#options;
+    const options = {
+      self,
+      timing: this.#timing,
+      maxLocks,
+      recordedKeeps,
+      tokenOf: (index: LogIndex) => core.tokenOf(index),
+    };
     const leader = isSameLeadership && previous !== null ? previous : new LockLeader(options, view, leading, now);
     this.#leader = leader;
     const table = leading.tookOver ? this.#assembler.complete(term, leading.firstRound - 1) : null;
@@ -161,6 +169,8 @@ export class LockStateMachine {
         return member.cancel(input.interest);
       case "release":
         return member.release(input.name, input.token, input.keepMs, now, outbox);
+      case "endKeep":
+        return member.endKeep(input.name, input.token, now, outbox);
       case "revoke":
         return member.revoke(input.name, outbox);
       case "setEligible":

@@ -5,6 +5,7 @@
  * The store does not decide which pod holds the lock. It is accessed only every few seconds or minutes, according to
  * the rules in src/node/group-lease. The field names of `GroupRecord` and `Pair` are the file format.
  */
+import type { JobRecord } from "../raft/job-table.ts";
 
 /**
  * The tiebreaker of a two-voter group. Either voter may bootstrap the next group after losing contact with the other,
@@ -32,6 +33,11 @@ export interface GroupRecord {
    * A removed member that was partitioned can hold one beyond the release (N10). Versions before 0.6.0 do not write it.
    */
   readonly longestLeaseMs?: number;
+  /**
+   * Only in a released record: the group's job records, least recently changed first (J5). A store keeps as many from
+   * the end of the list as fit. Versions before 0.6.0 ignore them.
+   */
+  readonly jobs?: readonly JobRecord[];
   /** How long other pods must observe an unchanged version before they bootstrap a group. A multiple of 1,000. */
   readonly durationMs: number;
   /** The leader's peer address, so that a new pod can find it before DNS lists it. Null if unknown. */

@@ -40,6 +40,8 @@ export interface LockRequest {
   /** The client ID. All clients without one count as a single client. */
   readonly client: string | null;
   readonly wants: "lock" | "watch";
+  /** The client does not queue. Such a request is also denied within the keep time of a job of the same name. */
+  readonly isTry?: boolean;
 }
 
 /** A client's request for a share of a set. */

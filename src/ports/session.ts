@@ -72,7 +72,7 @@ interface GrantFields {
 export interface Obstacle {
   /** The pod that holds the lock, if that is known. */
   readonly holder: string | null;
-  readonly reason: LockReason | ShareReason;
+  readonly reason: LockReason | ShareReason | "already-ran";
 }
 
 export type SessionEvent =

@@ -4,7 +4,7 @@
  * Every operation is idempotent, because a member repeats it when the leader changes before it has responded.
  */
 import { unreachable } from "../base/assert.ts";
-import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES } from "../base/job-limits.ts";
+import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES } from "../base/limits.ts";
 import type { JobRecord, Occurrence } from "./job-table.ts";
 
 /** A request to start a run. Its times are from the clock of the scheduler that sent it. */
@@ -61,15 +61,25 @@ export function isDuplicate(record: JobRecord, claim: JobClaim): boolean {
   return isKeptAt(record, claim.calledAt);
 }
 
+/** Whether the record prevents the operation. The keep time of a lock never replaces one that ends later. */
+export function isRefused(record: JobRecord, operation: JobOperation, wallMs: number): boolean {
+  if (operation.kind === "keep") return isKeptAt(record, wallMs + operation.keepMs);
+  return operation.kind === "claim" && isDuplicate(record, operation);
+}
+
 /** Whether the record may be evicted to make room for another (J7). */
 export function hasExpired(record: JobRecord, wallMs: number): boolean {
   const occurrencesEnd = record.occurrences.length > 0 ? record.startedAt + MAX_JOB_KEEP_MS : 0;
   return wallMs >= Math.max(record.keepUntil, occurrencesEnd);
 }
 
+export function unexpired(records: readonly JobRecord[], wallMs: number): readonly JobRecord[] {
+  return records.filter((record) => !hasExpired(record, wallMs));
+}
+
 /**
- * Returns the job's record after the operation, which is `current` itself if nothing changes. A claim must not be a
- * duplicate.
+ * Returns the job's record after the operation, which is `current` itself if nothing changes. The operation must not
+ * have been refused.
  *
  * @param wallMs the leader's wall clock
  */
@@ -126,7 +136,7 @@ function afterAmendment(current: JobRecord, run: number, keepUntil: number): Job
 }
 
 /** Whether the record already contains this claim. A claim that has been withdrawn must be recorded again. */
-function isRepeated(record: JobRecord, { run, dueAt }: JobClaim): boolean {
+export function isRepeated(record: JobRecord, { run, dueAt }: JobClaim): boolean {
   if (dueAt === null) return record.run === run && record.keepUntil > 0;
   return record.occurrences.some((occurrence) => occurrence[0] === dueAt && occurrence[1] === run);
 }

@@ -5,7 +5,7 @@
  * different versions cannot disagree about its outcome. The field names are part of the disk format and the peer
  * protocol. All times are wall-clock milliseconds since the Unix epoch.
  */
-import { MAX_JOB_RECORDS } from "../base/job-limits.ts";
+import { MAX_JOB_RECORDS } from "../base/limits.ts";
 
 /** An occurrence that has started, and the run that claimed it. */
 export type Occurrence = readonly [dueAt: number, run: number];

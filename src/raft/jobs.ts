@@ -3,8 +3,8 @@
  *
  * A record travels in a no-op entry, which every version stores and commits. Versions before 0.6.0 drop the record.
  */
-import { type LogIndex, logIndex, type Now } from "../base/types.ts";
-import { hasExpired, isDuplicate, jobNameOf, type JobOperation, type JobResult, recordAfter } from "./job-rules.ts";
+import { logIndex, type Now } from "../base/types.ts";
+import { hasExpired, isRefused, jobNameOf, type JobOperation, type JobResult, recordAfter } from "./job-rules.ts";
 import { type JobChange, type JobRecord, JobTable } from "./job-table.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound } from "./replication.ts";
@@ -75,7 +75,7 @@ export function recordJobs(state: CoreState, batch: JobBatch, now: Now, out: Out
     }),
   );
   // The results may depend on any entry of the log, including those of earlier leaders.
-  const index: LogIndex = log.lastIndex;
+  const index = log.lastIndex;
   out.event({ kind: "jobsDecided", id: batch.id, results, index });
   if (index > lastIndexBefore) openRound(state, leadership, now, out);
 }
@@ -87,9 +87,7 @@ function decide(
   append: (change: JobChange) => void,
 ): JobResult {
   const current = jobs.get(jobNameOf(operation));
-  const isClaim = operation.kind === "claim";
-  if (isClaim && current !== undefined && isDuplicate(current, operation))
-    return { kind: "duplicate", pod: current.pod };
+  if (current !== undefined && isRefused(current, operation, wallMs)) return { kind: "duplicate", pod: current.pod };
   const record = recordAfter(current, operation, pod, wallMs);
   if (record === undefined || record === current) return { kind: "recorded" };
   if (current !== undefined || jobs.size < maxJobs) {
@@ -97,7 +95,7 @@ function decide(
     return { kind: "recorded" };
   }
   // Both clocks must agree that a record has expired, so that one wrong clock cannot evict it early (J7).
-  const evicts = jobs.findExpired(isClaim ? Math.min(wallMs, operation.calledAt) : wallMs);
+  const evicts = jobs.findExpired(operation.kind === "claim" ? Math.min(wallMs, operation.calledAt) : wallMs);
   if (evicts === undefined) return { kind: "full" };
   append({ record, evicts });
   return { kind: "recorded" };

@@ -8,8 +8,7 @@
  * The core sends a snapshot as a single message. The node splits one that has many job records into parts.
  */
 import { assert, present } from "../base/assert.ts";
-import { COMPACT_ENTRIES_PER_JOB } from "../base/job-limits.ts";
-import { COMPACT_AFTER_ENTRIES } from "../base/limits.ts";
+import { COMPACT_AFTER_ENTRIES, COMPACT_ENTRIES_PER_JOB } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import { type CoreSnapshot, isMemberOf } from "./entry.ts";
 import { acceptLeaderMessage, promiseAndReply } from "./follower.ts";

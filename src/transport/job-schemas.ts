@@ -1,7 +1,6 @@
 /** The schemas of the messages in src/ports/job-messages.ts. */
 import * as v from "valibot";
-import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, SNAPSHOT_PART_RECORDS } from "../base/job-limits.ts";
-import { MAX_LOCK_KEEP_MS } from "../base/limits.ts";
+import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { JobReply, JobRequest, SnapshotMessage, SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import type { JobOperation, JobResult } from "../raft/job-rules.ts";
 import { count, jobName, jobRecord, jobTime, list, liveTerm, nameSchema, type Schema } from "../schemas/state.ts";

@@ -12,6 +12,7 @@ import type { Core } from "../../src/raft/core.ts";
 import type { Configuration } from "../../src/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
 import type { SimulatedDns } from "./dns.ts";
+import type { Environment } from "./environment.ts";
 import { faultless } from "./faultless.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { LinkFaults } from "./link-faults.ts";
@@ -72,6 +73,10 @@ export class NodeWorld {
     };
   }
 
+  get env(): Environment {
+    return this.#world.env;
+  }
+
   /** Starts pods 0 to size − 1 and waits until they form one group with a holder. */
   static async formed(size: number, options: PodOptions = {}): Promise<NodeWorld> {
     const world = new NodeWorld();
@@ -88,7 +93,7 @@ export class NodeWorld {
 
   /** @param before called with the node before it reads its disk */
   async add(ordinal: number, options: PodOptions = {}, before?: (node: TenureNode) => void): Promise<void> {
-    const machine = this.#machine(ordinal);
+    const machine = this.machine(ordinal);
     assert(!machine.present, "the pod must not have been added before");
     const { timing = TIMING, ...overrides } = options;
     machine.settings = { timing, priority: 0, overrides: { ...DEFAULT_OPTIONS, ...overrides } };
@@ -99,7 +104,7 @@ export class NodeWorld {
   }
 
   async start(ordinal: number, before: (node: TenureNode) => void = () => undefined): Promise<void> {
-    const machine = this.#machine(ordinal);
+    const machine = this.machine(ordinal);
     assert(machine.present && !machine.running, "the pod must exist and be stopped");
     machine.start(({ node }) => before(node));
     await this.#advance(0);
@@ -107,8 +112,8 @@ export class NodeWorld {
 
   /** Kills the sidecar. With "lost", the pod and its disk are deleted too. */
   async kill(ordinal: number, disk: "kept" | "lost" = "kept"): Promise<void> {
-    if (disk === "lost") this.#machine(ordinal).deletePod();
-    else this.#machine(ordinal).crash();
+    if (disk === "lost") this.machine(ordinal).deletePod();
+    else this.machine(ordinal).crash();
     await this.#advance(0);
   }
 
@@ -137,7 +142,7 @@ export class NodeWorld {
   }
 
   core(ordinal: number): Core | null {
-    return this.#machine(ordinal).sidecar?.node.replica?.core ?? null;
+    return this.machine(ordinal).sidecar?.node.replica?.core ?? null;
   }
 
   self(ordinal: number): Member {
@@ -216,7 +221,7 @@ export class NodeWorld {
 
   /** Sets the timing of the pod's future requests to the API server. */
   setApiTiming(ordinal: number, timing: RequestTiming): void {
-    this.#machine(ordinal).apiTiming = timing;
+    this.machine(ordinal).apiTiming = timing;
   }
 
   /** Schedules an action in simulated time. */
@@ -225,11 +230,11 @@ export class NodeWorld {
   }
 
   pause(ordinal: number): void {
-    this.#machine(ordinal).pause();
+    this.machine(ordinal).pause();
   }
 
   resume(ordinal: number): void {
-    this.#machine(ordinal).resume();
+    this.machine(ordinal).resume();
   }
 
   isolate(ordinal: number): void {
@@ -250,9 +255,9 @@ export class NodeWorld {
     for (const undo of this.#cuts.splice(0)) undo();
   }
 
-  async run(durationMs: number): Promise<void> {
+  async run(durationMs: number, stepMs = STEP_MS): Promise<void> {
     const endMs = this.clock.nowMs + durationMs;
-    while (this.clock.nowMs < endMs) await this.#advance(Math.min(STEP_MS, endMs - this.clock.nowMs));
+    while (this.clock.nowMs < endMs) await this.#advance(Math.min(stepMs, endMs - this.clock.nowMs));
   }
 
   /** Runs until the condition holds. Fails after `limitMs` of simulated time. */
@@ -268,12 +273,12 @@ export class NodeWorld {
     return outsideMicrotasks(() => this.#world.runUntil(this.clock.nowMs + durationMs));
   }
 
-  #machine(ordinal: number): Machine {
+  machine(ordinal: number): Machine {
     return present(this.#world.machines[ordinal], `${nameOf(ordinal)} must be one of the first ${MAX_PODS} pods`);
   }
 
   #sidecarOf(ordinal: number): NodeProcess {
-    return present(this.#machine(ordinal).sidecar, `${nameOf(ordinal)} must be running`);
+    return present(this.machine(ordinal).sidecar, `${nameOf(ordinal)} must be running`);
   }
 }
 

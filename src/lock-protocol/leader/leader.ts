@@ -34,6 +34,7 @@ import {
   type LockUpdateRow,
 } from "../message.ts";
 import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
+import type { RecordedKeeps } from "./keep.ts";
 import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
 import type { LockEntry } from "./lock-set.ts";
@@ -44,6 +45,7 @@ export interface LeaderOptions {
   readonly self: Member;
   readonly timing: LockTiming;
   readonly maxLocks: number;
+  readonly recordedKeeps?: RecordedKeeps | undefined;
   readonly tokenOf: (index: LogIndex) => FencingToken;
 }
 
@@ -194,6 +196,12 @@ export class LockLeader {
         waiting: waiting.map((each) => ({ name: each.name, waitedMs: now.monotonicMs - each.since })),
       });
     }
+    const { recordedKeeps } = this.#options;
+    const listed = new Set(listings.map(({ name }) => name));
+    for (const name of recordedKeeps?.keptNames ?? []) {
+      const keep = listed.has(name) ? null : (recordedKeeps?.keepOf(name, now) ?? null);
+      if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
+    }
     return listings;
   }
 
@@ -270,6 +278,7 @@ export class LockLeader {
 
   /** If the lock is free, grants it to the waiter that its set chooses, under a new token. */
   #grant(lock: LockEntry, leading: LeadingView, now: Now): void {
+    if (lock.holder === null && lock.kept === null) this.#loadKeep(lock, now);
     const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
     const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
     const index = next === null ? null : this.#tokens.allocate(lock.index, leading);
@@ -280,6 +289,14 @@ export class LockLeader {
     this.#announce(lock);
     next.session.enqueueGrant(lock);
     this.#due.add(next.session);
+  }
+
+  /** The records are complete here, because this leader has committed an entry of its own (N2). */
+  #loadKeep(lock: LockEntry, now: Now): void {
+    const keep = this.#options.recordedKeeps?.keepOf(lock.name, now) ?? null;
+    if (keep === null) return;
+    this.#table.keep(lock, keep.by, keep.until, true);
+    this.#announce(lock);
   }
 
   /** An unresponsive member is passed over, because a lock granted to it would go unused for a whole TTL. */

@@ -12,6 +12,7 @@
 import { MAX_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Recipient, ShareRecipient } from "../message.ts";
+import type { Keep } from "./keep.ts";
 import type { MemberSession } from "./member-session.ts";
 
 /** One lock in the leader's table. */
@@ -28,7 +29,7 @@ export interface LockEntry {
   /** Whether no grant of an earlier leader can still be valid, which exempts the lock from the grace period (N5). */
   isKnown: boolean;
   /** The pod that released the lock with a keep time, and the end of that time. */
-  kept: { readonly by: string; readonly until: MonotonicMs } | null;
+  kept: (Keep & { readonly isRecorded: boolean }) | null;
   /** The members that subscribe to the lock, with the time at which each began to wait, or null if it only watches. */
   readonly interests: Map<MemberSession<LockEntry>, MonotonicMs | null>;
 }

@@ -65,7 +65,7 @@ export class LockTable {
     if (this.#freeCapacity >= 0) return;
     for (const lock of [...this.#awaited].toReversed()) {
       if (this.#freeCapacity >= 0) return;
-      if (lock.kept !== null || lock.set.includes(lock)) continue;
+      if (lock.kept?.isRecorded === false || lock.set.includes(lock)) continue;
       for (const session of lock.interests.keys()) {
         session.interests.delete(lock);
         session.enqueueRefusal(lock.name);
@@ -158,8 +158,8 @@ export class LockTable {
   }
 
   /** Makes a released lock unavailable until the given time. */
-  keep(lock: LockEntry, by: string, until: MonotonicMs): void {
-    lock.kept = { by, until };
+  keep(lock: LockEntry, by: string, until: MonotonicMs, isRecorded = false): void {
+    lock.kept = { by, until, isRecorded };
     this.#kept.add(lock, until);
   }
 
@@ -245,6 +245,7 @@ export class LockTable {
     for (const [lock, since] of this.#idle) {
       if (since >= before) break;
       this.#idle.delete(lock);
+      this.#kept.delete(lock);
       this.#locks.delete(lock.name);
       lock.set.locks.delete(lock);
       this.#dropIfUnused(lock.set);
@@ -318,8 +319,10 @@ export class LockTable {
     const isWaitedFor = isRequested || (holder === null && [...interests.values()].some((since) => since !== null));
     if (isWaitedFor) this.#awaited.add(lock);
     else this.#awaited.delete(lock);
+    // A recorded keep time is loaded again if the lock is requested after its entry has been evicted.
+    const needsEntry = kept?.isRecorded === false;
     // A set keeps all its locks while it is shared out, because a client that joins it is not admitted again.
-    const isIdle = holder === null && kept === null && interests.size === 0 && !set.includes(lock);
+    const isIdle = holder === null && !needsEntry && interests.size === 0 && !set.includes(lock);
     if (!isIdle) this.#idle.delete(lock);
     else if (!this.#idle.has(lock)) this.#idle.set(lock, now.monotonicMs);
   }

@@ -22,7 +22,9 @@ export function encodeTable(
   from: { readonly term: Term; readonly round: number },
   now: Now,
 ): readonly LockTableChunk[] {
-  const locks = [...table.locks].filter(({ holder, kept, interests }) => holder ?? kept ?? interests.size > 0);
+  const locks = [...table.locks].filter(
+    ({ holder, kept, interests }) => holder !== null || kept?.isRecorded === false || interests.size > 0,
+  );
   const parts = Math.max(1, Math.ceil(locks.length / MAX_LOCK_ROWS));
   const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
   const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
@@ -48,7 +50,8 @@ function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk,
         holder === null || token === null
           ? null
           : { peer: indexOf(holder.session), token, ...encodeTableRecipient(holder.recipient) },
-      kept: kept === null ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
+      // The successor has its own copy of a recorded keep time.
+      kept: kept === null || kept.isRecorded ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
       waiting: longest.map(({ session, since }) => ({ peer: indexOf(session), waitedMs: now.monotonicMs - since })),
     };
   });

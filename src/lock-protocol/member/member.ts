@@ -121,6 +121,11 @@ export class LockMember {
     this.#markChanged(lock, outbox);
   }
 
+  endKeep(name: string, token: FencingToken, now: Now, outbox: LockOutbox): void {
+    const lock = this.#locks.get(name);
+    if (lock?.hold?.client === null && lock.token === token) this.#end(lock, now, outbox);
+  }
+
   revoke(name: string, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null) return;

@@ -1,5 +1,6 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import type { Keep, RecordedKeeps } from "../../lock-protocol/leader/keep.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import type { Core } from "../../raft/core.ts";
@@ -24,7 +25,7 @@ export interface JobDriverOptions {
   readonly offer: (input: Input) => boolean;
 }
 
-export class JobDriver {
+export class JobDriver implements RecordedKeeps {
   readonly #options: JobDriverOptions;
   readonly #leader: JobLeader;
   /** The end of each lock's keep time on the monotonic clock, fixed at first use. */
@@ -70,7 +71,7 @@ export class JobDriver {
    * Returns the recorded keep time of a released lock, if it is still running (J3). However wrong the wall clock is,
    * no more than the whole keep time can remain.
    */
-  keepOf(name: string, now: Now): { readonly by: string; readonly until: MonotonicMs } | null {
+  keepOf(name: string, now: Now): Keep | null {
     const record = this.committed(name);
     if (record?.run !== null) return null;
     let until = this.#keepEnds.get(record);
@@ -81,6 +82,10 @@ export class JobDriver {
       this.#keepEnds.set(record, until);
     }
     return until > now.monotonicMs ? { by: record.pod, until } : null;
+  }
+
+  get keptNames(): readonly string[] {
+    return this.#options.core.jobs.records.filter(({ run }) => run === null).map(({ name }) => name);
   }
 
   send(to: Member, message: JobRequest | JobReply): void {

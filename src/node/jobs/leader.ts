@@ -54,12 +54,17 @@ export class JobLeader {
     const batch = { from, bootId, seq, decision: null };
     const id = (this.#lastId += 1);
     const context = { term, firstRound: leading.firstRound, pod: from.name, wallMs: wallMs(), maxJobs };
-    if (!offer({ kind: "recordJobs", id, operations, ...context })) return;
+    // The core may decide the batch before `offer` returns.
     this.#unanswered.set(id, batch);
     this.#latest.delete(key);
     this.#latest.set(key, batch);
     const [oldest = ""] = this.#latest.keys();
     if (this.#latest.size > MAX_MEMBER_SESSIONS) this.#latest.delete(oldest);
+    if (offer({ kind: "recordJobs", id, operations, ...context })) return;
+    // The input queue is full, so the retransmission must be offered again.
+    this.#unanswered.delete(id);
+    if (latest === undefined) this.#latest.delete(key);
+    else this.#latest.set(key, latest);
   }
 
   onDecided(id: number, results: readonly JobResult[], index: LogIndex): void {

@@ -4,11 +4,11 @@
  * Operations are sent in order, one batch at a time, and a batch is retransmitted unchanged until a leader replies
  * (J4). No timer is needed, because the core processes a heartbeat whenever there is a leader.
  */
-import { MAX_JOB_OPERATIONS } from "../../base/job-limits.ts";
+import { MAX_JOB_OPERATIONS } from "../../base/limits.ts";
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply } from "../../ports/job-messages.ts";
-import { hasExpired, type JobOperation, type JobResult, mergeRecords } from "../../raft/job-rules.ts";
+import { type JobOperation, type JobResult, mergeRecords, unexpired } from "../../raft/job-rules.ts";
 import type { JobRecord } from "../../raft/job-table.ts";
 import type { JobDriver } from "./driver.ts";
 import { unixMs } from "./wall-clock.ts";
@@ -36,6 +36,8 @@ export class JobOperations {
   #batch: readonly Submission[] = [];
   #seq = 0;
   #sent: Transmission | null = null;
+  /** The number of unanswered amendments, by job name. */
+  readonly #amendments = new Map<string, number>();
   readonly #watchers = new Map<string, Set<() => void>>();
 
   constructor(clock: Clock, retransmitMs: number) {
@@ -59,12 +61,29 @@ export class JobOperations {
     if (this.#queue.length === 1 && this.#batch.length === 0) queueMicrotask(() => this.flush());
   }
 
+  /** Replaces the keep time of a run. With a `keepUntil` of 0, its claim is withdrawn. */
+  amend(name: string, run: number, keepUntil: number): void {
+    this.#amendments.set(name, (this.#amendments.get(name) ?? 0) + 1);
+    this.submit(
+      () => ({ kind: "amend", name, run, keepUntil }),
+      () => {
+        const left = (this.#amendments.get(name) ?? 0) - 1;
+        if (left > 0) this.#amendments.set(name, left);
+        else this.#amendments.delete(name);
+      },
+    );
+  }
+
+  /** Whether this pod has submitted an amendment that the job's record may not show yet. */
+  isAmending(name: string): boolean {
+    return this.#amendments.has(name);
+  }
+
   /** Submits those records of an earlier group that would add something to the current group's table (J5). */
   restore(records: readonly JobRecord[]): void {
-    const wallMs = unixMs(this.#clock);
-    for (const record of records) {
+    for (const record of unexpired(records, unixMs(this.#clock))) {
       const current = this.#driver?.committed(record.name);
-      if (hasExpired(record, wallMs) || mergeRecords(current, record) === current) continue;
+      if (mergeRecords(current, record) === current) continue;
       this.submit(() => ({ kind: "restore", record }));
     }
   }

@@ -33,6 +33,9 @@ import type {
 } from "../../ports/named-locks.ts";
 import type { Session, SessionEvent, Sessions } from "../../ports/session.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
+import { isKeptAt } from "../../raft/job-rules.ts";
+import { jobKeepOf, releaseWithKeep } from "../jobs/lock-keep.ts";
+import { unixMs } from "../jobs/wall-clock.ts";
 import type { PendingRequests, TopicEvent } from "../named-locks/pending-requests.ts";
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
@@ -86,6 +89,10 @@ export class NodeLocks implements NamedLocks, Sessions {
       podName: node.options.name,
       clock: node.options.clock,
       leaseMs: Math.floor(lockTimingOf(node.options.timing).usableTtlMs),
+      // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
+      jobWaitMs: lockTimingOf(node.options.timing).ttlMs + node.options.timing.leaseDurationMs,
+      detachedJobs: new Map(),
+      observe: (event) => node.observe(event),
       maxRequests: this.#limits.maxLockRequests,
       requestCount: 0,
       register: (interest, now) => this.#register(interest, now),
@@ -104,11 +111,13 @@ export class NodeLocks implements NamedLocks, Sessions {
     const interest = lockInterestOf(request);
     // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
+    const denial = request.isTry === true ? this.#denialByJob(interest, now) : null;
+    if (denial !== null) return { response: denial, isAnswered: true };
     const error = this.#register(interest, now);
     if (error !== null) throw error;
     const status = this.#requests.driver?.issueStatus(interest, now) ?? null;
     if (status?.reason === "too-many-locks") throw this.#refuse(interest);
-    const response = this.#lockResponse(topicOf(interest), status, now);
+    const response = this.#withRecordedKeep(interest.name, this.#lockResponse(topicOf(interest), status, now));
     return { response, isAnswered: status?.isAnswered === true || LASTING_REASONS.has(response.reason) };
   }
 
@@ -163,7 +172,7 @@ export class NodeLocks implements NamedLocks, Sessions {
         `this client holds the lock "${name}" with token ${hold.token}, not ${token}`,
       );
     }
-    this.#requests.release(hold, keepMs);
+    releaseWithKeep(this.#node.pod, this.#node.options.clock, hold, keepMs);
   }
 
   list(): LockListResponse {
@@ -225,6 +234,22 @@ export class NodeLocks implements NamedLocks, Sessions {
   #refuse(interest: Interest): TenureError {
     this.#requests.cancel(interest);
     return groupIsFull(this.#limits.maxLocks);
+  }
+
+  /** A client that already works under the lock is renewing it, and is not denied. */
+  #denialByJob(interest: LockInterest, now: Now): LockResponse | null {
+    const { pod, options } = this.#node;
+    const keep = jobKeepOf(pod, options.name, options.clock, interest.name);
+    if (keep === null || this.#requests.holdsOf(interest).some((hold) => hold.issuedDeadline !== null)) return null;
+    return { ...this.#lockResponse(topicOf(interest), null, now), name: keep.holder, reason: keep.reason };
+  }
+
+  /** The leader reports a recorded keep time like another pod's hold, even to the pod that released the lock. */
+  #withRecordedKeep(name: string, response: LockResponse): LockResponse {
+    if (response.reason !== "follower" || response.name !== response.self) return response;
+    const record = this.#node.pod.jobs.driver?.latest(name);
+    const isKept = record?.run === null && isKeptAt(record, unixMs(this.#node.options.clock));
+    return isKept ? { ...response, reason: "kept" } : response;
   }
 
   #lockResponse(topic: Topic, status: LockStatus | null, now: Now): LockResponse {

@@ -5,7 +5,9 @@ import type { LocalHold, LockStatus, ShareStatus } from "../../lock-protocol/eff
 import type { Interest } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LockReason, ShareReason } from "../../ports/named-locks.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "../../ports/session.ts";
+import { releaseWithKeep } from "../jobs/lock-keep.ts";
 import type { PodState } from "../pod-state.ts";
 
 export interface SessionHost {
@@ -14,6 +16,10 @@ export interface SessionHost {
   readonly clock: Clock;
   /** The most time that a grant can have left. */
   readonly leaseMs: number;
+  /** The longest time for which a crashed holder keeps a lock from the next one. */
+  readonly jobWaitMs: number;
+  /** By lock name: the jobs that were running when their connection closed, until their grants are resumed. */
+  readonly detachedJobs: Map<string, RunningJob>;
   /** The limit on the requests of all sessions together. */
   readonly maxRequests: number;
   /** The current number of those requests. The sessions maintain it. */
@@ -26,6 +32,14 @@ export interface SessionHost {
   refuse(interest: Interest): TenureError;
   lockReasonOf(status: LockStatus | null, now: Now): LockReason;
   shareReasonOf(status: ShareStatus | null, now: Now): ShareReason;
+  observe(event: NodeEvent): void;
+}
+
+/** A job that has been granted its lock. */
+export interface RunningJob {
+  readonly token: FencingToken;
+  /** Applies the `keepMs` of the client's release, and returns the time for which the pod must retain the lock. */
+  release(keepMs: number | undefined): number;
 }
 
 /** A lock that the client has been granted and has not released. */
@@ -110,7 +124,12 @@ export class SessionContext {
 
   release(grant: Grant, keepMs = 0): void {
     const hold = this.holdOf(grant);
-    if (hold !== null) this.host.pod.lockRequests.release(hold, keepMs);
+    if (hold !== null) releaseWithKeep(this.host.pod, this.host.clock, hold, keepMs);
+  }
+
+  releaseJob(grant: Grant, job: RunningJob, keepMs: number | undefined): void {
+    const [retainMs, hold] = [job.release(keepMs), this.holdOf(grant)];
+    if (hold !== null) this.host.pod.lockRequests.release(hold, retainMs);
   }
 
   /** The connection has closed, and the client may be working. It keeps the lock if it resumes it in time. */

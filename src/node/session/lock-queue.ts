@@ -6,16 +6,19 @@
  * Invariant: a token goes to at most one request. A hold for which a deadline has been issued is never granted again,
  * except to a request that resumes it by its token.
  */
-import type { TenureError } from "../../base/errors.ts";
+import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
 import type { LockInterest } from "../../lock-protocol/interest.ts";
 import type { AcquireMessage, Obstacle, ReleaseMessage } from "../../ports/session.ts";
-import type { Grant, SessionContext, Waiter } from "./context.ts";
+import { jobKeepOf } from "../jobs/lock-keep.ts";
+import type { Grant, RunningJob, SessionContext, Waiter } from "./context.ts";
+import { JobRequest } from "./job-request.ts";
 import { type OnEnd, Target } from "./target.ts";
 
 interface QueuedRequest extends Waiter {
   readonly isTry: boolean;
+  readonly job: JobRequest | null;
 }
 
 export class LockQueue extends Target {
@@ -26,6 +29,8 @@ export class LockQueue extends Target {
   #current: Grant | null = null;
   /** By request ID: the current grant, and lost ones that the client has not released. */
   readonly #grants = new Map<number, Grant>();
+  /** By request ID: the jobs among those grants. */
+  readonly #runningJobs = new Map<number, RunningJob>();
 
   constructor(context: SessionContext, name: string, onEnd: OnEnd) {
     super(context, onEnd);
@@ -39,8 +44,11 @@ export class LockQueue extends Target {
   add(message: AcquireMessage, now: Now): void {
     const { id, token } = message;
     if (token !== undefined) return this.#resume(id, token, now);
-    const request = { id, isTry: message.try === true || message.job !== undefined, reported: null };
+    const onChange = (): void => this.#onJobChange(request);
+    const job = message.job && new JobRequest(this.context.host, this.interest.name, message.job, now, onChange);
+    const request: QueuedRequest = { id, isTry: message.try === true, job: job ?? null, reported: null };
     this.#waiting.set(id, request);
+    if (this.#endIfRefused(request)) return;
     // Only the new request is evaluated, so that its cost does not depend on the length of the queue.
     this.#evaluate([request], now);
   }
@@ -58,9 +66,23 @@ export class LockQueue extends Target {
   release({ id, keepMs }: ReleaseMessage, now: Now): void {
     const grant = this.#grants.get(id);
     if (grant === this.#current) this.#current = null;
-    if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
+    const [runningJob, waitingJob] = [this.#runningJobs.get(id), this.#waiting.get(id)?.job ?? null];
+    waitingJob?.cancel();
+    if (grant !== undefined && runningJob !== undefined) this.context.releaseJob(grant, runningJob, keepMs);
+    else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
     this.#end(id);
-    if (grant !== undefined) this.#evaluate([], now);
+    // A waiting job may have had the lock for its claim.
+    if (grant !== undefined || waitingJob !== null) this.#evaluate([], now);
+  }
+
+  override close(): void {
+    const { detachedJobs, maxRequests } = this.context.host;
+    for (const { job } of this.#waiting.values()) job?.detach();
+    const runningJob = this.#current === null ? undefined : this.#runningJobs.get(this.#current.id);
+    if (runningJob !== undefined) detachedJobs.set(this.interest.name, runningJob);
+    const [oldest = ""] = detachedJobs.keys();
+    if (detachedJobs.size > maxRequests) detachedJobs.delete(oldest);
+    super.close();
   }
 
   abandon(id: number): void {
@@ -80,6 +102,9 @@ export class LockQueue extends Target {
     // A second request with the same token must not be able to release the hold of the first.
     if (isDuplicate) this.#end(id);
     else this.#grants.set(id, grant);
+    const { detachedJobs } = this.context.host;
+    const job = detachedJobs.get(grant.name);
+    if (job?.token === token && detachedJobs.delete(grant.name)) this.#runningJobs.set(id, job);
     if (!isResumable || !this.context.grant(grant, now)) return this.context.lose(grant);
     this.#lose();
     this.#current = grant;
@@ -107,26 +132,63 @@ export class LockQueue extends Target {
     if (status === "refused") return this.#rejectAll(context.host.refuse(interest));
     const { obstacle, isTaken } = status;
     for (const request of requests) {
-      if (!this.#waiting.has(request.id)) continue;
-      if (isTaken && request.isTry) {
-        context.send({ event: "denied", id: request.id, ...obstacle });
-        this.#end(request.id);
-      } else if (reportsChanges || (isTaken && request.reported === null)) context.reportObstacle(request, obstacle);
+      if (!this.#waiting.has(request.id) || this.#endIfRefused(request)) continue;
+      const { job, isTry, reported } = request;
+      const keepsWaiting = job?.keepsWaiting(isTaken ? obstacle : null, now) ?? !(isTaken && isTry);
+      if (!keepsWaiting) this.#refuse(request, obstacle);
+      else if (reportsChanges || (isTaken && reported === null && job === null))
+        context.reportObstacle(request, obstacle);
     }
+  }
+
+  #onJobChange(request: QueuedRequest): void {
+    // A paused queue must not request the lock again. It is refreshed when the client resumes.
+    if (this.isActive) this.#evaluate([request], this.context.host.clock.now());
+  }
+
+  /** Ends a job or a try that the job records rule out, whatever the state of the lock. */
+  #endIfRefused(request: QueuedRequest): boolean {
+    const { pod, podName, clock } = this.context.host;
+    const { job, isTry } = request;
+    const refusal =
+      job === null && isTry ? jobKeepOf(pod, podName, clock, this.interest.name) : (job?.refusal() ?? null);
+    if (refusal !== null) this.#refuse(request, refusal);
+    return refusal !== null;
+  }
+
+  #refuse({ id, job }: QueuedRequest, refusal: Obstacle | TenureError): void {
+    if (refusal instanceof TenureError) {
+      job?.finish("failed");
+      this.context.reject(id, refusal);
+    } else {
+      job?.finish(refusal.reason === "already-ran" ? "duplicate" : "busy");
+      this.context.send({ event: "denied", id, ...refusal });
+    }
+    this.#end(id);
   }
 
   #grantIfHeld(now: Now): void {
     const { name, client } = this.interest;
     const hold = this.context.host.pod.lockRequests.driver?.holdOf(name) ?? null;
-    const [id] = this.#waiting.keys();
-    if (id === undefined || hold?.client !== client || hold.share !== null || hold.issuedDeadline !== null) return;
+    if (hold?.client !== client || hold.share !== null || hold.issuedDeadline !== null) return;
+    const request = this.#firstEligible();
+    if (request === undefined || request.job?.mayStart(hold.token) === false) return;
+    const { id, job } = request;
     const grant = { id, name, token: hold.token };
     // The hold has a new token, so any earlier one has ended.
     this.#lose();
     if (!this.context.grant(grant, now)) return;
     this.#waiting.delete(id);
     this.#grants.set(id, grant);
+    job?.finish("started");
+    if (job !== null) this.#runningJobs.set(id, { token: grant.token, release: (keepMs) => job.release(keepMs) });
     this.#current = grant;
+  }
+
+  /** Returns the oldest request, after ending those in front of it that are refused. */
+  #firstEligible(): QueuedRequest | undefined {
+    for (const request of this.#waiting.values()) if (!this.#endIfRefused(request)) return request;
+    return undefined;
   }
 
   /** `isTaken` means that the lock is known to be unavailable, as opposed to free or in an unknown state. */
@@ -145,15 +207,13 @@ export class LockQueue extends Target {
   }
 
   #rejectAll(error: TenureError): void {
-    for (const id of this.#waiting.keys()) {
-      this.context.reject(id, error);
-      this.#end(id);
-    }
+    for (const request of this.#waiting.values()) this.#refuse(request, error);
   }
 
   #end(id: number): void {
     this.#waiting.delete(id);
     this.#grants.delete(id);
+    this.#runningJobs.delete(id);
     if (this.#waiting.size === 0) this.#withdrawIfLost();
     this.onEnd(id);
   }

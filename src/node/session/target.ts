@@ -48,6 +48,10 @@ export abstract class Target {
 
   abstract abandon(id: number, name: string | undefined): void;
 
+  protected get isActive(): boolean {
+    return this.#unsubscribe !== null;
+  }
+
   protected abstract get interest(): Interest;
 
   /** Including those that are lost but have not been released. */

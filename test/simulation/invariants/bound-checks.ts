@@ -1,5 +1,11 @@
 /** Checks that messages, voters, the log, timers and the history stay within the limits of src/base/limits.ts. */
-import { COMPACT_AFTER_ENTRIES, MAX_APPEND_ENTRIES, MAX_HISTORY, MAX_VOTERS } from "../../../src/base/limits.ts";
+import {
+  COMPACT_AFTER_ENTRIES,
+  COMPACT_ENTRIES_PER_JOB,
+  MAX_APPEND_ENTRIES,
+  MAX_HISTORY,
+  MAX_VOTERS,
+} from "../../../src/base/limits.ts";
 import type { ObservedStep } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
@@ -14,7 +20,7 @@ const MAX_TIMERS = 10;
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  onStep({ machine, clock, mirror }: NodeProcess, { effects, view }: ObservedStep): void {
+  onStep({ machine, clock, mirror, core }: NodeProcess, { effects, view }: ObservedStep): void {
     for (const { message } of effects.send) {
       if (message.kind !== "appendRequest") continue;
       const { length } = message.entries;
@@ -25,8 +31,9 @@ export class BoundChecks {
     const { length } = view.history;
     check(length <= MAX_HISTORY, "bounds", () => `n${machine.position} remembers ${length} tenures`);
     const entries = mirror?.length ?? 0;
+    const compactAfter = COMPACT_AFTER_ENTRIES + COMPACT_ENTRIES_PER_JOB * (core?.jobs.size ?? 0);
     check(
-      view.lastIndex - view.commitIndex > UNCOMMITTED || entries < COMPACT_AFTER_ENTRIES + UNCOMMITTED,
+      view.lastIndex - view.commitIndex > UNCOMMITTED || entries < compactAfter + UNCOMMITTED,
       "bounds",
       () => `n${machine.position} has a log of ${entries} entries, of which all but a few are committed`,
     );

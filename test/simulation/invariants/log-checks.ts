@@ -185,6 +185,17 @@ export class LogChecks {
       "snapshot",
       () => `n${position} saves an incorrect list of ${removed.length} removed incarnations at ${index}`,
     );
+    const jobs = new Map(base.jobs?.map((record) => [record.name, record]));
+    for (const entry of before) {
+      if (entry.kind !== "noop" || entry.job === undefined) continue;
+      for (const name of [entry.job.evicts ?? "", entry.job.record.name]) jobs.delete(name);
+      jobs.set(entry.job.record.name, entry.job.record);
+    }
+    check(
+      JSON.stringify(snapshot.jobs ?? []) === JSON.stringify([...jobs.values()]),
+      "snapshot",
+      () => `n${position} saves job records at ${index} that are not the committed ones`,
+    );
     const claim = before.findLast((entry) => entry.kind === "claim");
     const token = claim === undefined ? base.lock[0]?.token : tokenBase + claim.index;
     check(

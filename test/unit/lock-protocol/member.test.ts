@@ -157,7 +157,7 @@ describe("a hold", () => {
       isAnswered: true,
     });
     expect(fixture.locks.holds).toEqual([
-      { name: "x", share: null, token: TOKEN, client: "a", issuedDeadline: null, isDraining: false },
+      { name: "x", share: null, token: TOKEN, client: "a", issuedDeadline: null, isDraining: false, isWanted: false },
     ]);
   });
 });

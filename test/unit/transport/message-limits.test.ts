@@ -6,28 +6,26 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import {
+  MAX_APPEND_CHARACTERS,
+  MAX_APPEND_ENTRIES,
+  MAX_FRAME_BYTES,
+  MAX_HISTORY,
   MAX_JOB_OCCURRENCES,
   MAX_JOB_OPERATIONS,
   MAX_JOB_RECORDS,
-  SNAPSHOT_PART_RECORDS,
-} from "../../../src/base/job-limits.ts";
-import {
-  MAX_WAL_RECORD_BYTES,
-  MAX_TOKEN_BASE,
-  MAX_APPEND_CHARACTERS,
-  MAX_APPEND_ENTRIES,
-  MAX_VOTERS,
-  MAX_FRAME_BYTES,
-  MAX_HISTORY,
   MAX_LEASE_DURATION_MS,
-  MAX_TRANSFERRED_WAITERS,
-  MAX_LOCK_NAME_BYTES,
-  MAX_MEMBER_SESSIONS,
-  MAX_LOCK_ROWS,
   MAX_LOCKS,
+  MAX_LOCK_NAME_BYTES,
+  MAX_LOCK_ROWS,
   MAX_MEMBERS,
+  MAX_MEMBER_SESSIONS,
   MAX_NAME_LENGTH,
   MAX_REMOVED,
+  MAX_TOKEN_BASE,
+  MAX_TRANSFERRED_WAITERS,
+  MAX_VOTERS,
+  MAX_WAL_RECORD_BYTES,
+  SNAPSHOT_PART_RECORDS,
 } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, memberId, term } from "../../../src/base/types.ts";
 import type { TenureHistory } from "../../../src/lease/register.ts";

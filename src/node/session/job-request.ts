@@ -1,0 +1,169 @@
+/**
+ * A session's request for one run of a scheduled job (docs/internals/jobs.md). Once the pod holds the lock, the request
+ * claims the run from the Raft leader, and the client is granted the lock only after that claim has been committed.
+ *
+ * The times in a claim derive from the client's `calledAt`, so the sidecar's own wall clock does not affect a record.
+ */
+import { TenureError } from "../../base/errors.ts";
+import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
+import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import type { JobRequestOutcome } from "../../ports/observer.ts";
+import type { JobRun, Obstacle } from "../../ports/session.ts";
+import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../raft/job-rules.ts";
+import type { JobOutcome } from "../jobs/operations.ts";
+import { unixMs } from "../jobs/wall-clock.ts";
+import type { SessionHost } from "./context.ts";
+
+/** One claim, with the token of the hold under which it was made. */
+interface Attempt {
+  readonly token: FencingToken;
+  outcome: JobOutcome | null;
+}
+
+export class JobRequest {
+  readonly #host: SessionHost;
+  readonly #claim: JobClaim;
+  readonly #receivedAt: MonotonicMs;
+  readonly #unwatch: () => void;
+  /** Null once the request is no longer waiting. */
+  #onChange: (() => void) | null;
+  #attempt: Attempt | null = null;
+  /** The pod that holds the lock, and since when this request has known that. */
+  #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
+
+  /** @param onChange called when `mayStart` or `refusal` may have changed, but never from within a method. */
+  constructor(host: SessionHost, lock: string, run: JobRun, now: Now, onChange: () => void) {
+    const [calledAt, dueAt] = [Math.round(run.calledAt), run.dueAt === undefined ? null : Math.round(run.dueAt)];
+    const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
+    this.#host = host;
+    this.#claim = { kind: "claim", name: run.name ?? lock, run: hashOf(run.run), ...times };
+    this.#receivedAt = now.monotonicMs;
+    this.#onChange = onChange;
+    this.#unwatch = host.pod.jobs.watch(this.#claim.name, () => this.#onChange?.());
+  }
+
+  /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
+  mayStart(token: FencingToken): boolean {
+    if (this.refusal() !== null) return false;
+    if (this.#attempt?.token === token) return this.#attempt.outcome !== null;
+    const attempt: Attempt = { token, outcome: null };
+    this.#attempt = attempt;
+    const claim = { ...this.#claim, startedAt: this.#clientWallMs() };
+    this.#host.pod.jobs.submit(
+      () => claim,
+      (outcome) => {
+        attempt.outcome = outcome;
+        this.#onChange?.();
+      },
+    );
+    return false;
+  }
+
+  /** Returns the reason why the job will not start, whatever the state of its lock, or null if it still may. */
+  refusal(): Obstacle | TenureError | null {
+    const { pod, clock } = this.#host;
+    const { name, calledAt, keepMs } = this.#claim;
+    const outcome = this.#attempt?.outcome ?? null;
+    if (outcome?.kind === "full") return tableIsFull(name);
+    const ranIn = outcome?.kind === "duplicate" ? outcome.pod : this.#knownDuplicate(outcome);
+    if (ranIn !== null) return { holder: ranIn, reason: "already-ran" };
+    if (!pod.mayHold) return { holder: null, reason: pod.stopping ? "draining" : "ineligible" };
+    // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
+    const isTooLate = outcome?.isMixed === true && keepMs > 0 && unixMs(clock) - calledAt > keepMs / 2;
+    return isTooLate ? tooLateWithoutRecord(name) : null;
+  }
+
+  /**
+   * Whether the request goes on waiting although the lock is taken. It outwaits a holder that may have crashed before
+   * it claimed the occurrence, and it does not give up a claim of its own just because a duplicate has the lock.
+   *
+   * @param obstacle null if the lock is not known to be taken.
+   */
+  keepsWaiting(obstacle: Obstacle | null, { monotonicMs: now }: Now): boolean {
+    if (obstacle === null || this.#attempt?.outcome === null) {
+      this.#blocked = null;
+      return true;
+    }
+    if (this.#blocked?.by !== obstacle.holder) this.#blocked = { by: obstacle.holder, since: now };
+    if (now - this.#blocked.since >= this.#host.jobWaitMs) return false;
+    return this.#mayBeClaimed || (this.#claim.dueAt !== null && this.#host.pod.jobs.driver?.isMixed !== true);
+  }
+
+  /** The sidecar has decided the request. A claim that does not lead to a start is withdrawn (J4). */
+  finish(outcome: JobRequestOutcome): void {
+    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome });
+    if (outcome === "started" || outcome === "duplicate") this.detach();
+    else this.cancel();
+  }
+
+  /** The job has not started and will not. */
+  cancel(): void {
+    this.detach();
+    if (this.#mayBeClaimed) this.#host.pod.jobs.amend(this.#claim.name, this.#claim.run, 0);
+  }
+
+  /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
+  detach(): void {
+    this.#onChange = null;
+    this.#unwatch();
+  }
+
+  /**
+   * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given. Returns the time
+   * for which the pod must retain the lock, which is 0 unless the group has a member that ignores records (J9).
+   */
+  release(keepMs: number | undefined): number {
+    const { jobs } = this.#host.pod;
+    const { name, run, calledAt } = this.#claim;
+    const wallMs = this.#clientWallMs();
+    if (keepMs !== undefined) jobs.amend(name, run, keepMs === 0 ? 0 : Math.ceil(wallMs + keepMs));
+    if (this.#attempt?.outcome?.isMixed !== true && jobs.driver?.isMixed !== true) return 0;
+    return Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
+  }
+
+  /** Whether this request has claimed the run, or the same request on an earlier connection has. */
+  get #mayBeClaimed(): boolean {
+    if (this.#attempt !== null) return true;
+    const record = this.#host.pod.jobs.driver?.latest(this.#claim.name);
+    return record !== undefined && isRepeated(record, this.#claim);
+  }
+
+  /** Returns the pod of the last run, if this pod's replica is enough to show that the request is a duplicate. */
+  #knownDuplicate(outcome: JobOutcome | null): string | null {
+    const { jobs } = this.#host.pod;
+    const { name } = this.#claim;
+    const committed = jobs.driver?.committed(name);
+    if (committed === undefined || outcome?.kind === "recorded") return null;
+    if (outcome?.kind === "unsupported") return isDuplicate(committed, this.#claim) ? committed.pod : null;
+    // A keep time is left to the leader, because a release that this replica has not seen may have shortened it.
+    if (!hasOccurrenceStarted(committed, this.#claim) || jobs.isAmending(name)) return null;
+    const latest = jobs.driver?.latest(name);
+    return latest !== undefined && hasOccurrenceStarted(latest, this.#claim) ? latest.pod : null;
+  }
+
+  #clientWallMs(): number {
+    return this.#claim.calledAt + Math.floor(this.#host.clock.monotonic() - this.#receivedAt);
+  }
+}
+
+/** Shortens a run ID to 52 bits, which keeps records small. Each half is an FNV-1a hash with its own multiplier. */
+function hashOf(run: string): number {
+  let [low, high] = [0x81_1c_9d_c5, 0x81_1c_9d_c5];
+  for (const character of run) {
+    const code = character.codePointAt(0) ?? 0;
+    low = Math.imul(low ^ code, 0x01_00_01_93);
+    high = Math.imul(high ^ code, 0x9e_37_79_b1);
+  }
+  return (high >>> 12) * 2 ** 32 + (low >>> 0);
+}
+
+function tableIsFull(name: string): TenureError {
+  const problem = `cannot record the job ${JSON.stringify(name)}: the group has reached its limit on job records`;
+  return new TenureError("too_many_jobs", `${problem}; use fewer job names or shorter keep times`);
+}
+
+function tooLateWithoutRecord(name: string): TenureError {
+  const problem = `the job ${JSON.stringify(name)} may have run in another pod: half of its keep time has passed`;
+  const cause = "the group has a sidecar older than 0.6.0, which does not record jobs";
+  return new TenureError("job_unrecorded", `${problem}, and ${cause}; upgrade all sidecars`);
+}

@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import { decodeJobs, encodeJobs } from "../../../src/group-lease-store/job-records.ts";
+import type { JobRecord } from "../../../src/raft/job-table.ts";
+
+const recordOf = (name: string): JobRecord => {
+  const occurrences = [10, 20, 30].map((dueAt) => [dueAt, 1] as const);
+  return { name, run: 1, pod: "app-0", startedAt: 30, keepUntil: 0, dueAt: 30, occurrences, floor: null };
+};
+
+it("a released Lease holds the last records that fit, and their occurrences still count as started", () => {
+  const jobs = ["a", "b", '"é"', "d"].map(recordOf);
+  const text = encodeJobs({ jobs }, 350);
+  expect(Buffer.byteLength(JSON.stringify(text))).toBeLessThanOrEqual(350);
+  const shortened = { occurrences: [[30, 1]], floor: 20 };
+  expect(decodeJobs(text)).toEqual({ jobs: jobs.slice(2).map((record) => ({ ...record, ...shortened })) });
+});
+
+it.each([undefined, "", "{", '[{"name":1}]'])("job records of %j in a Lease are ignored", (text) => {
+  expect(decodeJobs(text)).toEqual({});
+});
