@@ -33,11 +33,37 @@ const LAYERS: readonly (readonly string[])[] = [
   ["src/main.ts", "src/make-certificates.ts"],
 ];
 
+/** The files and directories of src/node, from the bottom up, under the same rules. */
+const NODE_LAYERS: readonly (readonly string[])[] = [
+  ["options.ts", "event.ts", "timers.ts", "runner.ts", "peers.ts", "client-sessions.ts", "holder-watch.ts"],
+  ["cluster-view.ts"],
+  ["group-lease"],
+  ["membership"],
+  ["named-locks", "jobs"],
+  ["pod-state.ts"],
+  ["default-lock"],
+  ["shutdown.ts"],
+  ["replica.ts"],
+  ["replica-manager.ts"],
+  ["node.ts"],
+  ["session"],
+  ["services"],
+];
+
 const moduleOf = (path: string): string => path.split("/", 2).join("/");
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
+const isInNode = (path: string): boolean => moduleOf(path) === "src/node";
+const nodePartOf = (path: string): string => path.split("/")[2] ?? "";
+const nodeLayerOf = (path: string): number => NODE_LAYERS.findIndex((parts) => parts.includes(nodePartOf(path)));
+
+function problemWithinNode(path: string, target: string): string | null {
+  if (nodePartOf(target) === nodePartOf(path) || nodeLayerOf(target) < nodeLayerOf(path)) return null;
+  return `is in ${nodeLayerOf(target) === nodeLayerOf(path) ? "the same" : "a higher"} layer of src/node`;
+}
 
 function problemWithImport(tree: Tree, path: string, target: string): string | null {
   if (!tree.has(target)) return "does not exist";
+  if (isInNode(path) && isInNode(target)) return problemWithinNode(path, target);
   if (!path.startsWith("src/") || moduleOf(target) === moduleOf(path)) return null;
   if (layerOf(target) < 0) return "is outside the layers of src";
   if (layerOf(target) > layerOf(path)) return "is in a higher layer";
@@ -48,6 +74,8 @@ export function findImportProblems(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
   for (const [path, text] of filesOf(tree, CODE)) {
     if (path.startsWith("src/") && layerOf(path) < 0) findings.push(`${path}:1: ${moduleOf(path)} has no layer`);
+    if (isInNode(path) && nodeLayerOf(path) < 0)
+      findings.push(`${path}:1: ${nodePartOf(path)} has no layer in src/node`);
     for (const { specifier, offset } of importsOf(text)) {
       if (specifier?.startsWith(".") !== true) continue;
       const target = resolveFrom(path, specifier);
@@ -66,13 +94,18 @@ describe("imports", () => {
   it.each([
     ["from a higher layer", "src/raft/a.ts", 'import type { B } from "../ports/b.ts";', "higher layer"],
     ["between adapters", "src/storage/a.ts", 'import { b } from "../transport/b.ts";', "same layer"],
-    ["of the node by an adapter", "src/api/a.ts", 'import { b } from "../node/b.ts";', "same layer"],
+    ["of the node by an adapter", "src/api/a.ts", 'import { b } from "../node/node.ts";', "same layer"],
     ["of test code", "src/ops/a.ts", 'import { b } from "../../test/b.ts";', "outside the layers"],
-    ["of a missing file", "src/node/a.ts", 'import { b } from "./b";', "does not exist"],
+    ["of a missing file", "src/node/peers.ts", 'import { b } from "./b";', "does not exist"],
     ["in a module without a layer", "src/util/a.ts", "", "has no layer"],
+    ["from a higher part of the node", "src/node/membership/a.ts", 'import "../node.ts";', "higher layer of src/node"],
+    ["between independent parts of the node", "src/node/peers.ts", 'import "./timers.ts";', "same layer of src/node"],
+    ["in a part of the node without a layer", "src/node/util.ts", "", "has no layer in src/node"],
   ])("%s are rejected", (_, path, text, expected) => {
-    const others = { "src/ports/b.ts": "", "src/transport/b.ts": "", "src/node/b.ts": "", "test/b.ts": "" };
-    expect(findImportProblems(treeOf({ ...others, [path]: text }))).toEqual([expect.stringContaining(expected)]);
+    const others = { "src/ports/b.ts": "", "src/transport/b.ts": "", "src/node/node.ts": "", "test/b.ts": "" };
+    expect(findImportProblems(treeOf({ ...others, "src/node/timers.ts": "", [path]: text }))).toEqual([
+      expect.stringContaining(expected),
+    ]);
   });
 
   it("from a lower layer, within a module or outside src are allowed", () => {
@@ -80,6 +113,8 @@ describe("imports", () => {
       "src/base/a.ts": "",
       "src/raft/b.ts": 'import { a } from "../base/a.ts";',
       "src/raft/c.ts": 'import { b } from "./b.ts";',
+      "src/node/node.ts": "",
+      "src/node/services/e.ts": 'import "../node.ts";',
       "src/main.ts": 'import { c } from "./raft/c.ts";',
       "scripts/d.ts": 'import "../src/main.ts";',
     });
