@@ -493,7 +493,10 @@ components:
     Index:
       name: index
       in: query
-      description: The `index` of the previous response. Makes the request a long poll.
+      description: |
+        The `index` of the previous response. Makes the request a long poll. On every route, a request with an `index`
+        above the current one waits for the next change, except that a client that holds the named lock or a partition
+        gets an immediate response.
       schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
       example: 59742123041
     Wait:
