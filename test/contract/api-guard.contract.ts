@@ -19,17 +19,17 @@ const POLL = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 describe("Host and Origin", () => {
   it.each(["/leader", "/cluster", "/resign", "/nowhere"])("rejects %s with a foreign Host", async (path) => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(7);
     const method = path === "/resign" ? "POST" : "GET";
     for (const host of ["evil.example", "evil.example:4040", "127.0.0.1.evil.example", "localhost.evil.example"]) {
-      const response = await ask({ path, method, headers: { host } });
+      const response = await send({ path, method, headers: { host } });
       expect(response.status, host).toBe(403);
       expect(json(response)).toMatchObject({ error: { code: "host_forbidden" } });
     }
     expect(application.leader().isLeader).toBe(true);
     for (const host of ["localhost", "LOCALHOST:4040", "localhost.:1", "127.0.0.1", "127.8.9.10:80", "[::1]:4040"]) {
-      expect((await ask({ path: "/leader", headers: { host } })).status, host).toBe(200);
+      expect((await send({ path: "/leader", headers: { host } })).status, host).toBe(200);
     }
   });
 
@@ -48,7 +48,7 @@ describe("Host and Origin", () => {
   });
 
   it("rejects cross-origin requests and sends no CORS headers", async () => {
-    const { application, api, request: ask } = await startApiFixture();
+    const { application, api, request: send } = await startApiFixture();
     application.hold(7);
     const own = `127.0.0.1:${api.port}`;
     for (const origin of [
@@ -59,14 +59,14 @@ describe("Host and Origin", () => {
       `https://${own}`,
       "http://",
     ]) {
-      const response = await ask({ path: "/resign", method: "POST", headers: { origin } });
+      const response = await send({ path: "/resign", method: "POST", headers: { origin } });
       expect(response.status, origin).toBe(403);
-      expect((await ask({ path: "/leader", headers: { origin } })).status, origin).toBe(403);
+      expect((await send({ path: "/leader", headers: { origin } })).status, origin).toBe(403);
     }
     expect(application.leader().isLeader).toBe(true);
-    const preflight = await ask({ path: "/resign", method: "OPTIONS", headers: { origin: `http://${own}` } });
+    const preflight = await send({ path: "/resign", method: "OPTIONS", headers: { origin: `http://${own}` } });
     expect(preflight.status).toBe(405);
-    const response = await ask({ path: "/leader?index=0", headers: { origin: `http://${own}` } });
+    const response = await send({ path: "/leader?index=0", headers: { origin: `http://${own}` } });
     expect(response.status).toBe(200);
     for (const { headers } of [preflight, response]) {
       expect(Object.keys(headers).filter((name) => name.startsWith("access-control") || name === "etag")).toEqual([]);
@@ -85,11 +85,11 @@ describe("paths and methods", () => {
     ["/resign", "POST"],
     ["/eligibility", "GET, HEAD, PUT"],
   ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(7);
     for (const method of ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"]) {
       if (allowed.split(", ").includes(method)) continue;
-      const response = await ask({ path, method });
+      const response = await send({ path, method });
       expect(response.status, method).toBe(405);
       expect(response.headers.allow).toBe(allowed);
       if (method !== "HEAD") expect(json(response)).toMatchObject({ error: { code: "method_not_allowed" } });
@@ -100,8 +100,8 @@ describe("paths and methods", () => {
   it.each(["/nowhere", "/leader/", "/LEADER", "/leader/x", "//leader", "/%6Ceader", "/__proto__", "/watch%00"])(
     "responds with 404 to %s",
     async (path) => {
-      const { request: ask } = await startApiFixture();
-      const response = await ask(path);
+      const { request: send } = await startApiFixture();
+      const response = await send(path);
       expect(response.status).toBe(404);
       expect(json(response)).toMatchObject({ error: { code: "not_found" } });
     },
@@ -130,9 +130,9 @@ describe("bodies", () => {
     ["application/json", `{"to":"${"a".repeat(254)}"}`, "body_invalid"],
     ["application/json", '{"target":"app-2"}', "body_invalid"],
   ])("POST /resign rejects %s %s", async (type, body, code) => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(7);
-    const response = await ask({ path: "/resign", method: "POST", headers: { "content-type": type }, body });
+    const response = await send({ path: "/resign", method: "POST", headers: { "content-type": type }, body });
     expect(response.status).toBe(400);
     expect(json(response)).toMatchObject({ error: { code } });
     expect(application.leader().isLeader).toBe(true);
@@ -141,8 +141,8 @@ describe("bodies", () => {
   it.each(["", "{}", '{"eligible":"false"}', '{"eligible":0}', '{"eligible":false,"x":1}', "false"])(
     "PUT /eligibility rejects %j",
     async (body) => {
-      const { application, request: ask } = await startApiFixture();
-      const response = await ask({ path: "/eligibility", method: "PUT", headers: asJson, body });
+      const { application, request: send } = await startApiFixture();
+      const response = await send({ path: "/eligibility", method: "PUT", headers: asJson, body });
       expect(response.status).toBe(400);
       expect(json(response)).toMatchObject({ error: { code: "body_invalid" } });
       expect(application.eligible()).toBe(true);
@@ -150,11 +150,11 @@ describe("bodies", () => {
   );
 
   it("rejects compressed and oversized bodies, with or without Content-Length, and stays usable", async () => {
-    const { api, request: ask } = await startApiFixture();
+    const { api, request: send } = await startApiFixture();
     const encoded = { ...asJson, "content-encoding": "gzip" };
-    expect((await ask({ path: "/resign", method: "POST", headers: encoded, body: "x" })).status).toBe(400);
+    expect((await send({ path: "/resign", method: "POST", headers: encoded, body: "x" })).status).toBe(400);
     const large = JSON.stringify({ to: "a".repeat(MAX_BODY_BYTES) });
-    const announced = await ask({ path: "/resign", method: "POST", headers: asJson, body: large });
+    const announced = await send({ path: "/resign", method: "POST", headers: asJson, body: large });
     expect(announced.status).toBe(413);
     expect(json(announced)).toMatchObject({ error: { code: "body_too_large" } });
     const client = await openRawConnection(
@@ -207,14 +207,14 @@ describe("connection limits", () => {
   });
 
   it("evicts the oldest connection when the limit is reached", async () => {
-    const { api, request: ask, faults } = await startApiFixture({ maxConnections: 8 });
+    const { api, request: send, faults } = await startApiFixture({ maxConnections: 8 });
     const others = [
       await openRawConnection(api.port, POLL),
       await openRawConnection(api.port),
       await openRawConnection(api.port, "GET /leader HT"),
     ];
     while (others.length < 8) others.push(await openRawConnection(api.port, GET));
-    expect((await ask("/leader")).status).toBe(503);
+    expect((await send("/leader")).status).toBe(503);
     expect(faults).toMatchObject([{ code: "http_too_many" }]);
     const [oldest, ...rest] = others;
     await oldest?.ended();
@@ -225,25 +225,25 @@ describe("connection limits", () => {
   });
 
   it("responds while a thousand idle connections are open", async () => {
-    const { api, request: ask } = await startApiFixture();
+    const { api, request: send } = await startApiFixture();
     const idleClients = await Promise.all(Array.from({ length: 1_000 }, () => openRawConnection(api.port)));
-    expect((await ask("/leader")).status).toBe(503);
-    expect((await ask("/cluster")).status).toBe(200);
+    expect((await send("/leader")).status).toBe(503);
+    expect((await send("/cluster")).status).toBe(200);
     for (const client of idleClients) client.socket.destroy();
   });
 });
 
 describe("a client that has disconnected", () => {
   it("has its resignation ignored, because it may have polled again since", async () => {
-    const { application, api, request: ask } = await startApiFixture();
+    const { application, api, request: send } = await startApiFixture();
     const resignations: unknown[] = [];
     application.onResign(async (to) => void resignations.push(to));
     // This first request loads the code.
-    await ask({ path: "/resign", method: "POST" });
+    await send({ path: "/resign", method: "POST" });
     const { socket } = await openRawConnection(api.port);
     socket.write('POST /resign HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{"to":"app-2"}');
     socket.destroy();
-    for (let sent = 0; sent < 5; sent += 1) await ask("/leader");
+    for (let sent = 0; sent < 5; sent += 1) await send("/leader");
     expect(resignations).toEqual([null]);
   });
 });

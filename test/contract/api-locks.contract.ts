@@ -11,42 +11,42 @@ const put = (path: string) => ({ method: "PUT", path });
 
 describe("requesting a named lock", () => {
   it("responds like /leader, with the token and the remaining time as headers", async () => {
-    const { request: ask } = await startApiFixture();
-    const response = await ask(put("/locks/report/leader?client=a"));
+    const { request: send } = await startApiFixture();
+    const response = await send(put("/locks/report/leader?client=a"));
     const { token, remainingMs } = json(response) as { token: number; remainingMs: number };
     expect(response.status).toBe(200);
     expect(response.headers).toMatchObject({ "fencing-token": `${token}`, "remaining-ms": `${remainingMs}` });
-    expect(json(await ask(put("/locks/report/leader?client=b")))).toMatchObject({
+    expect(json(await send(put("/locks/report/leader?client=b")))).toMatchObject({
       reason: "other-process",
       client: "a",
     });
   });
 
   it("accepts any text as a name, including unencoded slashes", async () => {
-    const { request: ask, locks } = await startApiFixture();
+    const { request: send, locks } = await startApiFixture();
     const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "nightly.report:v2?"];
     for (const name of names) {
       for (const path of new Set([encodeURIComponent(name), encodeURI(name).replace("?", "%3F")])) {
-        expect((await ask(put(`/locks/${path}/leader`))).status, path).toBe(200);
+        expect((await send(put(`/locks/${path}/leader`))).status, path).toBe(200);
       }
     }
     expect(locks.list().held.map(({ name }) => name)).toEqual(names);
   });
 
   it("holds a long poll until the client acquires the lock", async () => {
-    const { request: ask, locks } = await startApiFixture();
+    const { request: send, locks } = await startApiFixture();
     locks.assignTo("report", "app-2");
-    const first = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
-    const waiting = ask(put(`/locks/report/leader?client=a&index=${first.index}&wait=1m`));
+    const first = json(await send(put("/locks/report/leader?client=a"))) as { index: number };
+    const waiting = send(put(`/locks/report/leader?client=a&index=${first.index}&wait=1m`));
     locks.assignTo("report", null);
     expect((await waiting).status).toBe(200);
   });
 
   it("reports a grant immediately, and a change between other holders after a delay", async () => {
-    const { request: ask, locks } = await startApiFixture();
+    const { request: send, locks } = await startApiFixture();
     locks.assignTo("report", "app-2");
-    let { index } = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
-    const wait = () => ask(put(`/locks/report/leader?client=a&index=${index}&wait=1m`));
+    let { index } = json(await send(put("/locks/report/leader?client=a"))) as { index: number };
+    const wait = () => send(put(`/locks/report/leader?client=a&index=${index}&wait=1m`));
     const startedAt = performance.now();
     locks.assignTo("report", "app-3");
     const response = await wait();
@@ -60,11 +60,11 @@ describe("requesting a named lock", () => {
   });
 
   it("delays the response until the lock's status is known", async () => {
-    const { request: ask, locks } = await startApiFixture();
+    const { request: send, locks } = await startApiFixture();
     locks.setUnknown("no-quorum");
-    const waiting = ask(put("/locks/report/leader?client=a&try=1m"));
+    const waiting = send(put("/locks/report/leader?client=a&try=1m"));
     const started = performance.now();
-    expect(json(await ask(put("/locks/report/leader?client=b&try=50ms")))).toMatchObject({ reason: "no-quorum" });
+    expect(json(await send(put("/locks/report/leader?client=b&try=50ms")))).toMatchObject({ reason: "no-quorum" });
     expect(performance.now() - started).toBeGreaterThanOrEqual(49);
     locks.assignTo("report", "app-2");
     locks.setUnknown(null);
@@ -74,16 +74,16 @@ describe("requesting a named lock", () => {
   });
 
   it("does not acquire the lock on GET", async () => {
-    const { request: ask, locks } = await startApiFixture();
-    expect(json(await ask("/locks/report/leader"))).toMatchObject({ isLeader: false, reason: "free" });
+    const { request: send, locks } = await startApiFixture();
+    expect(json(await send("/locks/report/leader"))).toMatchObject({ isLeader: false, reason: "free" });
     expect(locks.list().held).toEqual([]);
   });
 
   it("ends a long poll with the current status when the sidecar stops", async () => {
-    const { request: ask, api, locks } = await startApiFixture();
+    const { request: send, api, locks } = await startApiFixture();
     locks.assignTo("report", "app-2");
-    const { index } = json(await ask(put("/locks/report/leader"))) as { index: number };
-    const waiting = ask(put(`/locks/report/leader?index=${index}&wait=1m`));
+    const { index } = json(await send(put("/locks/report/leader"))) as { index: number };
+    const waiting = send(put(`/locks/report/leader?index=${index}&wait=1m`));
     await expect.poll(() => locks.calls.length).toBe(2);
     await api.close();
     expect((await waiting).status).toBe(503);
@@ -101,7 +101,7 @@ const KINDS = [
 
 describe.each(KINDS)("a pending request for $kind that is refused later", ({ name, request }) => {
   it.each(["a notification", "its timeout", "shutdown"])("receives too_many_locks on %s", async (trigger) => {
-    const { request: ask, api, locks, faults } = await startApiFixture();
+    const { request: send, api, locks, faults } = await startApiFixture();
     locks.setUnknown("no-quorum");
     const subscribe = locks.trackWait.bind(locks);
     locks.trackWait = (lockRequest, notify) => {
@@ -110,7 +110,7 @@ describe.each(KINDS)("a pending request for $kind that is refused later", ({ nam
       if (trigger === "shutdown") setImmediate(() => void api.close());
       return subscribe(lockRequest, notify);
     };
-    const response = await ask(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
+    const response = await send(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
     expect([response.status, json(response)]).toMatchObject([503, { error: { code: "too_many_locks" } }]);
     expect(faults).toEqual([]);
   });
@@ -120,7 +120,7 @@ describe.each(KINDS)("a long poll for $kind with an index above the current one"
   const query = `client=a&index=${Number.MAX_SAFE_INTEGER}&wait=5m`;
 
   it("returns at the next change, as for /leader", async () => {
-    const { request: ask, locks } = await startApiFixture();
+    const { request: send, locks } = await startApiFixture();
     locks.assignTo(name, "app-2");
     const subscribe = locks.trackWait.bind(locks);
     locks.trackWait = (lockRequest, notify) => {
@@ -129,12 +129,12 @@ describe.each(KINDS)("a long poll for $kind with an index above the current one"
     };
     // A watcher polls the lock, because the response to a queued client is delayed in any case.
     const poll = { ...request(query), ...(name === "report" && { method: "GET" }) };
-    expect(json(await ask(poll))).toMatchObject({ index: 3 });
+    expect(json(await send(poll))).toMatchObject({ index: 3 });
   });
 
   it("returns immediately if the request itself is granted", async () => {
-    const { request: ask } = await startApiFixture();
-    expect((await ask(request(query))).status).toBe(200);
+    const { request: send } = await startApiFixture();
+    expect((await send(request(query))).status).toBe(200);
   });
 });
 
@@ -154,16 +154,16 @@ describe("a client that stops waiting", () => {
   });
 
   it("because its long poll has timed out is suspended, unless it holds the lock", async () => {
-    const { request: ask, locks } = await startApiFixture();
-    const { index } = json(await ask(put("/locks/report/leader?client=a"))) as { index: number };
-    for (const client of ["a", "b"]) await ask(put(`/locks/report/leader?client=${client}&index=${index}&wait=10ms`));
+    const { request: send, locks } = await startApiFixture();
+    const { index } = json(await send(put("/locks/report/leader?client=a"))) as { index: number };
+    for (const client of ["a", "b"]) await send(put(`/locks/report/leader?client=${client}&index=${index}&wait=10ms`));
     expect(locks.calls.filter((each) => each.includes("suspended"))).toEqual(["b is suspended for report"]);
   });
 
   it("because the limit of waiters is reached is suspended", async () => {
-    const { request: ask, locks } = await startApiFixture({ maxLockWaiters: 0 });
+    const { request: send, locks } = await startApiFixture({ maxLockWaiters: 0 });
     locks.assignTo("report", "app-2");
-    const response = await ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
+    const response = await send(put("/locks/report/leader?client=a&index=2&wait=5m"));
     expect(json(response)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(locks.calls).toContain("a is suspended for report");
   });
@@ -171,13 +171,13 @@ describe("a client that stops waiting", () => {
 
 describe("pending requests for named locks", () => {
   it("do not count toward the limit for long polls of /leader", async () => {
-    const { request: ask, locks } = await startApiFixture({ maxWaiters: 1, maxLockWaiters: 1 });
+    const { request: send, locks } = await startApiFixture({ maxWaiters: 1, maxLockWaiters: 1 });
     locks.assignTo("report", "app-2");
-    const pending = ask(put("/locks/report/leader?client=a&index=2&wait=5m"));
+    const pending = send(put("/locks/report/leader?client=a&index=2&wait=5m"));
     await expect.poll(() => locks.calls).toHaveLength(1);
-    const refused = await ask(put("/locks/report/leader?client=b&index=2&wait=5m"));
+    const refused = await send(put("/locks/report/leader?client=b&index=2&wait=5m"));
     expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
-    expect(json(await ask("/leader?index=999999&wait=10ms"))).toMatchObject({ isLeader: false });
+    expect(json(await send("/leader?index=999999&wait=10ms"))).toMatchObject({ isLeader: false });
     locks.assignTo("report", null);
     expect((await pending).status).toBe(200);
   });
@@ -206,10 +206,10 @@ describe("a connection that carries many client names", () => {
 
 describe("releasing a named lock", () => {
   it("requires the holder's client ID and token", async () => {
-    const { request: ask, locks } = await startApiFixture();
-    const { token } = json(await ask(put("/locks/report/leader?client=a"))) as { token: number };
+    const { request: send, locks } = await startApiFixture();
+    const { token } = json(await send(put("/locks/report/leader?client=a"))) as { token: number };
     const resign = (client: string, body: object) =>
-      ask({
+      send({
         method: "POST",
         path: `/locks/report/resign?client=${client}`,
         headers: asJson,
@@ -239,9 +239,9 @@ describe("an invalid request", () => {
       "host_forbidden",
     ],
   ])("with %s is rejected with a specific error code", async (_what, request, code) => {
-    const { request: ask, faults } = await startApiFixture();
+    const { request: send, faults } = await startApiFixture();
     const path = encodeURI(request.path).replaceAll("%25", "%");
-    expect(json(await ask({ ...request, path }))).toMatchObject({ error: { code } });
+    expect(json(await send({ ...request, path }))).toMatchObject({ error: { code } });
     expect(faults).toEqual([]);
   });
 });

@@ -10,9 +10,9 @@ describe("a client with an ID", () => {
     const { application, api } = await startApiFixture();
     const client = await openRawConnection(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
     await client.until(/"client":null\}.*"client":null\}$/s);
-    expect(application.calls).toEqual(["worker-1 connects", "worker-1 asks", "worker-1 asks"]);
+    expect(application.calls).toEqual(["worker-1 connects", "worker-1 polls", "worker-1 polls"]);
     client.socket.destroy();
-    await eventually(() => application.calls.includes("worker-1 has left"));
+    await eventually(() => application.calls.includes("worker-1 disconnects"));
     expect(application.calls).toHaveLength(4);
   });
 
@@ -21,8 +21,8 @@ describe("a client with an ID", () => {
     const client = await openRawConnection(api.port, get("/leader?client=worker-1&index=0&wait=300s"));
     await eventually(() => application.calls.includes("worker-1 waits"));
     client.socket.destroy();
-    await eventually(() => application.calls.includes("worker-1 has left"));
-    expect(application.calls.filter((line) => line === "worker-1 waits no more")).toHaveLength(1);
+    await eventually(() => application.calls.includes("worker-1 disconnects"));
+    expect(application.calls.filter((line) => line === "worker-1 stops waiting")).toHaveLength(1);
   });
 
   it("does not count as waiting because of an open watch, unlike an anonymous client", async () => {
@@ -32,15 +32,15 @@ describe("a client with an ID", () => {
       await openRawConnection(api.port, get("/watch")),
     ];
     for (const client of clients) await client.until(/\n\n/);
-    expect(application.calls).toContain("somebody waits");
+    expect(application.calls).toContain("anonymous waits");
     expect(application.calls).not.toContain("worker-1 waits");
     for (const { socket } of clients) socket.destroy();
     await eventually(() => application.listeners() === 0);
   });
 
   it.each(["", "a b", "é", "a/b", "x".repeat(65), "a&client=b"])("is rejected if the ID is %j", async (name) => {
-    const { application, request: ask } = await startApiFixture();
-    const response = await ask(`/leader?client=${name === "é" ? "%C3%A9" : name.replace(" ", "%20")}`);
+    const { application, request: send } = await startApiFixture();
+    const response = await send(`/leader?client=${name === "é" ? "%C3%A9" : name.replace(" ", "%20")}`);
     expect(response.status).toBe(400);
     expect(json(response)).toMatchObject({ error: { code: "query_invalid" } });
     expect(application.calls).toEqual([]);

@@ -14,36 +14,36 @@ function eventsOf(text: string): { readonly id: string; readonly data: Record<st
 
 describe("long poll", () => {
   it("responds immediately when the client's index is behind", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.follow("app-2");
     application.follow("app-0");
     for (const index of [0, 1]) {
-      const response = await ask(`/leader?index=${index}&wait=300s`);
+      const response = await send(`/leader?index=${index}&wait=300s`);
       expect(json(response), String(index)).toMatchObject({ index: 2, name: "app-0" });
     }
   });
 
   it("waits while the current index does not exceed the client's, however large that is", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.follow("app-2");
     for (const index of [1, 2, Number.MAX_SAFE_INTEGER]) {
       const startMs = performance.now();
-      expect(json(await ask(`/leader?index=${index}&wait=50ms`)), String(index)).toMatchObject({ index: 1 });
+      expect(json(await send(`/leader?index=${index}&wait=50ms`)), String(index)).toMatchObject({ index: 1 });
       expect(performance.now() - startMs, String(index)).toBeGreaterThanOrEqual(49);
     }
   });
 
   it("responds at the next change when the client's index is ahead, as after a restart", async () => {
-    const { application, request: ask } = await startApiFixture();
-    const pending = ask(`/leader?index=${Number.MAX_SAFE_INTEGER}&wait=300s`);
+    const { application, request: send } = await startApiFixture();
+    const pending = send(`/leader?index=${Number.MAX_SAFE_INTEGER}&wait=300s`);
     await eventually(() => application.leaderCalls() > 0);
     application.hold(7);
     expect(json(await pending)).toMatchObject({ isLeader: true, index: 1 });
   });
 
   it("waits for a change and responds with the new state", async () => {
-    const { application, request: ask } = await startApiFixture();
-    const pending = ask("/leader?index=0&wait=300s");
+    const { application, request: send } = await startApiFixture();
+    const pending = send("/leader?index=0&wait=300s");
     await eventually(() => application.leaderCalls() > 0);
     application.notify();
     application.hold(7);
@@ -54,10 +54,10 @@ describe("long poll", () => {
   });
 
   it("computes the response when the wait times out, not when it began", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(7, 60);
     const startMs = performance.now();
-    const response = await ask("/leader?index=1&wait=120ms");
+    const response = await send("/leader?index=1&wait=120ms");
     expect(performance.now() - startMs).toBeGreaterThanOrEqual(119);
     // The lease expired during the wait without a notification. A response computed at the start would be 200.
     expect(response.status).toBe(503);
@@ -84,8 +84,8 @@ describe("long poll", () => {
   });
 
   it("responds immediately with wait=0s", async () => {
-    const { request: ask } = await startApiFixture();
-    expect(json(await ask("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
+    const { request: send } = await startApiFixture();
+    expect(json(await send("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
   });
 
   it.each([
@@ -102,8 +102,8 @@ describe("long poll", () => {
     ["index=1&index=2", 'invalid index "1, 2": expected one value'],
     ["wait=1s", "wait requires index"],
   ])("rejects ?%s", async (query, message) => {
-    const { request: ask } = await startApiFixture();
-    const response = await ask(`/leader?${query}`);
+    const { request: send } = await startApiFixture();
+    const response = await send(`/leader?${query}`);
     expect(response.status).toBe(400);
     const { error } = json(response) as { error: { code: string; message: string } };
     expect(error.code).toBe("query_invalid");
@@ -111,19 +111,19 @@ describe("long poll", () => {
   });
 
   it("frees the waiter slot when the client disconnects", async () => {
-    const { application, api, request: ask } = await startApiFixture({ maxWaiters: 1 });
+    const { application, api, request: send } = await startApiFixture({ maxWaiters: 1 });
     const client = await openRawConnection(
       api.port,
       "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n",
     );
     await eventually(() => application.leaderCalls() === 1);
-    const rejected = await ask("/leader?index=0&wait=300s");
+    const rejected = await send("/leader?index=0&wait=300s");
     expect(rejected.status).toBe(503);
     expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
-    expect((await ask("/leader")).status).toBe(503);
+    expect((await send("/leader")).status).toBe(503);
     client.socket.destroy();
     const isFull = async (): Promise<boolean> =>
-      (await ask("/leader?index=0&wait=1ms")).text.includes("too_many_waiters");
+      (await send("/leader?index=0&wait=1ms")).text.includes("too_many_waiters");
     while (await isFull()); // The test times out if the slot is never freed.
   });
 });
@@ -157,7 +157,7 @@ describe("GET /watch", () => {
   });
 
   it("disconnects a slow reader without delaying other readers", async () => {
-    const { application, api, request: ask } = await startApiFixture({ maxWatchQueueBytes: 4_096, maxWaiters: 2 });
+    const { application, api, request: send } = await startApiFixture({ maxWatchQueueBytes: 4_096, maxWaiters: 2 });
     const slow = await openRawConnection(api.port, WATCH);
     await slow.until(/id: 0\n/);
     slow.socket.pause();
@@ -166,7 +166,7 @@ describe("GET /watch", () => {
     // The kernel's buffers fill up first. The fast reader consumes each event before the next one is produced.
     const name = "n".repeat(60_000);
     const isFull = async (index: number): Promise<boolean> =>
-      (await ask(`/leader?index=${index}&wait=1ms`)).text.includes("too_many_waiters");
+      (await send(`/leader?index=${index}&wait=1ms`)).text.includes("too_many_waiters");
     let changes = 0;
     let readBytes = 0;
     do {
@@ -187,13 +187,13 @@ describe("GET /watch", () => {
   });
 
   it("shares the waiter limit with long polls, and frees a slot when a watcher disconnects", async () => {
-    const { api, request: ask } = await startApiFixture({ maxWaiters: 1 });
+    const { api, request: send } = await startApiFixture({ maxWaiters: 1 });
     const first = await openRawConnection(api.port, WATCH);
     await first.until(/id: 0\n/);
-    const rejected = await ask("/watch");
+    const rejected = await send("/watch");
     expect(rejected.status).toBe(503);
     expect(json(rejected)).toMatchObject({ error: { code: "too_many_waiters" } });
-    expect(json(await ask("/leader?index=0&wait=1s"))).toMatchObject({ error: { code: "too_many_waiters" } });
+    expect(json(await send("/leader?index=0&wait=1s"))).toMatchObject({ error: { code: "too_many_waiters" } });
     first.socket.destroy();
     let second = await openRawConnection(api.port, WATCH);
     while ((await second.until(/\n\n|\}$/)).includes("too_many_waiters"))

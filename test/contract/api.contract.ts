@@ -21,9 +21,9 @@ const FIELDS = [
 
 describe("GET /leader", () => {
   it("is 503 with every field while another pod holds the lock", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.follow("app-2");
-    const response = await ask("/leader");
+    const response = await send("/leader");
     expect(response.status).toBe(503);
     expect(response.headers).not.toHaveProperty("fencing-token");
     expect(response.headers["cache-control"]).toBe("no-store");
@@ -45,10 +45,10 @@ describe("GET /leader", () => {
   });
 
   it("is 200 with the token, the remaining time and the deadline while this pod holds the lock", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(TOKEN, 5_000);
     const beforeNs = process.hrtime.bigint();
-    const response = await ask("/leader");
+    const response = await send("/leader");
     expect(response.status).toBe(200);
     expect(response.headers["fencing-token"]).toBe(String(TOKEN));
     expect(response.headers["cache-control"]).toBe("no-store");
@@ -77,9 +77,9 @@ describe("GET /leader", () => {
   });
 
   it("responds to HEAD with the status and headers of GET and no body", async () => {
-    const { application, api, request: ask } = await startApiFixture();
+    const { application, api, request: send } = await startApiFixture();
     application.hold(TOKEN);
-    const get = await ask("/leader");
+    const get = await send("/leader");
     const client = await openRawConnection(
       api.port,
       "HEAD /leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
@@ -90,16 +90,16 @@ describe("GET /leader", () => {
     expect(head).toContain(`Content-Length: ${get.headers["content-length"]}\r\n`);
     expect(head.endsWith("\r\n\r\n")).toBe(true);
     application.follow(null);
-    expect((await ask({ path: "/leader", method: "HEAD" })).status).toBe(503);
-    expect((await ask({ path: "/leader?index=0", method: "HEAD" })).status).toBe(503);
+    expect((await send({ path: "/leader", method: "HEAD" })).status).toBe(503);
+    expect((await send({ path: "/leader?index=0", method: "HEAD" })).status).toBe(503);
   });
 
   it("responds with 500, reports the error and sends no token when the application port throws", async () => {
-    const { application, request: ask, faults } = await startApiFixture();
+    const { application, request: send, faults } = await startApiFixture();
     application.hold(TOKEN);
     application.failWith(new Error("boom"));
     for (const path of ["/leader", "/leader?index=0", "/", "/cluster", "/history", "/watch"]) {
-      const response = await ask(path);
+      const response = await send(path);
       expect(response.status, path).toBe(500);
       expect(json(response)).toEqual({ error: { code: "internal", message: "internal error; see the sidecar's log" } });
       expect(response.headers, path).not.toHaveProperty("fencing-token");
@@ -107,18 +107,18 @@ describe("GET /leader", () => {
     expect(faults).toHaveLength(6);
     expect(faults[0]).toEqual({ code: "internal", where: "/leader", message: "boom" });
     application.failWith(null);
-    expect((await ask("/leader")).status).toBe(200);
+    expect((await send("/leader")).status).toBe(200);
   });
 });
 
 describe("GET /", () => {
   it("returns the holder's name or an empty string, in the leader-elector format", async () => {
-    const { application, request: ask } = await startApiFixture();
-    expect((await ask("/")).text).toBe('{"name":""}');
+    const { application, request: send } = await startApiFixture();
+    expect((await send("/")).text).toBe('{"name":""}');
     application.follow("app-2");
-    expect((await ask("/")).text).toBe('{"name":"app-2"}');
+    expect((await send("/")).text).toBe('{"name":"app-2"}');
     application.hold(TOKEN);
-    const response = await ask("/");
+    const response = await send("/");
     expect(response.text).toBe('{"name":"app-1"}');
     expect(response.status).toBe(200);
   });
@@ -126,11 +126,11 @@ describe("GET /", () => {
 
 describe("GET /cluster and /history", () => {
   it("return the overview unchanged", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.follow("app-2");
-    expect(json(await ask("/cluster"))).toEqual(application.cluster());
-    expect(json(await ask("/history"))).toEqual(application.history());
-    expect((await ask({ path: "/cluster", method: "HEAD" })).headers["content-length"]).toBe(
+    expect(json(await send("/cluster"))).toEqual(application.cluster());
+    expect(json(await send("/history"))).toEqual(application.history());
+    expect((await send({ path: "/cluster", method: "HEAD" })).headers["content-length"]).toBe(
       String(JSON.stringify(application.cluster()).length),
     );
   });
@@ -138,7 +138,7 @@ describe("GET /cluster and /history", () => {
 
 describe("POST /resign", () => {
   it("responds only after the lock is released", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(TOKEN);
     const gate = Promise.withResolvers<void>();
     const targets: (string | null)[] = [];
@@ -147,11 +147,11 @@ describe("POST /resign", () => {
       return gate.promise;
     });
     let hasResponded = false;
-    const pending = ask({ path: "/resign", method: "POST" }).finally(() => {
+    const pending = send({ path: "/resign", method: "POST" }).finally(() => {
       hasResponded = true;
     });
     await eventually(() => targets.length === 1);
-    await ask("/leader"); // Still pending after a full round trip.
+    await send("/leader"); // Still pending after a full round trip.
     expect(hasResponded).toBe(false);
     gate.resolve();
     const response = await pending;
@@ -161,63 +161,63 @@ describe("POST /resign", () => {
   });
 
   it("passes `to` through, and treats an empty body, {} and null as any pod", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     const targets: (string | null)[] = [];
     application.onResign(async (to) => void targets.push(to));
     const headers = { "content-type": "application/json; charset=utf-8" };
     for (const body of ['{"to":"app-2"}', "{}", '{"to":null}', ""]) {
-      expect((await ask({ path: "/resign", method: "POST", headers, body })).status, body).toBe(200);
+      expect((await send({ path: "/resign", method: "POST", headers, body })).status, body).toBe(200);
     }
     // Some Java HTTP clients label every string body as ISO-8859-1.
     const latin1 = { "content-type": "application/json; charset=ISO-8859-1" };
-    expect((await ask({ path: "/resign", method: "POST", headers: latin1, body: "{}" })).status).toBe(200);
+    expect((await send({ path: "/resign", method: "POST", headers: latin1, body: "{}" })).status).toBe(200);
     // What `curl -d ''` and Python's urlopen(url, data=b"") send.
     const form = { "content-type": "application/x-www-form-urlencoded" };
-    expect((await ask({ path: "/resign", method: "POST", headers: form, body: "" })).status).toBe(200);
+    expect((await send({ path: "/resign", method: "POST", headers: form, body: "" })).status).toBe(200);
     // Without a content type, as sent by a minimal client.
-    expect((await ask({ path: "/resign", method: "POST", body: '{"to":"app-0"}' })).status).toBe(200);
+    expect((await send({ path: "/resign", method: "POST", body: '{"to":"app-0"}' })).status).toBe(200);
     expect(targets).toEqual(["app-2", null, null, null, null, null, "app-0"]);
   });
 
   it("passes the token through, with or without a target", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     const calls: unknown[] = [];
     application.onResign(async (to, token) => void calls.push({ ...(to && { to }), ...(token && { token }) }));
     for (const body of ['{"token":41}', '{"token":42,"to":"app-2"}', '{"token":null}']) {
-      expect((await ask({ path: "/resign", method: "POST", body })).status, body).toBe(200);
+      expect((await send({ path: "/resign", method: "POST", body })).status, body).toBe(200);
     }
     expect(calls).toEqual([{ token: 41 }, { to: "app-2", token: 42 }, {}]);
   });
 
   it("is 409 for a pod that is not the holder, and for a target that cannot take over", async () => {
-    const { application, request: ask, faults } = await startApiFixture();
-    const rejected = await ask({ path: "/resign", method: "POST" });
+    const { application, request: send, faults } = await startApiFixture();
+    const rejected = await send({ path: "/resign", method: "POST" });
     expect(rejected.status).toBe(409);
     expect(json(rejected)).toEqual({ error: { code: "not_holder", message: "app-1 does not hold the lock" } });
     application.hold(TOKEN);
-    const unknown = await ask({ path: "/resign", method: "POST", body: '{"to":"elsewhere"}' });
+    const unknown = await send({ path: "/resign", method: "POST", body: '{"to":"elsewhere"}' });
     expect(unknown.status).toBe(409);
     expect(json(unknown)).toMatchObject({ error: { code: "unknown_target" } });
-    expect((await ask("/leader")).status).toBe(200);
+    expect((await send("/leader")).status).toBe(200);
     expect(faults).toEqual([]);
   });
 
   it("is 503 during shutdown, and 500 for an internal error", async () => {
-    const { application, request: ask, faults } = await startApiFixture();
+    const { application, request: send, faults } = await startApiFixture();
     application.onResign(() => Promise.reject(new TenureError("shutting_down", "the sidecar is stopping")));
-    const stopping = await ask({ path: "/resign", method: "POST" });
+    const stopping = await send({ path: "/resign", method: "POST" });
     expect(stopping.status).toBe(503);
     expect(json(stopping)).toMatchObject({ error: { code: "shutting_down" } });
     expect(faults).toEqual([]);
     application.onResign(() => Promise.reject(new Error("boom")));
-    expect((await ask({ path: "/resign", method: "POST" })).status).toBe(500);
+    expect((await send({ path: "/resign", method: "POST" })).status).toBe(500);
     expect(faults).toEqual([{ code: "internal", where: "/resign", message: "boom" }]);
   });
 });
 
 describe("POST /transfer", () => {
   it("starts a transfer to `to`, and responds only after the lock is released", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(TOKEN);
     const calls: (string | null)[] = [];
     const gate = Promise.withResolvers<void>();
@@ -226,39 +226,39 @@ describe("POST /transfer", () => {
       return gate.promise;
     });
     let hasResponded = false;
-    const pending = ask({ path: "/transfer", method: "POST", body: '{"to":"app-2"}' }).finally(() => {
+    const pending = send({ path: "/transfer", method: "POST", body: '{"to":"app-2"}' }).finally(() => {
       hasResponded = true;
     });
     await eventually(() => calls.length === 1);
-    await ask("/leader"); // Still pending after a full round trip.
+    await send("/leader"); // Still pending after a full round trip.
     expect(hasResponded).toBe(false);
     gate.resolve();
     const response = await pending;
     expect(response.status).toBe(200);
     expect(json(response)).toEqual({ released: true });
-    expect((await ask({ path: "/transfer", method: "POST" })).status).toBe(200);
+    expect((await send({ path: "/transfer", method: "POST" })).status).toBe(200);
     expect(calls).toEqual(["app-2", null]);
   });
 
   it("rejects a misspelled field", async () => {
-    const { application, request: ask } = await startApiFixture();
+    const { application, request: send } = await startApiFixture();
     application.hold(TOKEN);
-    const response = await ask({ path: "/transfer", method: "POST", body: '{"too":"app-2"}' });
+    const response = await send({ path: "/transfer", method: "POST", body: '{"too":"app-2"}' });
     expect(response.status).toBe(400);
-    expect((await ask("/leader")).status).toBe(200);
+    expect((await send("/leader")).status).toBe(200);
   });
 });
 
 describe("/eligibility", () => {
   it("is set by PUT and read by GET", async () => {
-    const { application, request: ask } = await startApiFixture();
-    expect(json(await ask("/eligibility"))).toEqual({ eligible: true });
-    const response = await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":false}' });
+    const { application, request: send } = await startApiFixture();
+    expect(json(await send("/eligibility"))).toEqual({ eligible: true });
+    const response = await send({ path: "/eligibility", method: "PUT", body: '{"eligible":false}' });
     expect(response.status).toBe(200);
     expect(json(response)).toEqual({ eligible: false });
     expect(application.eligible()).toBe(false);
-    expect(json(await ask("/eligibility"))).toEqual({ eligible: false });
-    await ask({ path: "/eligibility", method: "PUT", body: '{"eligible":true}' });
+    expect(json(await send("/eligibility"))).toEqual({ eligible: false });
+    await send({ path: "/eligibility", method: "PUT", body: '{"eligible":true}' });
     expect(application.eligible()).toBe(true);
   });
 });

@@ -73,7 +73,7 @@ function operations(): { path: string; method: string; operation: Operation }[] 
 
 interface Case {
   readonly status: number;
-  readonly ask: TestRequest;
+  readonly request: TestRequest;
   readonly prepare?: (bench: ApiFixture) => void | Promise<void>;
 }
 
@@ -116,7 +116,7 @@ function cases(): Case[] {
     options: Pick<Case, "prepare"> & Pick<TestRequest, "headers"> = {},
   ): void => {
     const { headers = {}, ...rest } = options;
-    for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, ask: { path, method, headers } });
+    for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, request: { path, method, headers } });
   };
   for (const path of ["/", "/cluster", "/history", "/jobs", "/eligibility"]) {
     addGetAndHead(200, path);
@@ -138,60 +138,60 @@ function cases(): Case[] {
     [200, "PUT", "/eligibility", '{"eligible":false}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
-    const ask = { method, path, headers: asJson };
+    const request = { method, path, headers: asJson };
     list.push(
-      { status, ask: { ...ask, body: good }, prepare: holdLocks },
-      { status: 400, ask: { ...ask, body: "{" } },
-      { status: 400, ask: { ...ask, body: '{"x":1}' } },
-      { status: 403, ask: { ...ask, headers: { ...asJson, ...foreignHost }, body: good } },
-      { status: 413, ask: { ...ask, body: " ".repeat(MAX_BODY_BYTES + 1) } },
-      { status: 500, ask: { ...ask, body: good }, prepare: failInternally },
-      { status: 503, ask: { ...ask, body: good }, prepare: shutDown },
+      { status, request: { ...request, body: good }, prepare: holdLocks },
+      { status: 400, request: { ...request, body: "{" } },
+      { status: 400, request: { ...request, body: '{"x":1}' } },
+      { status: 403, request: { ...request, headers: { ...asJson, ...foreignHost }, body: good } },
+      { status: 413, request: { ...request, body: " ".repeat(MAX_BODY_BYTES + 1) } },
+      { status: 500, request: { ...request, body: good }, prepare: failInternally },
+      { status: 503, request: { ...request, body: good }, prepare: shutDown },
     );
   }
   for (const method of ["GET", "PUT"]) {
     const path = "/locks/report/leader";
     list.push(
-      { status: 200, ask: { method, path }, prepare: lockHere },
-      { status: 503, ask: { method, path }, prepare: lockElsewhere },
-      { status: 400, ask: { method, path: `${path}?client=` } },
-      { status: 400, ask: { method, path: `/locks/${"x".repeat(MAX_LOCK_NAME_BYTES + 1)}/leader` } },
-      { status: 403, ask: { method, path, headers: foreignHost } },
-      { status: 500, ask: { method, path }, prepare: failInternally },
+      { status: 200, request: { method, path }, prepare: lockHere },
+      { status: 503, request: { method, path }, prepare: lockElsewhere },
+      { status: 400, request: { method, path: `${path}?client=` } },
+      { status: 400, request: { method, path: `/locks/${"x".repeat(MAX_LOCK_NAME_BYTES + 1)}/leader` } },
+      { status: 403, request: { method, path, headers: foreignHost } },
+      { status: 500, request: { method, path }, prepare: failInternally },
     );
   }
   list.push(
-    { status: 200, ask: { path: "/locks" }, prepare: lockHere },
-    { status: 403, ask: { path: "/locks", headers: foreignHost } },
-    { status: 500, ask: { path: "/locks" }, prepare: failInternally },
-    { status: 409, ask: { method: "POST", path: "/locks/report/resign" } },
+    { status: 200, request: { path: "/locks" }, prepare: lockHere },
+    { status: 403, request: { path: "/locks", headers: foreignHost } },
+    { status: 500, request: { path: "/locks" }, prepare: failInternally },
+    { status: 409, request: { method: "POST", path: "/locks/report/resign" } },
   );
   for (const path of ["/init", "/rescue"]) {
-    const ask = { path, method: "POST", body: "{}" };
-    list.push({ status: 409, ask }, { status: 403, ask: { ...ask, headers: foreignHost } });
+    const request = { path, method: "POST", body: "{}" };
+    list.push({ status: 409, request }, { status: 403, request: { ...request, headers: foreignHost } });
   }
   for (const path of ["/resign", "/transfer"]) {
     list.push(
-      { status: 409, ask: { path, method: "POST" } },
-      { status: 409, ask: { path, method: "POST", body: '{"to":"elsewhere"}' }, prepare: holdLocks },
+      { status: 409, request: { path, method: "POST" } },
+      { status: 409, request: { path, method: "POST", body: '{"to":"elsewhere"}' }, prepare: holdLocks },
     );
   }
   list.push(
-    { status: 400, ask: { path: "/watch?client=" } },
-    { status: 403, ask: { path: "/watch", headers: foreignHost } },
-    { status: 500, ask: { path: "/watch" }, prepare: failInternally },
-    { status: 503, ask: { path: "/watch" }, prepare: fillWaiters },
+    { status: 400, request: { path: "/watch?client=" } },
+    { status: 403, request: { path: "/watch", headers: foreignHost } },
+    { status: 500, request: { path: "/watch" }, prepare: failInternally },
+    { status: 503, request: { path: "/watch" }, prepare: fillWaiters },
   );
   return list;
 }
 
 describe("responses", () => {
-  it.each(cases())("$status $ask.method $ask.path is as documented", async ({ status, ask, prepare }) => {
+  it.each(cases())("$status $request.method $request.path is as documented", async ({ status, request, prepare }) => {
     const bench = await startApiFixture({ maxWaiters: 1 });
     await prepare?.(bench);
-    const { method = "GET" } = ask;
-    const path = templateOf(ask.path);
-    const response = await bench.request(ask);
+    const { method = "GET" } = request;
+    const path = templateOf(request.path);
+    const response = await bench.request(request);
     expect(response.status).toBe(status);
     const documented = SPEC.paths[path]?.[method.toLowerCase()]?.responses[status];
     expect(documented, "documented").toBeDefined();
@@ -229,7 +229,8 @@ describe("responses", () => {
       Object.keys(operation.responses).map((status) => `${method} ${path} ${status}`),
     );
     const covered = new Set(["GET /watch 200"]);
-    for (const { status, ask } of cases()) covered.add(`${ask.method ?? "GET"} ${templateOf(ask.path)} ${status}`);
+    for (const { status, request } of cases())
+      covered.add(`${request.method ?? "GET"} ${templateOf(request.path)} ${status}`);
     expect([...covered].toSorted()).toEqual(documented.toSorted());
   });
 });

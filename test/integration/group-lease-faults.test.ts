@@ -13,8 +13,8 @@ async function formed(size: number, groupLeaseDurationMs = T): Promise<NodeWorld
   return world;
 }
 
-function reachGroupLease(world: NodeWorld, journey: RequestTiming): void {
-  for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, journey);
+function reachGroupLease(world: NodeWorld, timing: RequestTiming): void {
+  for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, timing);
 }
 
 describe("the release of a group", () => {

@@ -19,8 +19,8 @@ const START_MS = 90_000;
 const EARLY_MS = 100;
 const RUN = /(?<at>\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d[.,\d]*Z?).*(?:writes the report|Sending due task report)/gu;
 
-const runsOf = ({ output: said }: Singleton): readonly number[] =>
-  [...said.matchAll(RUN)].map(({ groups }) => Date.parse(groups?.["at"]?.replace(",", ".") ?? ""));
+const runsOf = ({ output }: Singleton): readonly number[] =>
+  [...output.matchAll(RUN)].map(({ groups }) => Date.parse(groups?.["at"]?.replace(",", ".") ?? ""));
 
 describe("a job that is scheduled in three pods runs in only one, and continues when that pod is killed", () => {
   let group: LocalGroup;
@@ -38,7 +38,7 @@ describe("a job that is scheduled in three pods runs in only one, and continues 
     const command = example.command(directory.path);
     const schedulers = group.members.map(({ ports }) => new Singleton(command, `http://127.0.0.1:${ports.api}`));
     onTestFinished(async () => void (await Promise.all(schedulers.map((each) => each.stop()))));
-    onTestFailed(() => console.error(schedulers.map(({ output: said }) => said).join("\n---\n")));
+    onTestFailed(() => console.error(schedulers.map(({ output }) => output).join("\n---\n")));
 
     checkSafetyAtEnd(() => {
       const planned = schedulers.flatMap(runsOf).map((at) => Math.floor((at + EARLY_MS) / INTERVAL_MS));

@@ -44,8 +44,8 @@ export function createFakeApplication(): FakeApplication {
   const listeners = new Set<() => void>();
   const calls: string[] = [];
   const record = (client: string | null, begins: string, ends: string): (() => void) => {
-    calls.push(`${client ?? "somebody"} ${begins}`);
-    return () => void calls.push(`${client ?? "somebody"} ${ends}`);
+    calls.push(`${client ?? "anonymous"} ${begins}`);
+    return () => void calls.push(`${client ?? "anonymous"} ${ends}`);
   };
   let index = 0;
   let leaderCalls = 0;
@@ -57,7 +57,8 @@ export function createFakeApplication(): FakeApplication {
   let failure: Error | null = null;
   let resign = async (to: string | null, _token: number | null): Promise<void> => {
     if (token === null) throw new TenureError("not_holder", `${SELF} does not hold the lock`);
-    if (to !== null && !NAMES.includes(to)) throw new TenureError("unknown_target", `${to} is no voter of the group`);
+    if (to !== null && !NAMES.includes(to))
+      throw new TenureError("unknown_target", `${to} is not a voter of the group`);
     change(() => {
       token = null;
       holder = to;
@@ -96,14 +97,14 @@ export function createFakeApplication(): FakeApplication {
   return {
     leader(client = null) {
       leaderCalls += 1;
-      calls.push(`${client ?? "somebody"} asks`);
+      calls.push(`${client ?? "anonymous"} polls`);
       check();
       return response();
     },
     status: response,
     ready: () => false,
-    trackConnection: (client) => record(client, "connects", "has left"),
-    trackWait: (client) => record(client, "waits", "waits no more"),
+    trackConnection: (client) => record(client, "connects", "disconnects"),
+    trackWait: (client) => record(client, "waits", "stops waiting"),
     calls,
     onChange(listener) {
       listeners.add(listener);
@@ -203,7 +204,7 @@ function clusterResponse(status: LeaderResponse): ClusterResponse {
     tokenBase: 251_301_442_093_016,
     leaseDurationMs: 2_000,
     groupLease: { leftMs: 287_000, trouble: null },
-    trouble: holder === null ? "no majority of the voters is connected" : null,
+    trouble: holder === null ? "no quorum of voters is reachable" : null,
     standing: status,
     members: NAMES.map((name) => ({
       name,

@@ -46,22 +46,22 @@ export class WorkerJournal {
     const before = this.responses.filter((response) => response.worker === worker && response.atMs <= atMs);
     const position = before.findLastIndex((response) => response.isLeader && response.token === token);
     const grant = before[position];
-    if (grant === undefined) return [`${worker} wrote with token ${token}, which it was not given`];
+    if (grant === undefined) return [`${worker} wrote with token ${token}, which it was never granted`];
     const violations: string[] = [];
     const reportIfLate = (lateMs: number, what: string): void => {
       if (lateMs > slackMs) violations.push(`${worker} ${what}, ${Math.round(lateMs)} ms late, with token ${token}`);
     };
     const denial = before.slice(position + 1).find(({ isLeader }) => !isLeader);
-    if (denial !== undefined) reportIfLate(atMs - denial.atMs, "wrote after it was told to stop");
+    if (denial !== undefined) reportIfLate(atMs - denial.atMs, "wrote after it had lost leadership");
     const { deadlineMs } = grant;
     if (deadlineMs !== null) {
       reportIfLate(atMs - deadlineMs, "wrote after its deadline");
-      if (write.endedMs !== null) reportIfLate(write.endedMs - deadlineMs, "held on to a write after its deadline");
+      if (write.endedMs !== null) reportIfLate(write.endedMs - deadlineMs, "kept a write open after its deadline");
     }
     for (const { worker: resigner, atMs: resignedMs } of this.resignations) {
       if (resigner !== worker || resignedMs < grant.atMs) continue;
-      if (atMs > resignedMs) violations.push(`${worker} wrote after it had said that it stopped, with token ${token}`);
-      else reportIfLate((write.endedMs ?? Infinity) - resignedMs, "ended a write after it had said that it stopped");
+      if (atMs > resignedMs) violations.push(`${worker} wrote after it had resigned, with token ${token}`);
+      else reportIfLate((write.endedMs ?? Infinity) - resignedMs, "ended a write after it had resigned");
     }
     return violations;
   }

@@ -48,10 +48,10 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
   it("is served only to browsers, while other clients get the leader's name as JSON", async () => {
     const group = await startGroup({ size: 1 });
     const { name, ports } = await group.holder();
-    const ask = (accept: string): Promise<Response> =>
+    const fetchAs = (accept: string): Promise<Response> =>
       fetch(`http://localhost:${ports.api}/`, { headers: { Accept: accept } });
-    expect(await (await ask("*/*")).json()).toEqual({ name });
-    const page = await ask("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8");
+    expect(await (await fetchAs("*/*")).json()).toEqual({ name });
+    const page = await fetchAs("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8");
     expect(page.headers.get("content-type")).toBe("text/html; charset=utf-8");
     expect(page.headers.get("content-security-policy")).toContain("frame-ancestors 'none'");
     expect(await page.text()).toContain("default-src 'none'; script-src 'sha256-");

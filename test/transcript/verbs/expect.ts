@@ -80,7 +80,7 @@ function valueOf(world: World, subject: ValueSubject, node: Node): string {
     case "token":
       return String(view.held?.tenure.token ?? "none");
     case "names":
-      return view.current?.holder.name ?? "nobody";
+      return view.current?.holder.name ?? "none";
     case "revoked":
       return String(view.revoked);
     default:

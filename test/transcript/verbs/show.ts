@@ -75,7 +75,7 @@ function line(subject: NodeSubject, node: Node, nowMs: number): string {
 
 function leaseLine(node: Node, nowMs: number): string {
   const { held, isLeaseValid, revoked, current, role } = node.view(nowMs);
-  const named = current === null ? "names nobody" : `names ${current.holder.name} with token ${current.token}`;
+  const named = current === null ? "names no holder" : `names ${current.holder.name} with token ${current.token}`;
   if (role !== "leader") return named;
   const leftMs = held === null ? 0 : held.end - node.at(nowMs).holderMs;
   const claim = held === null ? "holds nothing" : `holds token ${held.tenure.token} for ${ms(leftMs)} ms`;

@@ -158,8 +158,8 @@ note      the pods run different versions, which is expected only during a
     const lost = { role: "unknown" as const, connected: false, lastContactMs: 7_000, matchIndex: null };
     const members = [member(0, lost), member(1, { role: "candidate", self: true }), member(2, lost)];
     const trouble =
-      "no majority: 1 of 3 voters are connected from here, 2 are needed; missing: app-0, app-2. Nobody holds the " +
-      "lock until enough of them are back with their data.";
+      "no quorum: 1 of 3 voters are reachable from this pod, but 2 are required; missing: app-0, app-2. If they " +
+      "do not return, the remaining pods bootstrap a new group.";
     const leader = { isLeader: false, reason: "no-quorum", remainingMs: 0, token: null } as const;
     expect(text({ holder: null, leader, cluster: { members, trouble } })).toBe(`
 group     app, term 12
@@ -172,9 +172,9 @@ app-0  unknown    voter   lost, 7 s ago  0.1.0    -
 app-1  candidate  voter   this pod       0.1.0       41
 app-2  unknown    voter   lost, 7 s ago  0.1.0    -
 
-trouble   no majority: 1 of 3 voters are connected from here, 2 are needed;
-          missing: app-0, app-2. Nobody holds the lock until enough of them are
-          back with their data.
+trouble   no quorum: 1 of 3 voters are reachable from this pod, but 2 are
+          required; missing: app-0, app-2. If they do not return, the remaining
+          pods bootstrap a new group.
 try       kubectl get pod app-0 -o wide
           kubectl logs app-0 -c tenure --tail=20
           kubectl get pod app-2 -o wide
@@ -220,12 +220,12 @@ try       kubectl get pods -o wide
       { ...fault, peer: "10.0.0.7" },
       { ...fault, peer: "10.0.0.8" },
     ];
-    const shown = text({ cluster: { faults, trouble: "no majority" } });
+    const shown = text({ cluster: { faults, trouble: "no quorum" } });
     expect(shown).toContain(`
 trouble   app-2: 10.0.0.7: refused by the other end; similar errors: 10.0.0.8
 try       kubectl get pods -o wide
 
-trouble   no majority
+trouble   no quorum
 `);
   });
 

@@ -140,8 +140,9 @@ describe("repeated events", () => {
 
   it("log waitingForGroup once per reason", () => {
     const { log, lines } = start();
-    for (const why of ["no answer", "no answer", "asks", "asks"]) log.observe({ kind: "waitingForGroup", why });
-    expect(lines().map((line) => line["why"])).toEqual(["no answer", "asks"]);
+    for (const why of ["no response", "no response", "probing", "probing"])
+      log.observe({ kind: "waitingForGroup", why });
+    expect(lines().map((line) => line["why"])).toEqual(["no response", "probing"]);
   });
 
   it("log an error once at warn, then at debug, and later report the suppressed count", () => {

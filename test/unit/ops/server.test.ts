@@ -9,7 +9,7 @@ import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../src/base/
 import { createMetrics } from "../../../src/ops/metrics.ts";
 import { startOpsServer, type OpsServer } from "../../../src/ops/server.ts";
 import {
-  sendRequest as askAt,
+  sendRequest,
   openRawConnection,
   type TestResponse,
   type TestRequest,
@@ -23,7 +23,7 @@ interface Fixture {
   readonly faults: [ErrorCode, string, string][];
   /** `samples` counts how often the metrics were rendered. */
   readonly state: { isReady: boolean; isLive: boolean; isBroken: boolean; samples: number };
-  ask(request: TestRequest): Promise<TestResponse>;
+  send(request: TestRequest): Promise<TestResponse>;
 }
 
 /** The state code in /proc/net/tcp. */
@@ -56,71 +56,71 @@ async function start(): Promise<Fixture> {
     onFault: (...fault) => faults.push(fault),
   });
   cleanups.push(() => server.close());
-  return { server, faults, state, ask: (request) => askAt({ port: server.port, ...request }) };
+  return { server, faults, state, send: (request) => sendRequest({ port: server.port, ...request }) };
 }
 
 describe("probes", () => {
   it("/healthz is 200 while the node is running, with or without a group", async () => {
-    const { ask, state } = await start();
-    expect(await ask({ path: "/healthz" })).toMatchObject({ status: 200, text: "ok\n" });
+    const { send, state } = await start();
+    expect(await send({ path: "/healthz" })).toMatchObject({ status: 200, text: "ok\n" });
     state.isLive = false;
-    expect((await ask({ path: "/healthz" })).status).toBe(503);
+    expect((await send({ path: "/healthz" })).status).toBe(503);
   });
 
   it("/readyz reflects the node's readiness", async () => {
-    const { ask, state } = await start();
-    expect((await ask({ path: "/readyz" })).status).toBe(503);
+    const { send, state } = await start();
+    expect((await send({ path: "/readyz" })).status).toBe(503);
     state.isReady = true;
-    expect(await ask({ path: "/readyz?verbose" })).toMatchObject({ status: 200, text: "ok\n" });
+    expect(await send({ path: "/readyz?verbose" })).toMatchObject({ status: 200, text: "ok\n" });
   });
 
   it("/readyz?wait blocks until ready during startup, and responds immediately afterwards", async () => {
-    const { ask, state } = await start();
+    const { send, state } = await start();
     const uptime = vi.spyOn(process, "uptime").mockReturnValue(1);
-    const waiting = ask({ path: "/readyz?wait" });
+    const waiting = send({ path: "/readyz?wait" });
     expect(await Promise.race([waiting, delay(200)])).toBeUndefined();
     state.isReady = true;
     expect((await waiting).status).toBe(200);
     state.isReady = false;
     uptime.mockReturnValue(9);
-    expect((await ask({ path: "/readyz?wait" })).status).toBe(503);
+    expect((await send({ path: "/readyz?wait" })).status).toBe(503);
     uptime.mockRestore();
   });
 
   it("accept any Host, because the kubelet and scrapers connect by IP address", async () => {
-    const { ask } = await start();
-    expect((await ask({ path: "/healthz", headers: { host: "10.1.2.3:9464" } })).status).toBe(200);
+    const { send } = await start();
+    expect((await send({ path: "/healthz", headers: { host: "10.1.2.3:9464" } })).status).toBe(200);
   });
 });
 
 describe("/metrics", () => {
   it("is Prometheus text", async () => {
-    const { ask } = await start();
-    const plain = await ask({ path: "/metrics" });
+    const { send } = await start();
+    const plain = await send({ path: "/metrics" });
     expect(plain.status).toBe(200);
     expect(plain.headers["content-type"]).toBe("text/plain; version=0.0.4; charset=utf-8");
     expect(plain.text).toContain("\ntenure_is_leader 1\n");
   });
 
   it("is 500 and reports the error when sampling fails, while the probes keep working", async () => {
-    const { ask, state, faults } = await start();
+    const { send, state, faults } = await start();
     state.isBroken = true;
-    const response = await ask({ path: "/metrics" });
+    const response = await send({ path: "/metrics" });
     expect(response.status).toBe(500);
     expect(response.text).not.toContain("boom");
     expect(faults).toEqual([["internal", "/metrics", "boom"]]);
-    expect((await ask({ path: "/healthz" })).status).toBe(200);
+    expect((await send({ path: "/healthz" })).status).toBe(200);
   });
 });
 
 describe("misbehaving clients", () => {
   it("cannot block a probe by filling the port with incomplete requests", async () => {
-    const { server, ask } = await start();
+    const { server, send } = await start();
     const request = "GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n";
     const clients: RawConnection[] = [];
     while (clients.length < MAX_OPS_CONNECTIONS + 20) clients.push(await openRawConnection(server.port, request));
     const startMs = performance.now();
-    expect((await ask({ path: "/healthz" })).status).toBe(200);
+    expect((await send({ path: "/healthz" })).status).toBe(200);
     expect(performance.now() - startMs).toBeLessThan(1_000);
     for (const { socket } of clients) socket.destroy();
   });
@@ -135,7 +135,7 @@ describe("misbehaving clients", () => {
   });
 
   it("cannot block the event loop with a packet full of requests", async () => {
-    const { server, ask } = await start();
+    const { server, send } = await start();
     let read = 0;
     const count = (): void => void (read += 1);
     subscribe("http.server.request.start", count);
@@ -144,7 +144,7 @@ describe("misbehaving clients", () => {
     await (await openRawConnection(server.port, request.repeat(65_536 / request.length))).ended();
     expect(read).toBeGreaterThan(0);
     expect(read).toBeLessThan(20);
-    expect((await ask({ path: "/healthz" })).status).toBe(200);
+    expect((await send({ path: "/healthz" })).status).toBe(200);
   });
 
   it("get a response without their request body being read", async () => {
@@ -156,8 +156,8 @@ describe("misbehaving clients", () => {
   });
 
   it("share one rendering when they scrape concurrently", async () => {
-    const { ask, state } = await start();
-    const responses = await Promise.all(Array.from({ length: 100 }, () => ask({ path: "/metrics" })));
+    const { send, state } = await start();
+    const responses = await Promise.all(Array.from({ length: 100 }, () => send({ path: "/metrics" })));
     expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([200]));
     expect(state.samples).toBeLessThan(10);
   });
@@ -182,8 +182,8 @@ describe("misbehaving clients", () => {
 
 describe("the operations server", () => {
   it("responds to HEAD like GET without a body, and rejects other methods and paths", async () => {
-    const { ask, server } = await start();
-    const get = await ask({ path: "/healthz" });
+    const { send, server } = await start();
+    const get = await send({ path: "/healthz" });
     const client = await openRawConnection(
       server.port,
       "HEAD /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
@@ -194,13 +194,13 @@ describe("the operations server", () => {
     expect(head.endsWith("\r\n\r\n")).toBe(true);
     for (const path of ["/metrics", "/healthz", "/readyz"]) {
       for (const method of ["POST", "PUT", "DELETE", "OPTIONS"]) {
-        const response = await ask({ path, method });
+        const response = await send({ path, method });
         expect(response.status, `${method} ${path}`).toBe(405);
         expect(response.headers.allow).toBe("GET, HEAD");
       }
     }
     for (const path of ["/", "/leader", "/metrics/", "/healthz/x", "/constructor"]) {
-      expect((await ask({ path })).status, path).toBe(404);
+      expect((await send({ path })).status, path).toBe(404);
     }
   });
 
@@ -225,7 +225,7 @@ describe("the operations server", () => {
     const unused = await openRawConnection(server.port);
     await server.close();
     await Promise.all([idle.ended(), unused.ended()]);
-    await expect(askAt({ port: server.port, path: "/healthz" })).rejects.toThrow("ECONNREFUSED");
+    await expect(sendRequest({ port: server.port, path: "/healthz" })).rejects.toThrow("ECONNREFUSED");
   });
 });
 

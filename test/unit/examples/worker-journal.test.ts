@@ -17,7 +17,7 @@ function record(atMs: number, endedMs: number | null, noMs = 2_000, token = TOKE
   return made;
 }
 
-describe("ActingRecord", () => {
+describe("WorkerJournal", () => {
   it("accepts a write between the grant and the deadline, within the tolerance", () => {
     expect(record(0, 5).violations(SLACK_MS)).toStrictEqual([]);
     expect(record(990, 1_005).violations(SLACK_MS)).toStrictEqual([]);
@@ -25,11 +25,11 @@ describe("ActingRecord", () => {
   });
 
   it.each([
-    ["a token that was never granted", record(5, 6, 2_000, TOKEN + 1), "which it was not given"],
-    ["a write before any grant", record(-1, 6), "which it was not given"],
+    ["a token that was never granted", record(5, 6, 2_000, TOKEN + 1), "which it was never granted"],
+    ["a write before any grant", record(-1, 6), "which it was never granted"],
     ["a write after the deadline", record(1_020, 1_020), "wrote after its deadline, 20 ms late"],
-    ["a write that outlasts the deadline", record(900, 1_020), "held on to a write after its deadline, 20 ms late"],
-    ["a write after the loss of leadership", record(520, 525, 500), "wrote after it was told to stop, 20 ms late"],
+    ["a write that outlasts the deadline", record(900, 1_020), "kept a write open after its deadline, 20 ms late"],
+    ["a write after the loss of leadership", record(520, 525, 500), "wrote after it had lost leadership, 20 ms late"],
   ])("reports %s", (_, made, expected) => {
     expect(made.violations(SLACK_MS).join("\n")).toContain(expected);
   });
@@ -37,11 +37,11 @@ describe("ActingRecord", () => {
   it("reports a write that starts after a resignation or is still in flight", () => {
     const after = record(600, 605);
     after.resignations.push({ worker, atMs: 599, status: 200 });
-    expect(after.violations(SLACK_MS)).toStrictEqual(["app-0 wrote after it had said that it stopped, with token 7"]);
+    expect(after.violations(SLACK_MS)).toStrictEqual(["app-0 wrote after it had resigned, with token 7"]);
     for (const endedMs of [700, null]) {
       const during = record(600, endedMs);
       during.resignations.push({ worker, atMs: 650, status: 200 });
-      expect(during.violations(SLACK_MS).join("\n")).toContain("ended a write after it had said that it stopped");
+      expect(during.violations(SLACK_MS).join("\n")).toContain("ended a write after it had resigned");
     }
   });
 
@@ -51,6 +51,6 @@ describe("ActingRecord", () => {
     made.resignations.push({ worker, atMs: -5, status: 200 });
     expect(made.violations(SLACK_MS)).toStrictEqual([]);
     made.writes.push({ worker: "app-1", atMs: 600, token: TOKEN, endedMs: 605 });
-    expect(made.violations(SLACK_MS)).toStrictEqual(["app-1 wrote with token 7, which it was not given"]);
+    expect(made.violations(SLACK_MS)).toStrictEqual(["app-1 wrote with token 7, which it was never granted"]);
   });
 });
