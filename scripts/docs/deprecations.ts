@@ -28,7 +28,7 @@ function renderDeprecations(): string {
     "| Deprecated | Current behavior |",
     "| --- | --- |",
     ...REMOVED_SETTINGS.map(({ setting, instead }) => `| \`${setting}\` | Has no effect: ${instead}. |`),
-    `| ${first}, ${more.join(", ")} | Use the corresponding variable, such as \`${FLAGS.get("--name")}\` for \`--name\`. |`,
+    `| ${first}, ${more.join(", ")} | Use a variable, such as \`${FLAGS.get("--name")}\` for \`--name\`. |`,
     ...Object.entries(COMMANDS).map(([command, replacement]) => `| \`${command}\` | ${replacement} |`),
     ...Object.entries(METRICS).map(([metric, replacement]) => `| \`${metric}\` | ${replacement} |`),
     ...Object.entries(EVENTS).map(

@@ -70,7 +70,7 @@ describe("requesting a named lock", () => {
     locks.setUnknown(null);
     const response = await waiting;
     expect([response.status, json(response)]).toEqual([503, expect.objectContaining({ name: "app-2" })]);
-    expect(locks.calls, "a try-lock does not stay in the queue").toContain("a leaves report");
+    expect(locks.calls, "a try-lock does not stay in the queue").toContain("a cancels report");
   });
 
   it("does not acquire the lock on GET", async () => {
@@ -141,16 +141,16 @@ describe.each(KINDS)("a long poll for $kind with an index above the current one"
 describe("a client that stops waiting", () => {
   it.each([
     ["index=2&wait=5m", "a is suspended for report"],
-    ["try=5m", "a leaves report"],
+    ["try=5m", "a cancels report"],
   ])("by closing the connection of a request with %s is reported", async (query, report) => {
     const { api, locks } = await startApiFixture();
     locks.assignTo("report", "app-2");
     locks.setUnknown("no-quorum");
     const socket = connect(api.port, "127.0.0.1");
     socket.write(`PUT /locks/report/leader?client=a&${query} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-    await expect.poll(() => locks.calls).toEqual(["a asks for report"]);
+    await expect.poll(() => locks.calls).toEqual(["a requests report"]);
     socket.destroy();
-    await expect.poll(() => locks.calls).toEqual(["a asks for report", report]);
+    await expect.poll(() => locks.calls).toEqual(["a requests report", report]);
   });
 
   it("because its long poll has timed out is suspended, unless it holds the lock", async () => {
@@ -218,7 +218,7 @@ describe("releasing a named lock", () => {
     expect((await resign("b", {})).status).toBe(409);
     expect((await resign("a", { token: token - 1 })).status).toBe(409);
     expect(json(await resign("a", { token, keepMs: 20_000 }))).toEqual({ released: true });
-    expect(locks.calls).toContain("a gives back report, kept for 20000 ms");
+    expect(locks.calls).toContain("a releases report, kept for 20000 ms");
   });
 });
 
@@ -256,7 +256,7 @@ describe("requesting a share", () => {
     expect(json(response)).toMatchObject({ locks: [{ name: "orders/0", wanted: false }], reason: "holder" });
     expect(response.headers["remaining-ms"]).toBe(`${(json(response) as { remainingMs: number }).remainingMs}`);
     expect((await bench.request(putJson("/shares/a%2Fb%20c?client=a", '{"of":1}'))).status).toBe(200);
-    expect(bench.locks.calls).toEqual(["a asks for orders/ of 64", "a asks for a/b c/ of 1"]);
+    expect(bench.locks.calls).toEqual(["a requests orders/ of 64", "a requests a/b c/ of 1"]);
   });
 
   it("supports long polling with index and wait", async () => {

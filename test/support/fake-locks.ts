@@ -101,7 +101,7 @@ export function createFakeLocks(): FakeLocks {
     requestLock({ name, client, wants }: LockRequest) {
       check();
       const lock = find(name);
-      calls.push(`${client ?? "somebody"} ${wants === "lock" ? "asks for" : "looks at"} ${name}`);
+      calls.push(`${client ?? "anonymous"} ${wants === "lock" ? "requests" : "watches"} ${name}`);
       const isWaiting = lock.queue.includes(client) || (lock.holder?.pod === SELF && lock.holder.client === client);
       if (wants === "lock" && !isWaiting) {
         lock.queue.push(client);
@@ -113,7 +113,7 @@ export function createFakeLocks(): FakeLocks {
     requestShare({ set, size, client }) {
       check();
       const lock = find(set);
-      calls.push(`${client ?? "somebody"} asks for ${set}/ of ${size}`);
+      calls.push(`${client ?? "anonymous"} requests ${set}/ of ${size}`);
       if (lock.holder === null && unknown === null) grant(lock, SELF, client);
       const { token, remainingMs, deadlineMonotonicNs, index } = responseFor(lock, client);
       const reason: ShareReason = token === null ? "waiting" : "holder";
@@ -129,11 +129,11 @@ export function createFakeLocks(): FakeLocks {
     },
     suspend(request) {
       const [name, { client }] = [nameOf(request), request];
-      calls.push(`${client ?? "somebody"} is suspended for ${name}`);
+      calls.push(`${client ?? "anonymous"} is suspended for ${name}`);
     },
     cancel(request) {
       const [name, { client }] = [nameOf(request), request];
-      calls.push(`${client ?? "somebody"} leaves ${name}`);
+      calls.push(`${client ?? "anonymous"} cancels ${name}`);
       const { queue } = find(name);
       if (queue.includes(client)) queue.splice(queue.indexOf(client), 1);
     },
@@ -144,7 +144,7 @@ export function createFakeLocks(): FakeLocks {
       if (!isHolder || (token !== null && token !== lock.holder?.token)) {
         throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
       }
-      calls.push(`${client ?? "somebody"} gives back ${name}, kept for ${keepMs} ms`);
+      calls.push(`${client ?? "anonymous"} releases ${name}, kept for ${keepMs} ms`);
       grant(lock, null);
     },
     list() {

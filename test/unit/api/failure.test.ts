@@ -26,7 +26,7 @@ async function runUntilExit(
       application, overview: application, locks: application, host: "127.0.0.1", port: 0, socketPath: null,
       onFault: (code, where) => process.stderr.write("fault " + code + " " + where + "\\n"),
     });
-    application.breakWith(new ${error});
+    application.failWith(new ${error});
     process.send(api.port);
     process.once("message", () => process.exit(0));
   `;
