@@ -41,7 +41,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["membership"],
   ["named-locks", "jobs"],
   ["pod-state.ts"],
-  ["default-lock"],
+  ["default-lock", "jobs/lock-keep.ts"],
   ["shutdown.ts"],
   ["replica.ts"],
   ["replica-manager.ts"],
@@ -53,7 +53,9 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
 const moduleOf = (path: string): string => path.split("/", 2).join("/");
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
 const isInNode = (path: string): boolean => moduleOf(path) === "src/node";
-const nodePartOf = (path: string): string => path.split("/")[2] ?? "";
+/** A file that is listed by name is a part of its own; any other file belongs to its directory. */
+const nodePartOf = (path: string): string =>
+  NODE_LAYERS.flat().find((part) => path === `src/node/${part}`) ?? path.split("/")[2] ?? "";
 const nodeLayerOf = (path: string): number => NODE_LAYERS.findIndex((parts) => parts.includes(nodePartOf(path)));
 
 function problemWithinNode(path: string, target: string): string | null {
