@@ -95,9 +95,10 @@ lease:
   heartbeatInterval: ""
   # If the leader's application does not poll the sidecar for this long, leadership moves to a pod whose application is
   # polling. From 0 (disabled) to 10h. Defaults to ten lease durations.
+  # @schema {type: [string, integer]}
   applicationTimeout: ""
   # Maximum error in the rate of any clock, as a fraction: 0.1 means 10%.
-  # @schema {type: number, exclusiveMinimum: 0, exclusiveMaximum: 0.5}
+  # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
 
 stopping:
@@ -107,6 +108,7 @@ stopping:
   applicationSeconds: 30
   # How long a plain-container sidecar keeps the lease after SIGTERM while the application finishes its work, from 0 to
   # 1h. A native sidecar ignores this value, and drains for up to 10s on `transfer` and `PUT /eligibility`.
+  # @schema {type: [string, integer]}
   drainTimeout: 10s
 
 serviceAccount:
@@ -119,6 +121,11 @@ leaderService:
   # are empty, the Service is not created.
   # @schema {items: {type: object, required: [port]}}
   ports: []
+  # Resource that the pods may patch to label themselves for the leader Service. A StatefulSet needs `none`. `auto` is
+  # `none` for this chart's own StatefulSet and otherwise `pods/status`, which a namespace administrator cannot grant.
+  # They can grant the broader `pods`; see SECURITY.md.
+  # @schema {enum: [auto, pods/status, pods, none]}
+  labelPermission: auto
 
 tls:
   # Source of the peer certificates. `chart`: a Job creates them, and a CronJob rotates them twice a year.
@@ -365,22 +372,22 @@ monitoring:
     alerts: {}
     thresholds:
       # TenureFlapping fires above this number of leadership changes in 15 minutes.
-      # @schema {type: number, exclusiveMinimum: 0}
+      # @schema {type: [number, string], exclusiveMinimum: 0, pattern: "^([1-9][0-9]*([.][0-9]+)?|0?[.]0*[1-9][0-9]*)$"}
       tenuresIn15m: 6
       # TenureSlowDisk fires when the 99th percentile of disk sync latency exceeds this fraction of the lease duration.
-      # @schema {type: number, exclusiveMinimum: 0, maximum: 1}
+      # @schema {type: [number, string], exclusiveMinimum: 0, maximum: 1, pattern: "^(1([.]0+)?|0?[.]0*[1-9][0-9]*)$"}
       syncLeaseRatio: 0.125
       # TenureEventLoopBlocked fires when the longest event loop delay exceeds this fraction of the lease duration.
-      # @schema {type: number, exclusiveMinimum: 0, maximum: 1}
+      # @schema {type: [number, string], exclusiveMinimum: 0, maximum: 1, pattern: "^(1([.]0+)?|0?[.]0*[1-9][0-9]*)$"}
       eventLoopLeaseRatio: 0.25
       # TenureClockRate fires when a clock's rate error exceeds this fraction of `lease.clockDrift`.
-      # @schema {type: number, exclusiveMinimum: 0, maximum: 1}
+      # @schema {type: [number, string], exclusiveMinimum: 0, maximum: 1, pattern: "^(1([.]0+)?|0?[.]0*[1-9][0-9]*)$"}
       clockBoundRatio: 0.25
       # TenureMachineSuspended fires above this number of seconds of suspension in 15 minutes.
-      # @schema {type: number, exclusiveMinimum: 0}
+      # @schema {type: [number, string], exclusiveMinimum: 0, pattern: "^([1-9][0-9]*([.][0-9]+)?|0?[.]0*[1-9][0-9]*)$"}
       suspendedSeconds: 1
       # TenureCertificateExpiring fires this number of days before a certificate expires.
-      # @schema {type: number, exclusiveMinimum: 0}
+      # @schema {type: [number, string], exclusiveMinimum: 0, pattern: "^([1-9][0-9]*([.][0-9]+)?|0?[.]0*[1-9][0-9]*)$"}
       certificateDays: 7
     # Additional rules, which are included unchanged.
     # @schema {items: {type: object, required: [expr]}}

@@ -1,6 +1,7 @@
 /**
  * Extracts the settings from the environment. Every `TENURE_…` variable is a setting, belongs to the application or to
- * Kubernetes, or is reported as unknown, so a typo never goes unnoticed. An empty value is treated as unset.
+ * Kubernetes, or is reported as unknown, so a typo never goes unnoticed. Values are trimmed, and an empty value is
+ * treated as unset.
  *
  * Kubernetes injects "service links" into every container for each Service in the namespace that has a cluster IP. For
  * a Service named `tenure` or `tenure-…` they also start with TENURE_, so these names are ignored:
@@ -32,7 +33,8 @@ export function readEnvironment(env: Environment): {
 } {
   const given = new Map<Key, string>();
   const unknown: string[] = [];
-  for (const [name, text = ""] of Object.entries(env)) {
+  for (const [name, value = ""] of Object.entries(env)) {
+    const text = value.trim();
     if (!name.startsWith("TENURE_") || text === "" || isServiceLink(name, text)) continue;
     const key = KEY_BY_NAME.get(name);
     if (key !== undefined) given.set(key, text);

@@ -22,7 +22,7 @@ loopback.addAddress("::1", "ipv6");
 export interface SettingType<T> {
   /** Describes the allowed values. Printed after "allowed:". */
   readonly allowed: string;
-  /** Accepts exactly the values that `allowed` describes. Otherwise throws an error that states the problem. */
+  /** Accepts the values that `allowed` describes, in any common spelling. Otherwise throws the problem. */
   parse(text: string): T;
 }
 
@@ -30,21 +30,24 @@ export function ensure(condition: boolean, problem: string): asserts condition {
   if (!condition) throw new Error(problem);
 }
 
-/** One of a fixed set of case-sensitive values. */
+/** One of a fixed set of lower-case values. The input may be in any case. */
 export function choice<const T extends string>(choices: readonly T[]): SettingType<T> {
   return {
     allowed: `${choices.slice(0, -1).join(", ")} or ${choices.slice(-1).join("")}`,
     parse(text) {
-      const match = choices.find((candidate) => candidate === text);
+      const match = choices.find((candidate) => candidate === text.toLowerCase());
       ensure(match !== undefined, "not one of the allowed values");
       return match;
     },
   };
 }
 
+const TRUE_SPELLINGS = ["true", "yes", "on", "1"];
+const FALSE_SPELLINGS = ["false", "no", "off", "0"];
+
 export const booleanType: SettingType<boolean> = {
   allowed: "true or false",
-  parse: (text) => choice(["true", "false"]).parse(text) === "true",
+  parse: (text) => TRUE_SPELLINGS.includes(choice([...TRUE_SPELLINGS, ...FALSE_SPELLINGS]).parse(text)),
 };
 
 /** A decimal integer between inclusive bounds. */
@@ -60,12 +63,12 @@ export function integer(min: number, max: number): SettingType<number> {
   };
 }
 
-/** A decimal number between exclusive bounds. */
+/** A decimal number between exclusive bounds. Helm renders small numbers with an exponent, such as `1e-05`. */
 export function fractionBetween(min: number, max: number): SettingType<number> {
   return {
     allowed: `a decimal number above ${min} and below ${max}, such as 0.10 for 10 %`,
     parse(text) {
-      ensure(/^[+-]?(\d{1,15}(\.\d{0,15})?|\.\d{1,15})$/.test(text), "not a decimal number");
+      ensure(/^[+-]?(\d{1,15}(\.\d{0,15})?|\.\d{1,15})(e-\d{1,2})?$/.test(text), "not a decimal number");
       ensure(Number(text) > min, `must be greater than ${min}`);
       ensure(Number(text) < max, `must be less than ${max}`);
       return Number(text);

@@ -58,11 +58,30 @@ async function update(api: KubernetesApi, path: string, { pod, token }: LeaderSe
   const publishedToken = Number(service.metadata.annotations[TOKEN_ANNOTATION] ?? 0);
   if (isSelected && publishedToken === ownToken) return;
   rejectForeignService(service, publishedToken, ownToken);
-  // The label identifies the pod rather than its role, so it never needs to be removed.
-  if (key === MEMBER_LABEL) {
-    await api.patch(`/api/v1/namespaces/${api.namespace}/pods/${pod}/status`, { metadata: { labels: { [key]: pod } } });
-  }
+  if (key === MEMBER_LABEL) await labelPod(api, pod);
   await api.patch(path, selectorPatch(service, { [key]: pod }, ownToken));
+}
+
+/**
+ * Adds the member label, which identifies the pod rather than its role and so never needs to be removed. The status
+ * subresource needs the narrower permission, but a namespace administrator can grant access only to the pod itself.
+ */
+async function labelPod(api: KubernetesApi, pod: string): Promise<void> {
+  const path = `/api/v1/namespaces/${api.namespace}/pods/${pod}`;
+  const patch = { metadata: { labels: { [MEMBER_LABEL]: pod } } };
+  try {
+    await api.patch(`${path}/status`, patch);
+  } catch (error) {
+    if (!isForbidden(error)) throw error;
+    await api.patch(path, patch).catch((fallbackError: unknown) => {
+      // If both are forbidden, report the narrower permission as the missing one.
+      throw isForbidden(fallbackError) ? error : fallbackError;
+    });
+  }
+}
+
+function isForbidden(error: unknown): boolean {
+  return error instanceof TenureError && error.code === "kubernetes_forbidden";
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * What a pod asks of a real API server, with the rights that it has and no others: the contract of group leases, the
- * leader Service, and Events.
+ * Tests the sidecar's requests against a real API server, with only the sidecar's RBAC permissions: the group lease
+ * contract, the leader Service and Events.
  *
  * `npm run test:apiserver` installs the API server and runs these tests. CI always runs them.
  */
@@ -13,6 +13,7 @@ import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ElectionEvents } from "../../src/kubernetes/election-events.ts";
 import { updateLeaderService } from "../../src/kubernetes/leader-service.ts";
 import { groupLeaseContract } from "../contract/group-lease.contract.ts";
+import { reserveDeadPort } from "../support/dead-port.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { ApiServer } from "./support/api-server.ts";
 
@@ -22,6 +23,15 @@ const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/${NAM
 const RBAC = "rbac.authorization.k8s.io";
 const DEPLOYMENT_POD = "app-7d9c8b6f5-x2k4q";
 const leases = { apiGroups: ["coordination.k8s.io"], resources: ["leases"] };
+const LABEL_RULE = { apiGroups: [""], resources: ["pods/status"], verbs: ["patch"] };
+// RBAC cannot restrict `create` to a resource name.
+const RULES = [
+  { ...leases, resourceNames: [NAME], verbs: ["get", "patch"] },
+  { ...leases, verbs: ["create"] },
+  { apiGroups: [""], resources: ["services"], resourceNames: ["app-leader"], verbs: ["get", "patch"] },
+  { apiGroups: [""], resources: ["events"], verbs: ["create"] },
+  LABEL_RULE,
+];
 const OBJECTS = [
   { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } },
   { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: NAME } },
@@ -29,14 +39,7 @@ const OBJECTS = [
     apiVersion: `${RBAC}/v1`,
     kind: "Role",
     metadata: { name: NAME },
-    // The name of a new object is not known when the right to create it is checked.
-    rules: [
-      { ...leases, resourceNames: [NAME], verbs: ["get", "patch"] },
-      { ...leases, verbs: ["create"] },
-      { apiGroups: [""], resources: ["services"], resourceNames: ["app-leader"], verbs: ["get", "patch"] },
-      { apiGroups: [""], resources: ["events"], verbs: ["create"] },
-      { apiGroups: [""], resources: ["pods/status"], verbs: ["patch"] },
-    ],
+    rules: RULES,
   },
   {
     apiVersion: `${RBAC}/v1`,
@@ -66,7 +69,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
       expect(await server.create(object, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
     }
     const account = `/api/v1/namespaces/${NAMESPACE}/serviceaccounts/${NAME}`;
-    const { body } = await server.ask("POST", `${account}/token`, { spec: {} });
+    const { body } = await server.request("POST", `${account}/token`, { spec: {} });
     const { status } = JSON.parse(body) as { readonly status: { readonly token: string } };
     pod = await createTemporaryDirectory();
     const directory = join(pod.path, "var/run/secrets/kubernetes.io/serviceaccount");
@@ -84,32 +87,32 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     await pod.remove();
   });
 
-  groupLeaseContract("with the rights of a pod", async () => {
-    const setAway = async (isAway: boolean): Promise<void> => {
-      vi.stubEnv("KUBERNETES_SERVICE_PORT", isAway ? "1" : String(server.port));
+  groupLeaseContract("with the sidecar's permissions", async () => {
+    const setUnavailable = async (isUnavailable: boolean): Promise<void> => {
+      vi.stubEnv("KUBERNETES_SERVICE_PORT", isUnavailable ? String(await reserveDeadPort()) : String(server.port));
     };
-    const remove = async (): Promise<void> => void (await server.ask("DELETE", LEASE));
-    await setAway(false);
+    const remove = async (): Promise<void> => void (await server.request("DELETE", LEASE));
+    await setUnavailable(false);
     return {
       open: () => openKubernetesGroupLease({ name: NAME, group: "app", root: pod.path }),
       delete: remove,
       empty: async () => {
-        const { metadata } = JSON.parse((await server.ask("GET", LEASE)).body) as { readonly metadata: object };
+        const { metadata } = JSON.parse((await server.request("GET", LEASE)).body) as { readonly metadata: object };
         const blank = { ...metadata, annotations: {} };
         const object = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: blank, spec: {} };
-        expect(await server.ask("PUT", LEASE, object)).toMatchObject({ status: 200 });
+        expect(await server.request("PUT", LEASE, object)).toMatchObject({ status: 200 });
       },
-      setUnavailable: setAway,
+      setUnavailable,
       close: remove,
     };
   });
 
-  it("lets the holder name itself in the Service, and label its pod", async () => {
+  it("lets the leader label its pod and point the Service at it", async () => {
     const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
     const update = (name: string, token: number | null): Promise<void> =>
       updateLeaderService({ api: () => connected, name: "app-leader", pod: name, token: () => token });
     const read = async (path: string): Promise<unknown> =>
-      JSON.parse((await server.ask("GET", `/api/v1/namespaces/${NAMESPACE}/${path}`)).body);
+      JSON.parse((await server.request("GET", `/api/v1/namespaces/${NAMESPACE}/${path}`)).body);
     await update("app-0", 5);
     const selector = { "statefulset.kubernetes.io/pod-name": "app-0" };
     expect(await read("services/app-leader")).toHaveProperty("spec.selector", selector);
@@ -121,7 +124,30 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     expect(await read("services/app-leader")).toHaveProperty("spec.selector", { "tenure/member": "Nobody" });
   });
 
-  it("takes one Event of a new holder in ten seconds", async () => {
+  it("lets the leader label its pod with permission for pods instead of pods/status", async () => {
+    const name = "app-7d9c8b6f5-b7m2z";
+    const spec = { serviceAccountName: NAME, containers: [{ name: "app", image: "app" }] };
+    const pods = `/api/v1/namespaces/${NAMESPACE}/pods`;
+    await server.request("POST", pods, { metadata: { name }, spec });
+    const grant = async (resource: string): Promise<void> => {
+      const rules = RULES.map((rule) => (rule === LABEL_RULE ? { ...rule, resources: [resource] } : rule));
+      const role = `/apis/${RBAC}/v1/namespaces/${NAMESPACE}/roles/${NAME}`;
+      expect(await server.request("PUT", role, { metadata: { name: NAME }, rules })).toMatchObject({ status: 200 });
+    };
+    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const options = { api: () => connected, name: "app-leader", pod: name };
+    let token = 100;
+    const update = (): Promise<void> => updateLeaderService({ ...options, token: () => ++token });
+    // The API server applies RBAC changes asynchronously.
+    await grant("pods/log");
+    await vi.waitFor(() => expect(update()).rejects.toThrow("pods/status"), 30_000);
+    await grant("pods");
+    await vi.waitFor(update, 30_000);
+    const labeled: unknown = JSON.parse((await server.request("GET", `${pods}/${name}`)).body);
+    expect(labeled).toHaveProperty("metadata.labels", { "tenure/member": name });
+  });
+
+  it("accepts at most one leader election Event in ten seconds", async () => {
     const lease = await openKubernetesGroupLease({ name: NAME, group: "app", root: pod.path });
     const record = { groupId: "0".repeat(32), tokenBase: 0, isReleased: false, durationMs: 15_000 };
     await lease.write({ ...record, leader: null, holder: null }, null);
@@ -132,11 +158,11 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     const second = new ElectionEvents({ ...options, token: () => 6 }).update();
     await expect(second).rejects.toMatchObject({ code: "kubernetes_conflict" });
     vi.useRealTimers();
-    const { body } = await server.ask("GET", `/api/v1/namespaces/${NAMESPACE}/events`);
+    const { body } = await server.request("GET", `/api/v1/namespaces/${NAMESPACE}/events`);
     expect(JSON.parse(body)).toMatchObject({ items: [{ reason: "LeaderElection" }] });
   });
 
-  it("refuses the Lease of another name", async () => {
+  it("denies access to a Lease with a different name", async () => {
     const other = await openKubernetesGroupLease({ name: "other", group: "app", root: pod.path });
     await expect(other.read()).rejects.toThrow(/403, leases\.coordination\.k8s\.io "other" is forbidden/);
   });

@@ -1,6 +1,6 @@
 /**
- * A real API server takes every object of the chart and the manifests, under the restricted level of Pod Security. The
- * certificate Job has the rights that it needs there, and no others.
+ * Checks that a real API server admits every object of the chart and the manifests under the restricted Pod Security
+ * Standard, and that the certificate Job has exactly the permissions that it needs.
  *
  * `npm run test:apiserver` installs the API server and runs these tests. CI always runs them.
  */
@@ -14,7 +14,7 @@ import { API_SERVER_VERSION, toolSkipReason, pathOf, TOOLS } from "../../scripts
 import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ensurePeerSecret, type PeerSecretOptions, rotatePeerSecret } from "../../src/kubernetes/peer-secret.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { type Ask, at, CHART, type KubeObject, needs, render, Rendering, ROOT } from "./support/helm.ts";
+import { type RenderOptions, at, CHART, type KubeObject, needs, render, Rendering, ROOT } from "./support/helm.ts";
 
 const TOOLS_NEEDED = ["helm", "kustomize", "schemas", "etcd", "kube-apiserver"] as const;
 const START_TIMEOUT_MS = 180_000;
@@ -24,14 +24,14 @@ const LEVELS = {
   "pod-security.kubernetes.io/warn": "restricted",
 };
 
-const CASES: Readonly<Record<string, Ask>> = {
+const CASES: Readonly<Record<string, RenderOptions>> = {
   default: {},
   ha: { preset: "ha" },
   deployment: { values: { workload: { kind: "Deployment", ports: [{ containerPort: 8080 }] } } },
   plain: { values: { sidecar: { native: false } } },
   "cert-manager": { values: { tls: { mode: "cert-manager" } } },
-  "a share of pods": { values: { podDisruptionBudget: { maxUnavailable: "20%" } } },
-  "a policy of the network": {
+  "a percentage in the PodDisruptionBudget": { values: { podDisruptionBudget: { maxUnavailable: "20%" } } },
+  "a NetworkPolicy": {
     values: { networkPolicy: { enabled: true, opsFrom: [{ podSelector: {} }], openOtherPorts: true } },
   },
   monitoring: {
@@ -39,10 +39,10 @@ const CASES: Readonly<Record<string, Ask>> = {
       monitoring: { podMonitor: { enabled: true }, prometheusRule: { enabled: true }, dashboard: { enabled: true } },
     },
   },
-  "the other monitor": { values: { monitoring: { serviceMonitor: { enabled: true } } } },
+  "a ServiceMonitor": { values: { monitoring: { serviceMonitor: { enabled: true } } } },
 };
 
-/** The pod that the StatefulSet would make: Pod Security refuses pods, and only warns of workloads. */
+/** The pod that the StatefulSet would create. Pod Security rejects pods, but only warns about workloads. */
 function podOf(set: KubeObject): KubeObject {
   const template = at(set, "spec", "template") as Pick<KubeObject, "metadata"> & { readonly spec: object };
   const claims = (at(set, "spec", "volumeClaimTemplates") ?? []) as readonly KubeObject[];
@@ -52,7 +52,7 @@ function podOf(set: KubeObject): KubeObject {
   }));
   const spec = {
     ...template.spec,
-    // Its own is not there: nothing is stored here.
+    // The chart's service account does not exist, because these tests use dry runs.
     serviceAccountName: "default",
     volumes: [...((at(template.spec, "volumes") ?? []) as object[]), ...volumes],
   };
@@ -64,7 +64,7 @@ describe("an API server", () => {
   needs(...TOOLS_NEEDED);
   let started: ApiServer | null = null;
   const api = (): ApiServer => {
-    if (started === null) throw new Error("there is no API server");
+    if (started === null) throw new Error("the API server has not started");
     return started;
   };
 
@@ -73,7 +73,7 @@ describe("an API server", () => {
     started = await ApiServer.start();
     for (const object of [
       { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE, labels: LEVELS } },
-      // Made by a controller where there is one.
+      // In a real cluster, a controller creates this account.
       { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "default" } },
     ]) {
       expect(await api().create(object, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
@@ -85,13 +85,13 @@ describe("an API server", () => {
     await started?.stop();
   });
 
-  /** Every object of it is taken without a word, and so is every pod that would follow. */
-  async function expectTaken(objects: readonly KubeObject[]): Promise<void> {
+  /** Expects every object, and the pod of each StatefulSet, to be admitted without a warning. */
+  async function expectAdmitted(objects: readonly KubeObject[]): Promise<void> {
     for (const object of objects) {
-      const asked = [object, ...(object.kind === "StatefulSet" ? [podOf(object)] : [])];
-      for (const one of asked) {
-        const verdict = await api().create(one, NAMESPACE, { dryRun: true });
-        expect(verdict, `${one.kind} ${one.metadata.name}: ${verdict.body}`).toMatchObject({
+      const candidates = [object, ...(object.kind === "StatefulSet" ? [podOf(object)] : [])];
+      for (const candidate of candidates) {
+        const response = await api().create(candidate, NAMESPACE, { dryRun: true });
+        expect(response, `${candidate.kind} ${candidate.metadata.name}: ${response.body}`).toMatchObject({
           status: 201,
           warnings: [],
         });
@@ -99,19 +99,13 @@ describe("an API server", () => {
     }
   }
 
-  /** Throws with Helm's message when it fails. */
-  const helm = (...args: readonly string[]): string => {
-    const all = [...args, "--kubeconfig", api().kubeconfig, "--namespace", NAMESPACE];
-    const { status, stdout, stderr } = spawnSync(pathOf("helm"), all, { encoding: "utf8" });
-    if (status !== 0) throw new Error(stderr);
-    return stdout;
-  };
+  const helm = (...args: readonly string[]): string => api().helm(NAMESPACE, ...args);
   const secretOf = async (name: string): Promise<KubeObject> => {
-    const { body } = await api().ask("GET", `/api/v1/namespaces/${NAMESPACE}/secrets/${name}`);
+    const { body } = await api().request("GET", `/api/v1/namespaces/${NAMESPACE}/secrets/${name}`);
     return JSON.parse(body) as KubeObject;
   };
 
-  describe("the rights of the certificate Job", () => {
+  describe("the certificate Job's permissions", () => {
     const tls = "app-peers-tls";
     const secrets = `/api/v1/namespaces/${NAMESPACE}/secrets`;
     let options: PeerSecretOptions;
@@ -120,7 +114,7 @@ describe("an API server", () => {
       if (toolSkipReason(...TOOLS_NEEDED) !== null) return;
       helm("install", "app", CHART);
       const account = `/api/v1/namespaces/${NAMESPACE}/serviceaccounts/app-certs`;
-      const { body } = await api().ask("POST", `${account}/token`, {});
+      const { body } = await api().request("POST", `${account}/token`, {});
       const directory = join(api().directory, "var/run/secrets/kubernetes.io/serviceaccount");
       mkdirSync(directory, { recursive: true });
       writeFileSync(join(directory, "token"), String(at(JSON.parse(body), "status", "token")));
@@ -133,35 +127,35 @@ describe("an API server", () => {
       options = { api: kubernetes, name: tls, service, log: () => undefined };
     });
 
-    it("are enough to make the Secret and to rotate it; upgrades and rollbacks do not touch it", async () => {
+    it("allow it to create and rotate the Secret, which upgrades and rollbacks leave unchanged", async () => {
       await ensurePeerSecret(options, () => Promise.resolve());
-      const made = await secretOf(tls);
+      const created = await secretOf(tls);
       helm("upgrade", "app", CHART, "--set", "lease.duration=3s");
-      expect(await secretOf(tls)).toEqual(made);
+      expect(await secretOf(tls)).toEqual(created);
       await rotatePeerSecret(options, () => Promise.resolve());
       const rotated = await secretOf(tls);
-      expect(rotated.data).not.toEqual(made.data);
+      expect(rotated.data).not.toEqual(created.data);
       helm("rollback", "app", "1");
       expect(await secretOf(tls)).toEqual(rotated);
     });
 
-    it("are no others", async () => {
+    it("allow nothing else", async () => {
       const other = { apiVersion: "v1", kind: "Secret", metadata: { name: "other" } };
       expect(await api().create(other, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
       const { api: kubernetes } = options;
-      for (const refused of [
+      for (const forbidden of [
         () => kubernetes.get(secrets),
         () => kubernetes.get(`${secrets}/other`),
         () => kubernetes.patch(`${secrets}/other`, {}),
         () => kubernetes.get(`/api/v1/namespaces/${NAMESPACE}/pods`),
         () => kubernetes.create("/api/v1/namespaces/default/secrets", other),
       ]) {
-        await expect(refused()).rejects.toMatchObject({ code: "kubernetes_forbidden" });
+        await expect(forbidden()).rejects.toMatchObject({ code: "kubernetes_forbidden" });
       }
     });
   });
 
-  describe("with the kinds of others", () => {
+  describe("with third-party CRDs", () => {
     beforeAll(async () => {
       if (toolSkipReason(...TOOLS_NEEDED) !== null) return;
       for (const { module, folder } of CRD_MODULES) {
@@ -175,11 +169,11 @@ describe("an API server", () => {
           }
         }
       }
-      // They are served a moment later.
+      // New CRDs are served after a short delay.
       for (const path of ["cert-manager.io/v1", "monitoring.coreos.com/v1"]) {
         await vi.waitFor(
           async () => {
-            const { body } = await api().ask("GET", `/apis/${path}`);
+            const { body } = await api().request("GET", `/apis/${path}`);
             expect(body).toMatch(/"kind":"(?:Certificate|PrometheusRule)"/u);
           },
           { timeout: 30_000 },
@@ -187,48 +181,51 @@ describe("an API server", () => {
       }
     }, START_TIMEOUT_MS);
 
-    it.each(Object.entries(CASES).map(([name, ask]) => ({ name, ask })))("takes the chart: $name", async ({ ask }) => {
-      const { objects } = render({
-        release: "other",
-        ...ask,
-        kubernetes: API_SERVER_VERSION,
-        args: ["--namespace", NAMESPACE],
-      });
-      await expectTaken(objects);
-    });
+    it.each(Object.entries(CASES).map(([name, input]) => ({ name, input })))(
+      "admits the chart: $name",
+      async ({ input }) => {
+        const { objects } = render({
+          release: "other",
+          ...input,
+          kubernetes: API_SERVER_VERSION,
+          args: ["--namespace", NAMESPACE],
+        });
+        await expectAdmitted(objects);
+      },
+    );
 
-    it("takes the manifests", async () => {
+    it("admits the manifests", async () => {
       const args = ["build", join(ROOT, "manifests", "example")];
       const { stdout } = spawnSync(pathOf("kustomize"), args, { encoding: "utf8" });
       const objects = new Rendering(stdout).objects.map((object) => ({
         ...object,
         metadata: { ...object.metadata, ...(object.kind === "Namespace" ? {} : { namespace: NAMESPACE }) },
       }));
-      await expectTaken(objects);
+      await expectAdmitted(objects);
     });
 
-    it.each<readonly [string, Ask, string]>([
+    it.each<readonly [string, RenderOptions, string]>([
       ["a container that runs as root", { values: { sidecar: { securityContext: { runAsUser: 0 } } } }, "runAsUser=0"],
       [
-        "privileges",
+        "privilege escalation",
         { values: { workload: { securityContext: { allowPrivilegeEscalation: true } } } },
         "allowPrivilegeEscalation",
       ],
       [
-        "a volume of the host",
+        "a hostPath volume",
         { values: { workload: { volumes: [{ name: "a", hostPath: { path: "/" } }] } } },
         "hostPath",
       ],
-    ])("refuses the pod with %s", async (_, ask, message) => {
+    ])("rejects a pod with %s", async (_, input, message) => {
       const set = render({
         release: "wrong",
-        ...ask,
+        ...input,
         kubernetes: API_SERVER_VERSION,
         args: ["--namespace", NAMESPACE],
       }).get("StatefulSet");
-      const verdict = await api().create(podOf(set), NAMESPACE, { dryRun: true });
-      expect(verdict.body).toContain(message);
-      expect(verdict.status).toBe(403);
+      const response = await api().create(podOf(set), NAMESPACE, { dryRun: true });
+      expect(response.body).toContain(message);
+      expect(response.status).toBe(403);
       expect(await api().create(set, NAMESPACE, { dryRun: true })).toMatchObject({
         status: 201,
         warnings: [expect.stringContaining("restricted")],

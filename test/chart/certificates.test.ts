@@ -1,35 +1,33 @@
-/**
- * Where certificates come from, and with which rights they are made.
- */
+/** Tests how the chart provisions peer certificates in each TLS mode. */
 import { describe, expect, it } from "vitest";
 import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
 
 const SERVICE = "app-peers.default.svc.cluster.local";
 
-/** What the pods of the Job or the CronJob run. */
-function programOf(object: KubeObject): unknown {
+/** The pod spec of a Job or CronJob. */
+function jobSpecOf(object: KubeObject): unknown {
   const template = object.kind === "CronJob" ? at(object, "spec", "jobTemplate", "spec") : at(object, "spec");
   return at(template, "template", "spec");
 }
 
-describe("the certificates of the chart", () => {
+describe("chart-managed certificates", () => {
   needs("helm");
 
-  it("are made by a Job, renewed by a CronJob, and no part of the release", () => {
+  it("are created by a Job, rotated by a CronJob, and not part of the release", () => {
     const rendering = render();
     expect(rendering.all("Secret")).toEqual([]);
-    const job = programOf(rendering.get("Job"));
+    const job = jobSpecOf(rendering.get("Job"));
     const args = ["--secret=app-peers-tls", `--service=${SERVICE}`];
     expect(at(job, "containers", 0)).toMatchObject({ command: ["node", "/app/dist/make-certificates.js"], args });
     const container = at(job, "containers", 0);
-    expect(programOf(rendering.get("CronJob"))).toEqual({
+    expect(jobSpecOf(rendering.get("CronJob"))).toEqual({
       ...(job as object),
       containers: [{ ...(container as object), args: [...args, "--rotate"] }],
     });
     expect(at(container, "image")).toBe(at(sidecarOf(rendering.get("StatefulSet")), "image"));
   });
 
-  it("are made by a Job with a new name when its task changes, because a Job cannot be changed", () => {
+  it("are created by a Job whose name changes with its immutable pod template", () => {
     const nameOf = (values: object): string => render({ values }).get("Job").metadata.name;
     expect(nameOf({ replicas: 5 })).toBe(nameOf({}));
     for (const values of [{ image: { tag: "2" } }, { service: { name: "other" } }]) {
@@ -40,11 +38,11 @@ describe("the certificates of the chart", () => {
     expect(long.get("CronJob").metadata.name.length).toBeLessThanOrEqual(52);
   });
 
-  it("are made by an account whose token no other pod has", () => {
+  it("are created by a service account that no other pod uses", () => {
     const rendering = render();
     const accountOf = (spec: unknown): unknown => at(spec, "serviceAccountName");
     const account = rendering.get("ServiceAccount", "app-certs").metadata.name;
-    expect([rendering.get("Job"), rendering.get("CronJob")].map((one) => accountOf(programOf(one)))).toEqual([
+    expect([rendering.get("Job"), rendering.get("CronJob")].map((one) => accountOf(jobSpecOf(one)))).toEqual([
       account,
       account,
     ]);
@@ -56,13 +54,13 @@ describe("the certificates of the chart", () => {
     ]);
   });
 
-  it("are not all renewed on the same day", () => {
+  it("are rotated on different days for different releases", () => {
     const days = ["a", "b", "c"].map((release) => at(render({ release }).get("CronJob"), "spec", "schedule"));
     for (const day of days) expect(day).toMatch(/^0 3 (?:[1-9]|1\d|2[0-8]) 1,7 \*$/u);
     expect(new Set(days).size).toBeGreaterThan(1);
   });
 
-  it("are mounted where the program looks", () => {
+  it("are mounted at TENURE_TLS_DIR", () => {
     const set = render().get("StatefulSet");
     expect(at(podSpecOf(set), "volumes", 2)).toEqual({
       name: "tenure-tls",
@@ -76,10 +74,10 @@ describe("the certificates of the chart", () => {
   });
 });
 
-describe("the mode of TLS", () => {
+describe("tls.mode", () => {
   needs("helm");
 
-  it("cert-manager has a CA that signs for this group only", () => {
+  it("cert-manager creates a dedicated CA for the group", () => {
     const rendering = render({ values: { tls: { mode: "cert-manager" } } });
     const ca = rendering.get("Certificate", "app-peers-issuer");
     expect(at(ca, "spec")).toMatchObject({ isCA: true, privateKey: { rotationPolicy: "Never" } });
@@ -93,21 +91,21 @@ describe("the mode of TLS", () => {
     });
   });
 
-  it("cert-manager may be given an issuer", () => {
-    const issuerRef = { name: "house", kind: "ClusterIssuer" };
+  it("cert-manager can use an existing issuer", () => {
+    const issuerRef = { name: "corporate", kind: "ClusterIssuer" };
     const rendering = render({ values: { tls: { mode: "cert-manager", certManager: { issuerRef } } } });
     expect(rendering.all("Issuer")).toEqual([]);
     expect(rendering.all("Job")).toEqual([]);
     expect(at(rendering.get("Certificate"), "spec", "issuerRef")).toEqual({ ...issuerRef, group: "cert-manager.io" });
   });
 
-  it("secret makes nothing", () => {
+  it("secret mounts the given Secret and creates no certificates", () => {
     const rendering = render({ values: { tls: { mode: "secret", secretName: "mine" } } });
     expect(rendering.objects.filter(({ kind }) => /Secret|Certificate|Issuer|Job/u.test(kind))).toEqual([]);
     expect(at(podSpecOf(rendering.get("StatefulSet")), "volumes", 2, "secret", "secretName")).toBe("mine");
   });
 
-  it("none says so to the program, and mounts nothing", () => {
+  it("none sets TENURE_INSECURE_PEERS and mounts no certificates", () => {
     const rendering = render({ values: { tls: { mode: "none" } } });
     const environment = environmentOf(rendering.get("StatefulSet"), "a-0");
     expect(environment).toMatchObject({ TENURE_INSECURE_PEERS: "true" });

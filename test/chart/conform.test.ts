@@ -1,10 +1,8 @@
-/**
- * Every object that is rendered fits its description in each version of Kubernetes, field by field.
- */
+/** Validates every rendered object against the schema of each supported Kubernetes version. */
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS, NEWEST_KUBERNETES } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
-import { type Ask, needs, render } from "./support/helm.ts";
+import { type RenderOptions, needs, render } from "./support/helm.ts";
 
 const EVERYTHING_ON = {
   networkPolicy: { enabled: true, opsFrom: [{ podSelector: {} }], openOtherPorts: true },
@@ -37,37 +35,40 @@ const EVERYTHING_ON = {
   monitoring: { podMonitor: { enabled: true }, prometheusRule: { enabled: true }, dashboard: { enabled: true } },
 };
 
-const CASES: Readonly<Record<string, Ask>> = {
+const CASES: Readonly<Record<string, RenderOptions>> = {
   default: {},
   ha: { preset: "ha" },
   plain: { values: { sidecar: { native: false } } },
   "cert-manager": { values: { tls: { mode: "cert-manager" } } },
-  "everything on": { values: EVERYTHING_ON },
-  "the other monitor": { values: { monitoring: { serviceMonitor: { enabled: true } } } },
+  "all features enabled": { values: EVERYTHING_ON },
+  "a ServiceMonitor": { values: { monitoring: { serviceMonitor: { enabled: true } } } },
 };
 
 describe.each(KUBERNETES_VERSIONS)("Kubernetes %s", (version) => {
   needs("helm", "kubeconform", "schemas");
 
-  it.each(Object.entries(CASES).map(([name, ask]) => ({ name, ask })))("knows every field: $name", ({ ask }) => {
-    const rendering = render({ ...ask, kubernetes: version });
-    const { status, stdout } = conform(version, rendering.text);
-    expect(stdout).toContain(`${rendering.objects.length} resources found`);
-    expect(stdout).toContain("Invalid: 0, Errors: 0, Skipped: 0");
-    expect(status).toBe(0);
-  });
+  it.each(Object.entries(CASES).map(([name, input]) => ({ name, input })))(
+    "accepts every field: $name",
+    ({ input }) => {
+      const rendering = render({ ...input, kubernetes: version });
+      const { status, stdout } = conform(version, rendering.text);
+      expect(stdout).toContain(`${rendering.objects.length} resources found`);
+      expect(stdout).toContain("Invalid: 0, Errors: 0, Skipped: 0");
+      expect(status).toBe(0);
+    },
+  );
 });
 
-describe("the descriptions", () => {
+describe("the schemas", () => {
   needs("helm", "kubeconform", "schemas");
 
   it.each([
-    ["a field that is misspelt", "publishNotReadyAddresses:", "publishNotReadyAddress:"],
-    ["a field at the wrong place", "restartPolicy: Always", "serviceName: Always"],
-    ["a word for a number", "replicas: 3", "replicas: three"],
-    ["a field that is missing", "containerPort: 7400", "hostPort: 7400"],
-    ["a kind that nobody has asked for", "kind: StatefulSet", "kind: StatefulSets"],
-  ])("refuse %s", (_, right, wrong) => {
+    ["a misspelled field", "publishNotReadyAddresses:", "publishNotReadyAddress:"],
+    ["a misplaced field", "restartPolicy: Always", "serviceName: Always"],
+    ["a string instead of a number", "replicas: 3", "replicas: three"],
+    ["a missing field", "containerPort: 7400", "hostPort: 7400"],
+    ["an unknown kind", "kind: StatefulSet", "kind: StatefulSets"],
+  ])("reject %s", (_, right, wrong) => {
     const { text } = render();
     expect(text).toContain(right);
     expect(conform(NEWEST_KUBERNETES, text.replace(right, wrong)).status).not.toBe(0);

@@ -1,4 +1,4 @@
-/** Right by default: what a user gets who sets nothing, and what follows from what one sets. */
+/** Tests the chart's defaults, and the fields that it derives from the user's values. */
 import { describe, expect, it } from "vitest";
 import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
 
@@ -9,10 +9,10 @@ function containersOf(object: KubeObject): readonly unknown[] {
   return [at(spec, "initContainers"), at(spec, "containers")].flat().filter((container) => container !== undefined);
 }
 
-describe("the service of the peers", () => {
+describe("the peer Service", () => {
   needs("helm");
 
-  it("is headless, has a port that is called peer, and publishes pods that are not ready", () => {
+  it("is headless, has a port named peer, and publishes pods that are not ready", () => {
     const service = render().get("Service");
     expect(at(service, "spec")).toMatchObject({
       clusterIP: "None",
@@ -23,7 +23,7 @@ describe("the service of the peers", () => {
     expect(at(service, "metadata", "name")).toBe("app-peers");
   });
 
-  it("may be another one, and the domain of the cluster too", () => {
+  it("can be an existing Service in a custom cluster domain", () => {
     const values = { service: { create: false, name: "mine", clusterDomain: "example.org" } };
     const rendering = render({ values });
     expect(rendering.all("Service")).toEqual([]);
@@ -36,7 +36,7 @@ describe("the service of the peers", () => {
 describe("the pods", () => {
   needs("helm");
 
-  it("start together, have time between restarts, and are spread", () => {
+  it("start in parallel, roll out with a delay, and are spread across nodes and zones", () => {
     const set = render().get("StatefulSet");
     expect(at(set, "spec")).toMatchObject({
       replicas: 3,
@@ -60,7 +60,7 @@ describe("the pods", () => {
     ]);
   });
 
-  it("get no token but in the sidecar, and no variables of services", () => {
+  it("mount a service account token only in the sidecar, and disable service links", () => {
     const rendering = render();
     for (const object of [...rendering.all("StatefulSet"), ...rendering.all("Pod")]) {
       expect(podSpecOf(object)).toMatchObject({ automountServiceAccountToken: false, enableServiceLinks: false });
@@ -70,7 +70,7 @@ describe("the pods", () => {
     expect(JSON.stringify(at(spec, "containers"))).not.toContain("serviceaccount");
   });
 
-  it("fit the restricted level of Pod Security, in every container", () => {
+  it("meet the restricted Pod Security Standard in every container", () => {
     const rendering = render();
     const pods = ["StatefulSet", "Pod", "Job"].flatMap((kind) => rendering.all(kind));
     const containers = pods.flatMap((object) =>
@@ -91,21 +91,21 @@ describe("the pods", () => {
     }
   });
 
-  it("request CPU and memory, and have no limit of CPU", () => {
+  it("request CPU and memory, and have no CPU limit", () => {
     expect(at(sidecarOf(render().get("StatefulSet")), "resources")).toEqual({
       requests: { cpu: "50m", memory: "96Mi" },
       limits: { memory: "256Mi" },
     });
   });
 
-  it("are disturbed one at a time", () => {
+  it("are evicted one at a time", () => {
     expect(at(render().get("PodDisruptionBudget"), "spec")).toEqual({
       maxUnavailable: 1,
       selector: { matchLabels: GROUP },
     });
   });
 
-  it("may be a Deployment, and any number", () => {
+  it("can belong to a Deployment without a replica count", () => {
     const deployment = render({ values: { replicas: null, workload: { kind: "Deployment" } } }).get("Deployment");
     expect(at(deployment, "spec")).toMatchObject({ selector: { matchLabels: GROUP } });
     for (const key of ["replicas", "serviceName", "podManagementPolicy"]) {
@@ -113,7 +113,7 @@ describe("the pods", () => {
     }
   });
 
-  it("keep nothing that outlives them", () => {
+  it("have no persistent volumes", () => {
     const set = render().get("StatefulSet");
     expect(at(podSpecOf(set), "volumes", 0)).toEqual({ name: "tenure-data", emptyDir: { sizeLimit: "64Mi" } });
     expect(at(set, "spec")).not.toHaveProperty("volumeClaimTemplates");
@@ -123,7 +123,7 @@ describe("the pods", () => {
 describe("the sidecar", () => {
   needs("helm");
 
-  it("is native: it starts first, gates the application, and hears of its end", () => {
+  it("is a native sidecar that delays the application's start and hands over on SIGTERM", () => {
     const spec = podSpecOf(render().get("StatefulSet"));
     expect(at(spec, "initContainers")).toHaveLength(1);
     expect(at(spec, "initContainers", 0)).toMatchObject({
@@ -149,30 +149,30 @@ describe("the sidecar", () => {
     expect(environmentOf(set, "a-0")).toMatchObject({ TENURE_SIGTERM: "drain", TENURE_DRAIN_TIMEOUT: "20s" });
   });
 
-  it("is killed only when it has hung for longer than its lease", () => {
-    for (const [duration, least] of [
+  it("is killed only after it has hung for longer than the lease duration", () => {
+    for (const [duration, seconds] of [
       ["2s", 30],
       ["30s", 40],
       ["1m", 70],
     ] as const) {
       const probe = at(sidecarOf(render({ values: { lease: { duration } } }).get("StatefulSet")), "livenessProbe");
-      expect(Number(at(probe, "periodSeconds")) * Number(at(probe, "failureThreshold")), duration).toBe(least);
+      expect(Number(at(probe, "periodSeconds")) * Number(at(probe, "failureThreshold")), duration).toBe(seconds);
     }
   });
 
   it.each([
-    // application + two leases + 5
+    // Application shutdown + two lease durations + 5 s.
     ["native", { native: true }, { applicationSeconds: 30 }, "2s", 39],
     ["native, long lease", { native: true }, { applicationSeconds: 0 }, "1.5s", 8],
-    // the longer of application and drain with the lease that may outlast it
+    // A plain sidecar first waits for the longer of application shutdown and drain timeout + one lease duration.
     ["plain", { native: false }, { applicationSeconds: 3, drainTimeout: "10s" }, "2s", 21],
-    ["plain, patient application", { native: false }, { applicationSeconds: 60, drainTimeout: "10s" }, "2s", 69],
-  ])("has time to hand over: %s", (_, sidecar, stopping, duration, seconds) => {
+    ["plain, slow application", { native: false }, { applicationSeconds: 60, drainTimeout: "10s" }, "2s", 69],
+  ])("has a grace period that covers the handover: %s", (_, sidecar, stopping, duration, seconds) => {
     const set = render({ values: { sidecar, stopping, lease: { duration } } }).get("StatefulSet");
     expect(at(podSpecOf(set), "terminationGracePeriodSeconds")).toBe(seconds);
   });
 
-  it("runs from the tag, the chart's version, or a digest", () => {
+  it("uses the image tag, or the digest if one is set", () => {
     const imageOf = (image: object): unknown =>
       at(sidecarOf(render({ values: { image } }).get("StatefulSet")), "image");
     expect(imageOf({ repository: "r", tag: "1" })).toBe("r:1");
@@ -185,7 +185,7 @@ describe("the sidecar", () => {
 describe("the other containers of a pod", () => {
   needs("helm");
 
-  it("have none of the sidecar's volumes, and do not see its processes", () => {
+  it("share neither volumes nor a process namespace with the sidecar", () => {
     const set = render({ values: { workload: { image: "shop:1" } } }).get("StatefulSet");
     expect(podSpecOf(set)).not.toHaveProperty("shareProcessNamespace");
     expect(podSpecOf(set)).not.toHaveProperty("hostPID");
@@ -195,7 +195,7 @@ describe("the other containers of a pod", () => {
   });
 });
 
-describe("the policy of the network", () => {
+describe("the NetworkPolicy", () => {
   needs("helm");
 
   const PEERS = { from: [{ podSelector: { matchLabels: GROUP } }], ports: [{ protocol: "TCP", port: 7400 }] };
@@ -206,11 +206,11 @@ describe("the policy of the network", () => {
   const openPorts = (ports: object, networkPolicy: object = {}): unknown =>
     at(policyOf({ openOtherPorts: true, ...networkPolicy }, ports), "spec", "ingress", 2);
 
-  it("is not there by itself: it would close ports of the application", () => {
+  it("is disabled by default, because it would block the application's ports", () => {
     expect(render().all("NetworkPolicy")).toEqual([]);
   });
 
-  it("opens the peer port to the group and the operations port to those that are named, and nothing else", () => {
+  it("opens only the peer port to the group and the operations port to opsFrom", () => {
     expect(at(policyOf({}), "spec")).toEqual({
       podSelector: { matchLabels: GROUP },
       policyTypes: ["Ingress"],
@@ -224,7 +224,7 @@ describe("the policy of the network", () => {
     expect(render().get("Pod").metadata.labels).toMatchObject({ "tenure/test": "app" });
   });
 
-  it("opens every other port if it is told to", () => {
+  it("opens every other port if openOtherPorts is set", () => {
     expect(openPorts({})).toEqual({
       ports: [{ protocol: "TCP", port: 1, endPort: 7399 }, { protocol: "TCP", port: 7401, endPort: 65_535 }, ...OTHERS],
     });
@@ -236,10 +236,10 @@ describe("the policy of the network", () => {
   });
 });
 
-describe("the sidecar's rights", () => {
+describe("the sidecar's RBAC permissions", () => {
   needs("helm");
 
-  const NAMED = "app-peers";
+  const LEASE_NAME = "app-peers";
 
   type Rule = Readonly<Record<"resources" | "verbs" | "resourceNames", readonly string[] | undefined>>;
 
@@ -248,19 +248,30 @@ describe("the sidecar's rights", () => {
     return rules.map(({ resources, resourceNames, verbs }) => JSON.stringify([verbs, resources, resourceNames]));
   }
 
-  it("are as small as they can be", () => {
+  it("are minimal", () => {
     expect(rulesOf({})).toEqual([
-      `[["get","patch"],["leases"],["${NAMED}"]]`,
+      `[["get","patch"],["leases"],["${LEASE_NAME}"]]`,
       '[["create"],["leases"],null]',
       '[["create"],["events"],null]',
     ]);
     expect(rulesOf({ leaderService: { ports: [{ port: 80 }] } }).slice(3)).toEqual([
       '[["get","patch"],["services"],["app-leader"]]',
-      '[["patch"],["pods/status"],null]',
     ]);
   });
 
-  it("outlive the release, because pods need them to stop in order", () => {
+  it.each([
+    ["a Deployment", { workload: { kind: "Deployment" } }, "auto", "pods/status"],
+    ["an unknown workload", { workload: { enabled: false } }, "auto", "pods/status"],
+    ["injected pods", { inject: true }, "auto", "pods/status"],
+    ["a Deployment", { workload: { kind: "Deployment" } }, "pods", "pods"],
+    ["injected pods", { inject: true }, "none", null],
+  ])("for labeling pods follow labelPermission: %s, %j, %s", (_, values, labelPermission, resource) => {
+    const rules = rulesOf({ ...values, leaderService: { ports: [{ port: 80 }], labelPermission } });
+    const expected = resource === null ? [] : [`[["patch"],["${resource}"],null]`];
+    expect(rules.filter((rule) => rule.startsWith('[["patch"]'))).toEqual(expected);
+  });
+
+  it("are kept on uninstall, because pods need them to shut down gracefully", () => {
     const rendering = render();
     for (const kind of ["Role", "RoleBinding", "ServiceAccount"]) {
       expect(rendering.get(kind, "app").metadata.annotations, kind).toEqual({
@@ -269,7 +280,7 @@ describe("the sidecar's rights", () => {
     }
   });
 
-  it("go to an account of yours, if the pods have one", () => {
+  it("are granted to an existing service account if one is named", () => {
     const rendering = render({ values: { serviceAccount: { name: "mine" } } });
     expect(rendering.all("ServiceAccount").map(({ metadata }) => metadata.name)).toEqual(["app-certs"]);
     expect(at(rendering.get("RoleBinding", "app"), "subjects", 0, "name")).toBe("mine");
@@ -277,10 +288,10 @@ describe("the sidecar's rights", () => {
   });
 });
 
-describe("the service that leads to the holder", () => {
+describe("the leader Service", () => {
   needs("helm");
 
-  it("has the ports of the application and no selector, which is the holder's to write", () => {
+  it("has the application's ports and no selector, which the leader writes", () => {
     const values = { workload: { image: "shop:1", ports: [{ name: "http", containerPort: 8080 }] } };
     const rendering = render({ values });
     expect(at(rendering.get("Service", "app-leader"), "spec")).toEqual({
@@ -291,7 +302,7 @@ describe("the service that leads to the holder", () => {
     expect(environment).toMatchObject({ TENURE_LEADER_SERVICE: "app-leader" });
   });
 
-  it("is not there without ports", () => {
+  it("is not created without ports", () => {
     const rendering = render();
     expect(rendering.all("Service")).toHaveLength(1);
     expect(environmentOf(rendering.get("StatefulSet"), "a-0")).not.toHaveProperty("TENURE_LEADER_SERVICE");

@@ -1,6 +1,4 @@
-/**
- * The chart as the dependency of another one: a dependency and four lines.
- */
+/** Tests the chart as a dependency of the fixture chart `shop`, which includes four of its templates. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +10,7 @@ import {
   environmentOf,
   needs,
   podSpecOf,
-  refusal,
+  renderError,
   render,
   ROOT,
   runHelm,
@@ -21,7 +19,7 @@ import {
 
 const SHOP = join(ROOT, "test", "chart", "fixtures", "shop");
 
-describe("a chart with the sidecar as its dependency", () => {
+describe("a parent chart", () => {
   needs("helm");
   let directory = "";
   let shop = "";
@@ -30,7 +28,7 @@ describe("a chart with the sidecar as its dependency", () => {
     directory = mkdtempSync(join(tmpdir(), "tenure-chart-"));
     shop = join(directory, "shop");
     cpSync(SHOP, shop, { recursive: true });
-    // As `helm dependency build` does it, which would write into the fixture.
+    // Equivalent to `helm dependency build`, but without writing into the fixture.
     mkdirSync(join(shop, "charts"));
     cpSync(CHART, join(shop, "charts", "tenure"), { recursive: true });
   });
@@ -39,7 +37,7 @@ describe("a chart with the sidecar as its dependency", () => {
     rmSync(directory, { recursive: true });
   });
 
-  it("has the sidecar in its own pods, and no workload of the dependency", () => {
+  it("runs the sidecar in its own pods, without the dependency's workload", () => {
     const rendering = render({ chart: shop });
     const deployment = rendering.get("Deployment");
     expect(deployment.metadata.name).toBe("app-shop");
@@ -55,7 +53,7 @@ describe("a chart with the sidecar as its dependency", () => {
     expect(rendering.all("ConfigMap").map(({ metadata }) => metadata.name)).toEqual(["app-tenure-test-holder"]);
   });
 
-  it("gets the rest by itself, and all of it selects the pods by the label of the first line", () => {
+  it("gets the supporting objects, which select its pods by tenure.podLabels", () => {
     const rendering = render({ chart: shop });
     const group = { "tenure/group": "app-tenure" };
     expect(at(rendering.get("Deployment"), "spec", "template", "metadata", "labels")).toMatchObject(group);
@@ -66,22 +64,24 @@ describe("a chart with the sidecar as its dependency", () => {
     );
   });
 
-  it("is refused with the name of the value when it is wrong", () => {
-    expect(refusal({ chart: shop, values: { tenure: { replicas: -1 } } })).toMatch(/tenure:\n.*\/replicas'?: minimum/u);
-    expect(refusal({ chart: shop, values: { tenure: { lease: { duration: "2" } } } })).toContain(
+  it("fails with the name of an invalid value", () => {
+    expect(renderError({ chart: shop, values: { tenure: { replicas: -1 } } })).toMatch(
+      /tenure:\n.*\/replicas'?: minimum/u,
+    );
+    expect(renderError({ chart: shop, values: { tenure: { lease: { duration: "2" } } } })).toContain(
       'lease.duration is "2"',
     );
-    expect(refusal({ chart: shop, values: { tenure: { sidecar: { native: false } } } })).toContain(
+    expect(renderError({ chart: shop, values: { tenure: { sidecar: { native: false } } } })).toContain(
       "include tenure.plainSidecar under containers",
     );
   });
 
-  it("may switch the dependency's own workload on, and share values between its charts", () => {
+  it("can enable the dependency's workload and set global values", () => {
     const values = { tenure: { workload: { enabled: true } }, global: { team: "a" } };
     expect(render({ chart: shop, values }).get("StatefulSet").metadata.name).toBe("app-tenure");
   });
 
-  it("leaves it out where `tenure.enabled` is false, by the lines that the page names", () => {
+  it("omits the sidecar if `tenure.enabled` is false, as documented", () => {
     const chart = join(directory, "conditional");
     cpSync(shop, chart, { recursive: true });
     const manifest = parse(readFileSync(join(chart, "Chart.yaml"), "utf8")) as { dependencies: object[] };
@@ -99,7 +99,7 @@ describe("a chart with the sidecar as its dependency", () => {
     expect(kindsOf(false).toSorted()).toEqual(["Deployment", "Service"]);
   });
 
-  it("may call it by an alias", () => {
+  it("can give the dependency an alias", () => {
     const chart = join(directory, "aliased");
     cpSync(shop, chart, { recursive: true });
     const manifest = parse(readFileSync(join(chart, "Chart.yaml"), "utf8")) as { dependencies: object[] };

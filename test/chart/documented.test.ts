@@ -1,6 +1,6 @@
 /**
- * What the documentation shows of the chart works: every `helm install` and `helm upgrade` on a page renders, and every
- * manifest among the examples fits Kubernetes.
+ * Checks that every documented `helm install` and `helm upgrade` command renders, and that the example manifests match
+ * the Kubernetes schemas.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,14 +13,14 @@ import { needs, podSpecOf, render, ROOT, runHelm } from "./support/helm.ts";
 const EXAMPLES = join(ROOT, "examples", "kubernetes");
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;
-/** What `helm template` does not know, or must not do here. */
-const ELSEWHERE = new Set(["--reuse-values", "--reset-then-reuse-values"]);
+/** Flags that `helm template` does not support. */
+const UPGRADE_FLAGS = new Set(["--reuse-values", "--reset-then-reuse-values"]);
 
-/** Options as words, as a shell splits them, with a value in the place of each `<…>`. */
-function wordsOf(options: string): readonly string[] {
+/** Splits options as a shell would, and substitutes a value for each `<…>` placeholder. */
+function splitArguments(options: string): readonly string[] {
   const filled = options.replaceAll(/<[^>]*>/gu, "images.example.org");
   const words = [...filled.matchAll(/(?:'[^']*'|[^'\s])+/gu)].map(([word]) => word.replaceAll("'", ""));
-  return words.filter((word) => !ELSEWHERE.has(word));
+  return words.filter((word) => !UPGRADE_FLAGS.has(word));
 }
 
 const commands = filesOf(readTree(), /\.md$|(?:^|\/)values-\w+\.yaml$/u).flatMap(([page, text]) =>
@@ -29,14 +29,14 @@ const commands = filesOf(readTree(), /\.md$|(?:^|\/)values-\w+\.yaml$/u).flatMap
     command: command.trim(),
     release: groups?.["release"] ?? "",
     chart: groups?.["chart"] ?? "",
-    options: wordsOf(groups?.["options"] ?? ""),
+    options: splitArguments(groups?.["options"] ?? ""),
   })),
 );
 
-describe("a command of the documentation", () => {
+describe("a documented command", () => {
   needs("helm");
 
-  it("is found", () => {
+  it("is extracted from the pages and presets", () => {
     expect(commands.map(({ page }) => page)).toEqual(
       expect.arrayContaining([
         "charts/tenure/README.md",
@@ -46,7 +46,7 @@ describe("a command of the documentation", () => {
     );
   });
 
-  it.each(commands)("works: $command ($page)", ({ release, chart, options }) => {
+  it.each(commands)("renders: $command ($page)", ({ release, chart, options }) => {
     const { status, stderr } = runHelm(["template", release, `charts/${chart}`, "--kube-version=1.36", ...options]);
     expect({ status, stderr }).toMatchObject({ status: 0 });
   });
@@ -55,7 +55,7 @@ describe("a command of the documentation", () => {
 describe("an example", () => {
   needs("helm", "kubeconform", "schemas");
 
-  it("fits Kubernetes: the store", () => {
+  it("store matches the Kubernetes schemas", () => {
     const text = readFileSync(join(EXAMPLES, "store.yaml"), "utf8");
     for (const version of KUBERNETES_VERSIONS) {
       const { status, stdout } = conform(version, text);
@@ -63,7 +63,7 @@ describe("an example", () => {
     }
   });
 
-  it("runs in place of the worker of the chart", () => {
+  it("values file replaces the chart's example worker", () => {
     const rendering = render({ args: ["-f", join(EXAMPLES, "worker-values.yaml")] });
     expect(rendering.objects.filter(({ metadata }) => metadata.name === "app-worker")).toEqual([]);
     expect(podSpecOf(rendering.get("StatefulSet"))).toMatchObject({

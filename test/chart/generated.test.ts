@@ -1,11 +1,9 @@
-/**
- * The chart's schema and README follow from values.yaml, and every value says what it does.
- */
+/** Tests the generation of the chart's schema and README from values.yaml. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { readComment, renderReadme, renderSchema, VALUES_FILE } from "../../scripts/docs/chart.ts";
 
-describe("what is made from values.yaml", () => {
+describe("the generated README", () => {
   it("describes every value", () => {
     const table = renderReadme("# a\n<!-- values -->\n", readFileSync(VALUES_FILE, "utf8"));
     const rows = table.split("\n").filter((line) => line.startsWith("| `"));
@@ -29,7 +27,7 @@ describe("the generator", () => {
     "  more: { b: 1 }",
   ].join("\n");
 
-  it("closes what is described key by key, and leaves open what is passed on", () => {
+  it("forbids unknown keys in documented objects, but not in pass-through objects", () => {
     expect(JSON.parse(renderSchema(values))).toMatchObject({
       additionalProperties: false,
       properties: {
@@ -53,12 +51,12 @@ describe("the generator", () => {
     ]);
   });
 
-  it("takes the last paragraph, and refuses a note that is no object", () => {
+  it("uses the last paragraph of a comment, and rejects a @schema that is not an object", () => {
     expect(readComment(" a\n\n b\n c", "x")).toEqual({ description: "b c", added: {} });
     expect(() => readComment(" b\n @schema 3", "x")).toThrow("x: @schema must be an object");
   });
 
-  it("refuses a page without the mark", () => {
+  it("rejects a template without the table marker", () => {
     expect(() => renderReadme("# a\n", values)).toThrow("must appear exactly once");
   });
 });

@@ -1,6 +1,4 @@
-/**
- * The image and the chart agree: on the user, the ports, the place of the program, and what goes to the builder.
- */
+/** Checks that the Dockerfile is consistent with the chart and with .dockerignore. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -10,14 +8,14 @@ import { at, CHART, ROOT } from "./support/helm.ts";
 const DOCKERFILE = readFileSync(join(ROOT, "Dockerfile"), "utf8");
 const VALUES: unknown = parse(readFileSync(join(CHART, "values.yaml"), "utf8"));
 
-/** The arguments of every instruction of this name, lines that go on joined. */
+/** The arguments of every instruction with this name, with continuation lines joined. */
 function instructions(name: string): readonly string[] {
   const lines = DOCKERFILE.replaceAll(/\\\n\s*/gu, " ").split("\n");
   return lines.filter((line) => line.startsWith(`${name} `)).map((line) => line.slice(name.length + 1).trim());
 }
 
 describe("the image", () => {
-  it("runs as the user that the chart asks for, by number", () => {
+  it("runs as the numeric user that the chart specifies", () => {
     const user = at(VALUES, "sidecar", "securityContext", "runAsUser");
     expect(instructions("USER")).toEqual([`${String(user)}:${String(user)}`]);
   });
@@ -31,22 +29,22 @@ describe("the image", () => {
     ).toEqual(ports.toSorted());
   });
 
-  it("finds the program `tenure`, which is beside the others, without its path", () => {
+  it("has the `tenure` command on its PATH", () => {
     expect(instructions("COPY")).toContain("--from=run /programs ./dist");
     expect(instructions("ENV").join(" ")).toContain(`PATH=/nodejs/bin:${instructions("WORKDIR").at(-1)}/dist:`);
   });
 
-  it("says which version it is", () => {
+  it("has a version label", () => {
     expect(instructions("LABEL").join(" ")).toContain('org.opencontainers.image.version="${VERSION}"');
   });
 
-  it("takes its bases as arguments, of the Node that the tests run on", () => {
+  it("takes its base images as build arguments, with the Node version of the tests", () => {
     const defaults = instructions("ARG").filter((argument) => argument.includes("_IMAGE="));
     const major = process.versions.node.split(".", 1).join("");
     expect(defaults).toEqual([
       expect.stringMatching(new RegExp(`^BUILD_IMAGE=node:${major}-`, "u")),
       expect.stringMatching(/^GO_IMAGE=golang:/u),
-      // Without a shell or a package manager.
+      // A distroless image has no shell or package manager.
       expect.stringMatching(new RegExp(`^RUNTIME_IMAGE=gcr\\.io/distroless/nodejs${major}-\\w+:nonroot$`, "u")),
     ]);
     expect(instructions("FROM")).toEqual([
@@ -56,21 +54,21 @@ describe("the image", () => {
     ]);
   });
 
-  it("needs no shell to start or to be asked for its health", () => {
+  it("needs no shell for its entrypoint or health check", () => {
     for (const name of ["ENTRYPOINT", "HEALTHCHECK"]) {
       expect(instructions(name)).toHaveLength(1);
       expect(instructions(name)[0]).toMatch(/(?:^|CMD )\["node", /u);
     }
   });
 
-  it("is built from nothing that .dockerignore keeps back", () => {
-    const kept = readFileSync(join(ROOT, ".dockerignore"), "utf8")
+  it("copies exactly the paths that .dockerignore allows", () => {
+    const allowed = readFileSync(join(ROOT, ".dockerignore"), "utf8")
       .split("\n")
       .filter((line) => line.startsWith("!"))
       .map((line) => line.slice(1).replace(/\/$/u, ""));
     const copied = instructions("COPY")
       .filter((line) => !line.startsWith("--from="))
       .flatMap((line) => line.split(" ").slice(0, -1));
-    expect(copied.toSorted()).toEqual(kept.toSorted());
+    expect(copied.toSorted()).toEqual(allowed.toSorted());
   });
 });

@@ -1,21 +1,21 @@
 /**
- * The sidecar in pods of other people's charts: the group has it in a PodTemplate, and the policy of the chart
- * tenure-inject copies it from there. test/cluster/inject.test.ts has both at work.
+ * Tests the rendering of sidecar injection: the group's PodTemplate, and the tenure-inject policies that copy it into
+ * pods. api-server-injection.test.ts and test/cluster/inject.test.ts run the policies.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
-import { at, needs, podSpecOf, refusal, render, ROOT, runHelm } from "./support/helm.ts";
+import { at, needs, podSpecOf, renderError, render, ROOT, runHelm } from "./support/helm.ts";
 
 const INJECT = join(ROOT, "charts", "tenure-inject");
 const BETA = "--api-versions=admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy";
 
-describe("the template of a group", () => {
+describe("a group's PodTemplate", () => {
   needs("helm", "kubeconform", "schemas");
 
-  it("has what the chart's own pods have, whatever is set", () => {
+  it("matches the chart's own pods for custom values", () => {
     const common = {
       image: { tag: "9", pullSecrets: [{ name: "registry" }] },
       lease: { duration: "7s" },
@@ -33,7 +33,7 @@ describe("the template of a group", () => {
     for (const key of ["env", "volumeMounts"]) expect(at(run, key), key).toEqual(at(program, key));
   });
 
-  it("comes without pods, and with rights for their account", () => {
+  it("replaces the workload, and comes with permissions for the pods' service account", () => {
     const rendering = render({ release: "lock", values: { inject: true } });
     expect(rendering.all("StatefulSet")).toEqual([]);
     expect(rendering.get("PodTemplate").metadata.labels).toMatchObject({ "tenure/inject": "lock" });
@@ -44,29 +44,31 @@ describe("the template of a group", () => {
     expect(render().all("PodTemplate")).toEqual([]);
   });
 
-  it("has a native sidecar", () => {
-    expect(refusal({ values: { inject: true, sidecar: { native: false } } })).toContain("allowed is true");
+  it("requires a native sidecar", () => {
+    expect(renderError({ values: { inject: true, sidecar: { native: false } } })).toContain("set sidecar.native=true");
   });
 
-  it.each(KUBERNETES_VERSIONS.slice(1))("fits Kubernetes %s, and so does the policy", (kubernetes) => {
+  it.each(KUBERNETES_VERSIONS.slice(1))("matches the schemas of Kubernetes %s, as do the policies", (kubernetes) => {
     const group = render({ kubernetes, values: { inject: true } });
     const policy = render({ chart: INJECT, kubernetes, args: [BETA] });
     for (const { text } of [group, policy]) expect(conform(kubernetes, text)).toMatchObject({ status: 0 });
   });
 });
 
-describe("the policy", () => {
+describe("the injection policy", () => {
   needs("helm");
 
-  it("is of the version that the API server has, or says what it needs", () => {
+  it("uses the API version that the server supports, or names the required flags", () => {
     const versionOf = (kubernetes: string, ...args: readonly string[]): string =>
       render({ chart: INJECT, kubernetes, args }).get("MutatingAdmissionPolicy").apiVersion;
     expect(versionOf("1.36.0")).toBe("admissionregistration.k8s.io/v1");
     expect(versionOf("1.35.0", BETA)).toBe("admissionregistration.k8s.io/v1beta1");
-    expect(refusal({ chart: INJECT, kubernetes: "1.35.0" })).toContain("--feature-gates=MutatingAdmissionPolicy=true");
+    expect(renderError({ chart: INJECT, kubernetes: "1.35.0" })).toContain(
+      "--feature-gates=MutatingAdmissionPolicy=true",
+    );
   });
 
-  it("copies all levels of the template of a group", () => {
+  it("copies the PodTemplate to its full depth", () => {
     const levelsOf = (value: unknown): number =>
       typeof value === "object" && value !== null ? 1 + Math.max(0, ...Object.values(value).map(levelsOf)) : 0;
     const copied = /"params.template" (?<levels>\d+)/u.exec(

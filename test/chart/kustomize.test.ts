@@ -1,6 +1,4 @@
-/**
- * The manifests: what `kubectl apply -k` would apply, the same sidecar as the chart's.
- */
+/** Builds the Kustomize manifests, and checks that they deploy the same sidecar as the chart. */
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,20 +12,20 @@ import { at, CHART, environmentOf, needs, podSpecOf, render, Rendering, ROOT, si
 
 const MANIFESTS = join(ROOT, "manifests");
 
-/** Throws with kustomize's message when it refuses. */
-function built(directory: string): Rendering {
+/** Throws kustomize's error if the build fails. */
+function build(directory: string): Rendering {
   const { status, stdout, stderr } = spawnSync(pathOf("kustomize"), ["build", directory], { encoding: "utf8" });
   if (status !== 0) throw new Error(stderr);
   return new Rendering(stdout);
 }
 
-describe("the worked example", () => {
+describe("the example kustomization", () => {
   needs("helm", "kustomize", "kubeconform", "schemas");
 
-  it("has the sidecar of the chart", () => {
-    const sidecar = sidecarOf(built(join(MANIFESTS, "example")).get("StatefulSet"));
-    const ofChart = render({ release: "worker", values: { fullnameOverride: "worker" } }).get("StatefulSet");
-    const expected = sidecarOf(ofChart);
+  it("has the same sidecar as the chart", () => {
+    const sidecar = sidecarOf(build(join(MANIFESTS, "example")).get("StatefulSet"));
+    const chartWorkload = render({ release: "worker", values: { fullnameOverride: "worker" } }).get("StatefulSet");
+    const expected = sidecarOf(chartWorkload);
     for (const key of ["image", "imagePullPolicy", "restartPolicy", "ports", "startupProbe", "livenessProbe"]) {
       expect(at(sidecar, key), key).toEqual(at(expected, key));
     }
@@ -38,14 +36,14 @@ describe("the worked example", () => {
       POD_NAMESPACE: _,
       TENURE_SERVICE,
       ...environment
-    } = environmentOf(built(join(MANIFESTS, "example")).get("StatefulSet"), "worker-0");
-    const { TENURE_SERVICE: service, ...others } = environmentOf(ofChart, "worker-0");
+    } = environmentOf(build(join(MANIFESTS, "example")).get("StatefulSet"), "worker-0");
+    const { TENURE_SERVICE: service, ...others } = environmentOf(chartWorkload, "worker-0");
     expect(environment).toEqual(others);
     expect(TENURE_SERVICE?.replace("$(POD_NAMESPACE)", "default")).toBe(service);
   });
 
-  it("has the rights of the chart", () => {
-    const rendering = built(join(MANIFESTS, "example"));
+  it("has the same RBAC permissions as the chart", () => {
+    const rendering = build(join(MANIFESTS, "example"));
     const chart = render({ release: "worker", values: { fullnameOverride: "worker" } });
     expect(at(rendering.get("Role"), "rules")).toEqual(at(chart.get("Role", "worker"), "rules"));
     expect(at(rendering.get("RoleBinding"), "subjects", 0, "name")).toBe("worker");
@@ -53,8 +51,8 @@ describe("the worked example", () => {
     expect(rendering.get("ServiceAccount").metadata.name).toBe("worker");
   });
 
-  it("has the service and the budget of the chart", () => {
-    const rendering = built(join(MANIFESTS, "example"));
+  it("has the same Service and PodDisruptionBudget as the chart", () => {
+    const rendering = build(join(MANIFESTS, "example"));
     const chart = render({ release: "worker", values: { fullnameOverride: "worker" } });
     for (const kind of ["Service", "PodDisruptionBudget"]) {
       expect(at(rendering.get(kind), "spec"), kind).toEqual(at(chart.get(kind), "spec"));
@@ -66,8 +64,8 @@ describe("the worked example", () => {
     );
   });
 
-  it("has the certificates of the chart, for its namespace", () => {
-    const rendering = built(join(MANIFESTS, "example"));
+  it("has the same certificates as the chart, in its own namespace", () => {
+    const rendering = build(join(MANIFESTS, "example"));
     const chart = render({
       release: "worker",
       values: { fullnameOverride: "worker", tls: { mode: "cert-manager" } },
@@ -84,20 +82,20 @@ describe("the worked example", () => {
     }
   });
 
-  it("runs the worker of the chart", () => {
+  it("runs the same example worker as the chart", () => {
     const script = readFileSync(join(MANIFESTS, "base", "worker.mjs"), "utf8");
     expect(script).toBe(readFileSync(join(CHART, "scripts", "worker.mjs"), "utf8"));
   });
 
-  it.each(KUBERNETES_VERSIONS)("fits Kubernetes %s", (version) => {
-    const rendering = built(join(MANIFESTS, "example"));
+  it.each(KUBERNETES_VERSIONS)("matches the schemas of Kubernetes %s", (version) => {
+    const rendering = build(join(MANIFESTS, "example"));
     const { status, stdout } = conform(version, rendering.text);
     expect(stdout).toContain(`${rendering.objects.length} resources found`);
     expect({ status, stdout }).toMatchObject({ status: 0 });
   });
 });
 
-describe("the component", () => {
+describe("the sidecar component", () => {
   needs("kustomize");
   let directory = "";
 
@@ -110,7 +108,7 @@ describe("the component", () => {
     rmSync(directory, { recursive: true });
   });
 
-  /** A user's kustomization with these objects. */
+  /** Writes a kustomization with these objects, and returns its directory. */
   function kustomization(
     name: string,
     objects: readonly object[],
@@ -141,14 +139,14 @@ describe("the component", () => {
     },
   });
 
-  it.each(["StatefulSet", "Deployment"])("adds the sidecar to an existing %s, and takes nothing away", (kind) => {
+  it.each(["StatefulSet", "Deployment"])("adds the sidecar to an existing %s without removing anything", (kind) => {
     const service = {
       apiVersion: "v1",
       kind: "Service",
       metadata: { name: "web" },
       spec: { selector: { app: "web" } },
     };
-    const rendering = built(kustomization(kind, [workload(kind, "web-shop"), service]));
+    const rendering = build(kustomization(kind, [workload(kind, "web-shop"), service]));
     const set = rendering.get(kind);
     const environment = environmentOf(set, "web-shop-3");
     expect(environment).toMatchObject({
@@ -167,9 +165,9 @@ describe("the component", () => {
     expect(rendering.all("NetworkPolicy")).toEqual([]);
   });
 
-  it("has a policy beside it that opens the peer port to the group, and nothing else", () => {
+  it("can be combined with a NetworkPolicy that opens only the peer port to the group", () => {
     const components = ["../manifests/sidecar", "../manifests/network-policy"];
-    const rendering = built(kustomization("policy", [workload("StatefulSet", "web-shop")], components));
+    const rendering = build(kustomization("policy", [workload("StatefulSet", "web-shop")], components));
     const group = { podSelector: { matchLabels: { "tenure/group": "web-shop" } } };
     expect(at(rendering.get("NetworkPolicy", "web-shop-peers"), "spec")).toEqual({
       ...group,
@@ -178,10 +176,10 @@ describe("the component", () => {
     });
   });
 
-  it("refuses what it cannot name a group after", () => {
+  it("fails unless there is exactly one workload to name the group after", () => {
     const two = kustomization("two", [workload("StatefulSet", "a"), workload("StatefulSet", "b")]);
-    expect(() => built(two)).toThrow("multiple matches");
+    expect(() => build(two)).toThrow("multiple matches");
     const none = kustomization("none", [{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "a" } }]);
-    expect(() => built(none)).toThrow("nothing selected");
+    expect(() => build(none)).toThrow("nothing selected");
   });
 });

@@ -1,6 +1,4 @@
-/**
- * What the chart makes of the rules, the monitors and the dashboard for one release.
- */
+/** Tests the monitors, rules and dashboard that the chart renders for a release. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,7 +13,7 @@ import {
   type Rule,
   rulesOf,
 } from "./support/monitoring.ts";
-import { at, type KubeObject, needs, refusal, render, ROOT } from "./support/helm.ts";
+import { at, type KubeObject, needs, renderError, render, ROOT } from "./support/helm.ts";
 
 const ENDPOINT = ["spec", "podMetricsEndpoints", 0] as const;
 const ALL_OFF = { podMonitor: {}, serviceMonitor: {}, prometheusRule: {}, dashboard: {} };
@@ -36,14 +34,14 @@ const alertIn = (object: KubeObject, name: string) => alertsOf(rulesIn(object)).
 describe("monitoring in the chart", () => {
   needs("helm");
 
-  it("is off by default", () => {
+  it("is disabled by default", () => {
     const kinds = render().objects.map(({ kind }) => kind);
     expect(kinds).toContain("StatefulSet");
     for (const kind of ["PodMonitor", "ServiceMonitor", "PrometheusRule"]) expect(kinds).not.toContain(kind);
     expect(render().text).not.toContain("grafana_dashboard");
   });
 
-  it("scrapes the pods of the group, by the port that the sidecar has, and names the group", () => {
+  it("scrapes the operations port of the group's pods, and adds the group label", () => {
     const settings = { enabled: true, labels: { release: "watch" }, annotations: { a: "b" }, scrapeTimeout: "5s" };
     const rendering = withMonitoring({ podMonitor: settings });
     const monitor = rendering.get("PodMonitor");
@@ -58,7 +56,7 @@ describe("monitoring in the chart", () => {
       interval: "15s",
       scrapeTimeout: "5s",
     });
-    // Prometheus makes the name of this meta label from that of the pods' label.
+    // Prometheus derives the name of this meta label from the pod label.
     const [[label] = []] = Object.entries(at(monitor, "spec", "selector", "matchLabels") as object);
     expect(at(monitor, ...ENDPOINT, "relabelings", 0)).toEqual({
       sourceLabels: [`__meta_kubernetes_pod_label_${String(label).replaceAll(/\W/gu, "_")}`],
@@ -67,7 +65,7 @@ describe("monitoring in the chart", () => {
     expect(JSON.stringify(at(pods, "spec", "template", "spec"))).toContain('"name":"ops","containerPort":9464');
   });
 
-  it("lets the object live elsewhere, and still looks for pods where they are", () => {
+  it("can create the monitor in another namespace and still select the release's pods", () => {
     const monitoring = {
       podMonitor: { enabled: true, namespace: "watch", interval: "", relabelings: [{ action: "drop" }] },
     };
@@ -78,7 +76,7 @@ describe("monitoring in the chart", () => {
     expect(at(monitor, ...ENDPOINT, "relabelings")).toHaveLength(3);
   });
 
-  it("can go by the headless Service, by a label that no other tool writes", () => {
+  it("can select the headless Service by a label that no other tool overwrites", () => {
     const rendering = withMonitoring({ serviceMonitor: { enabled: true } });
     const monitor = rendering.get("ServiceMonitor");
     const services = rendering.all("Service");
@@ -95,29 +93,34 @@ describe("monitoring in the chart", () => {
       "both monitors",
       { podMonitor: { enabled: true }, serviceMonitor: { enabled: true } },
       {},
-      "allowed is one of them",
+      "enable only one of them",
     ],
     [
       "a ServiceMonitor without a Service",
       { serviceMonitor: { enabled: true } },
       { service: { create: false, name: "x" } },
-      "allowed is monitoring.podMonitor",
+      "use monitoring.podMonitor instead",
     ],
     [
-      "an alert that is not there",
+      "an unknown alert",
       { prometheusRule: { enabled: true, alerts: { TenureNoHolders: { for: "5m" } } } },
       {},
-      'names "TenureNoHolders": allowed are TenureNoHolder, TenureTwoHolders',
+      'unknown alert "TenureNoHolders": expected one of TenureNoHolder, TenureTwoHolders',
     ],
-    ["a threshold that is not there", { prometheusRule: { thresholds: { tenures: 1 } } }, {}, "tenures"],
-    ["a threshold of nothing", { prometheusRule: { thresholds: { certificateDays: 0 } } }, {}, "certificateDays"],
-    ["a span without a unit", { prometheusRule: { alerts: { TenureNoHolder: { for: "5" } } } }, {}, "TenureNoHolder"],
+    ["an unknown threshold", { prometheusRule: { thresholds: { tenures: 1 } } }, {}, "tenures"],
+    ["a threshold of zero", { prometheusRule: { thresholds: { certificateDays: 0 } } }, {}, "certificateDays"],
+    [
+      "a duration without a unit",
+      { prometheusRule: { alerts: { TenureNoHolder: { for: "5" } } } },
+      {},
+      "TenureNoHolder",
+    ],
     ["an interval without a unit", { podMonitor: { interval: "15" } }, {}, "interval"],
-  ])("refuses %s, and says what is allowed", (_, monitoring, others, message) => {
-    expect(refusal({ values: { monitoring, ...others } })).toContain(message);
+  ])("rejects %s with a specific message", (_, monitoring, others, message) => {
+    expect(renderError({ values: { monitoring, ...others } })).toContain(message);
   });
 
-  it("makes of the rules what they are, for this release alone", () => {
+  it("scopes the rules to the release, and otherwise leaves them unchanged", () => {
     const own = rulesIn(prometheusRule());
     const shipped = readRules();
     expect(own.map(({ alert, record }) => alert ?? record)).toEqual(
@@ -131,7 +134,7 @@ describe("monitoring in the chart", () => {
     }
   });
 
-  it("takes every threshold, and changes nothing else", () => {
+  it("applies every threshold, and changes nothing else", () => {
     const thresholds = {
       tenuresIn15m: 11,
       syncLeaseRatio: 0.5,
@@ -147,7 +150,7 @@ describe("monitoring in the chart", () => {
     expect(ends.toSorted((a, b) => a - b)).toEqual(Object.values(thresholds).toSorted((a, b) => a - b));
   });
 
-  it("takes an alert out, gives it another severity or span, and adds labels, rules and the runbooks' address", () => {
+  it("applies alert overrides, labels, additional rules and the runbook URL", () => {
     const object = prometheusRule({
       labels: { release: "watch" },
       alertLabels: { team: "shop" },
@@ -170,9 +173,9 @@ describe("monitoring in the chart", () => {
     expect(alertIn(object, "TenureTwoHolders")?.annotations["description"]).toContain("{{ with $labels.pod }}");
   });
 
-  it("makes rules that Prometheus takes", (context) => {
-    const absent = missingPromtool();
-    context.skip(absent !== null, absent ?? undefined);
+  it("renders rules that promtool accepts", (context) => {
+    const skipReason = missingPromtool();
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const directory = mkdtempSync(join(tmpdir(), "tenure-rules-"));
     try {
       const path = join(directory, "rules.yaml");
@@ -185,7 +188,7 @@ describe("monitoring in the chart", () => {
     }
   });
 
-  it("takes the values that the guide shows", () => {
+  it("accepts the values in the monitoring guide", () => {
     const guide = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
     const shown = [...guide.matchAll(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/gmu)].map(
       ([block]) => parse(block) as object,
@@ -196,7 +199,7 @@ describe("monitoring in the chart", () => {
     expect(shown).toHaveLength(2);
   });
 
-  it("hands the dashboard on, byte by byte, where Grafana looks for it", () => {
+  it("puts the unchanged dashboard in a ConfigMap that Grafana selects", () => {
     const monitoring = { dashboard: { enabled: true, namespace: "watch", annotations: { folder: "locks" } } };
     const found = withMonitoring(monitoring).get("ConfigMap", "app-dashboard");
     expect(found.metadata).toMatchObject({ namespace: "watch", annotations: { folder: "locks" } });

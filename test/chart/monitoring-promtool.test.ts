@@ -1,6 +1,4 @@
-/**
- * Prometheus' own tool on what we ship: rules and their unit tests, the queries of the dashboard, the text of /metrics.
- */
+/** Runs promtool on the rules, their unit tests, the dashboard queries and the output of /metrics. */
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,7 +22,7 @@ import {
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
 
-const absent = missingPromtool();
+const skipReason = missingPromtool();
 const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
 
 function checkRules(document: unknown): { readonly status: number | null; readonly output: string } {
@@ -44,37 +42,37 @@ const asRules = (exprs: readonly string[]): unknown => ({
 
 describe("promtool check rules", () => {
   it("accepts every rule", (context) => {
-    context.skip(absent !== null, absent ?? undefined);
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const { status, output } = promtool(["check", "rules", "--lint-fatal", RULES_FILE]);
     expect(output).toContain(`${readRules().length} rules found`);
     expect(status, output).toBe(0);
   });
 
   it("accepts every query of the dashboard", (context) => {
-    context.skip(absent !== null, absent ?? undefined);
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const queries = queriesOf(readDashboard()).map(({ expr }) => fillIn(expr));
     expect(queries.length).toBeGreaterThan(20);
     const { status, output } = checkRules(asRules(queries));
     expect(status, output).toBe(0);
   });
 
-  it("sees a query that does not parse", (context) => {
-    context.skip(absent !== null, absent ?? undefined);
+  it("rejects a query that does not parse", (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
     expect(checkRules(asRules(["sum(tenure_term"])).status).not.toBe(0);
   });
 });
 
 describe("promtool test rules", () => {
   it.for(alertsOf(readRules()))("$alert fires when it should, and only then", ({ alert }, context) => {
-    context.skip(absent !== null, absent ?? undefined);
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const { status, output } = promtool(["test", "rules", join("test", "chart", "rules", `${alert}.yaml`)]);
     expect(status, output).toBe(0);
   });
 });
 
 describe("promtool check metrics", () => {
-  it("finds nothing to say about /metrics", async (context) => {
-    context.skip(absent !== null, absent ?? undefined);
+  it("reports no problems in /metrics", async (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const metrics = createMetrics({
       sample: nodeSample,
       ready: () => true,
@@ -84,16 +82,16 @@ describe("promtool check metrics", () => {
     metrics.observe({ kind: "peerRoundTrip", peer: "app-0", durationMs: 0.3 });
     const body = await metrics.render();
     expect(promtool(["check", "metrics"], body)).toEqual({ status: 0, output: "" });
-    // Shows that promtool complains.
+    // Verify that promtool can detect a problem.
     expect(promtool(["check", "metrics"], body.replaceAll("_total", "")).status).not.toBe(0);
   });
 });
 
 describe("promtool check config", () => {
-  it("accepts what the guide shows", (context) => {
-    context.skip(absent !== null, absent ?? undefined);
+  it("accepts the scrape configuration in the monitoring guide", (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
     const [shown = ""] = /(?<=^```yaml\n)scrape_configs:[^]*?(?=^```)/mu.exec(GUIDE) ?? [];
-    // Debian's build knows no Kubernetes; the rest is checked as it stands.
+    // Debian's build lacks Kubernetes service discovery. The rest of the configuration is checked unchanged.
     const config = shown.replace(/kubernetes_sd_configs: \[\{ role: pod \}\]/u, "static_configs: [{ targets: [a:1] }]");
     expect(config).not.toBe(shown);
     const directory = mkdtempSync(join(tmpdir(), "tenure-config-"));
@@ -110,15 +108,15 @@ describe("promtool check config", () => {
 });
 
 describe("the number of series", () => {
-  it("is bounded, whatever happens", async () => {
-    const everyone = Array.from({ length: 2 * MAX_METRIC_PEERS }, (_, n) => ({ name: `app-${n}`, connected: true }));
+  it("is bounded for any number of peers", async () => {
+    const peers = Array.from({ length: 2 * MAX_METRIC_PEERS }, (_, n) => ({ name: `app-${n}`, connected: true }));
     const metrics = createMetrics({
-      sample: () => nodeSample({ peers: everyone }),
+      sample: () => nodeSample({ peers }),
       ready: () => true,
       version: "1.2.3",
       alerting: watchOptions(),
     });
-    for (const { name } of everyone) metrics.observe({ kind: "peerRoundTrip", peer: name, durationMs: 1 });
+    for (const { name } of peers) metrics.observe({ kind: "peerRoundTrip", peer: name, durationMs: 1 });
     const body = await metrics.render();
     const counts = new Map<string, number>();
     for (const line of body.split("\n").filter((row) => row !== "" && !row.startsWith("#"))) {
@@ -131,12 +129,12 @@ describe("the number of series", () => {
       tenure_raft_role: 6,
       tenure_members: 2,
       tenure_locks: 3,
-      tenure_peer_connected: everyone.length,
+      tenure_peer_connected: peers.length,
       tenure_peer_round_trip_seconds_bucket: 14 * MAX_METRIC_PEERS,
       tenure_peer_round_trip_seconds_sum: MAX_METRIC_PEERS,
       tenure_peer_round_trip_seconds_count: MAX_METRIC_PEERS,
     };
-    // What the guide says: for each pod, and more for each of its peers.
+    // The guide documents a bound per pod, plus a number of series per peer.
     const perPeer = ["connected", "round_trip_seconds_bucket", "round_trip_seconds_sum", "round_trip_seconds_count"];
     const ofPeers = new Set(perPeer.map((end) => `tenure_peer_${end}`));
     const others = [...counts].filter(([name]) => !ofPeers.has(name)).map(([, count]) => count);
@@ -149,8 +147,8 @@ describe("the number of series", () => {
   });
 });
 
-describe("the rules as a file", () => {
-  it("are no template: what a reader sees is what Prometheus evaluates", () => {
+describe("the rules file", () => {
+  it("contains no template syntax, so Prometheus can load it directly", () => {
     expect(readFileSync(RULES_FILE, "utf8")).not.toMatch(/\{\{-|\.Values|\$__/u);
   });
 });

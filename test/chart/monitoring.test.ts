@@ -1,6 +1,4 @@
-/**
- * Alerts, runbooks, tests, metrics, values and the dashboard are bound to each other: none is there without the others.
- */
+/** Checks that the alerts, runbooks, rule tests, metrics, chart values and dashboard are consistent with each other. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -13,8 +11,8 @@ import { watchOptions } from "../support/watch-options.ts";
 const RUNBOOKS = join(ROOT, "docs", "runbooks");
 const RULE_TESTS = join(ROOT, "test", "chart", "rules");
 const SECTIONS = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
-/** What the scraper adds; `token` comes from count_values. */
-const SCRAPERS_LABELS = ["namespace", "pod", "node", "group", "token"];
+/** Labels that Prometheus adds when scraping. `token` comes from count_values. */
+const TARGET_LABELS = ["namespace", "pod", "node", "group", "token"];
 
 const rules = readRules();
 const alerts = alertsOf(rules);
@@ -47,12 +45,12 @@ function labelsIn(expr: string): readonly string[] {
 }
 
 describe("alerts and runbooks", () => {
-  it("are named alike, page by page", () => {
+  it("correspond one to one", () => {
     const pages = readdirSync(RUNBOOKS).filter((file) => file !== "README.md");
     expect(pages.toSorted()).toEqual(names.map((name) => `${name}.md`).toSorted());
   });
 
-  it.each(names)("%s has a page with its name and the four sections, each with something to read", (name) => {
+  it.each(names)("%s has a runbook with its name and four non-empty sections", (name) => {
     const page = text("docs", "runbooks", `${name}.md`);
     expect(page.startsWith(`# ${name}\n`)).toBe(true);
     const sections = page.split(/^## /mu).slice(1);
@@ -60,15 +58,18 @@ describe("alerts and runbooks", () => {
     for (const section of sections) expect(section.split(/\s+/u).length).toBeGreaterThan(15);
   });
 
-  it.each(alerts.map((alert) => [alert.alert, alert] as const))("%s says where its page is", (name, alert) => {
-    expect(alert.annotations["runbook"]).toBe(`docs/runbooks/${name}.md`);
-    expect(alert.annotations["summary"]).toMatch(/^[A-Z].*\.$/u);
-    expect(alert.annotations["description"]?.length).toBeGreaterThan(40);
-    expect(["warning", "critical"]).toContain(alert.labels["severity"]);
-    expect(alert.for).toMatch(/^\d+m$/u);
-  });
+  it.each(alerts.map((alert) => [alert.alert, alert] as const))(
+    "%s links to its runbook, and has a summary, description and severity",
+    (name, alert) => {
+      expect(alert.annotations["runbook"]).toBe(`docs/runbooks/${name}.md`);
+      expect(alert.annotations["summary"]).toMatch(/^[A-Z].*\.$/u);
+      expect(alert.annotations["description"]?.length).toBeGreaterThan(40);
+      expect(["warning", "critical"]).toContain(alert.labels["severity"]);
+      expect(alert.for).toMatch(/^\d+m$/u);
+    },
+  );
 
-  it("are listed on the first page of the runbooks, with their severity", () => {
+  it("are listed in the runbook index with their severity", () => {
     const page = text("docs", "runbooks", "README.md");
     const listed = [...page.matchAll(/^\| \[(?<name>Tenure\w+)\]\([^)]*\) \| (?<severity>\w+) \|/gmu)].map(
       ({ groups }) => `${groups?.["name"]} ${groups?.["severity"]}`,
@@ -85,16 +86,16 @@ describe("alerts and their tests", () => {
     }[];
   }
 
-  it.each(names)("%s is seen to fire, and seen not to", (name) => {
+  it.each(names)("%s has a test in which it fires and one in which it does not", (name) => {
     const path = join(RULE_TESTS, `${name}.yaml`);
     expect(existsSync(path)).toBe(true);
-    const looks = (parse(readFileSync(path, "utf8")) as RuleTest).tests.flatMap((test) => test.alert_rule_test);
-    expect(new Set(looks.map(({ alertname }) => alertname))).toEqual(new Set([name]));
-    expect(looks.some(({ exp_alerts: expected }) => expected.length > 0)).toBe(true);
-    expect(looks.some(({ exp_alerts: expected }) => expected.length === 0)).toBe(true);
+    const evaluations = (parse(readFileSync(path, "utf8")) as RuleTest).tests.flatMap((test) => test.alert_rule_test);
+    expect(new Set(evaluations.map(({ alertname }) => alertname))).toEqual(new Set([name]));
+    expect(evaluations.some(({ exp_alerts: expected }) => expected.length > 0)).toBe(true);
+    expect(evaluations.some(({ exp_alerts: expected }) => expected.length === 0)).toBe(true);
   });
 
-  it("are the only tests there", () => {
+  it("correspond one to one", () => {
     expect(readdirSync(RULE_TESTS).toSorted()).toEqual(names.map((name) => `${name}.yaml`).toSorted());
   });
 });
@@ -105,25 +106,25 @@ describe("queries", () => {
     ...queriesOf(dashboard),
   ];
 
-  it.each(all)("of $where name metrics and labels that there are", ({ expr }) => {
+  it.each(all)("of $where use only existing metrics and labels", ({ expr }) => {
     const series = seriesIn(expr);
     expect(series.length).toBeGreaterThan(0);
     expect(series.filter((name) => !known(name))).toEqual([]);
     const labels = labelsIn(expr).filter((label) => label !== "alertstate");
-    expect(labels.filter((label) => !metricLabels.has(label) && !SCRAPERS_LABELS.includes(label))).toEqual([]);
+    expect(labels.filter((label) => !metricLabels.has(label) && !TARGET_LABELS.includes(label))).toEqual([]);
   });
 
-  it.each(rules)("of $record$alert select one release only, series by series", ({ expr }) => {
+  it.each(rules)("of $record$alert have the release placeholder in every selector", ({ expr }) => {
     const selectors = expr.match(/(?:\w+:\w+:\w+|tenure_\w+)(?:\{[^}]*\})?/gu) ?? [];
     expect(selectors.filter((selector) => !selector.includes('{group!=""'))).toEqual([]);
   });
 
-  it("use whatever is recorded", () => {
+  it("use every recorded series", () => {
     const used = new Set(alerts.flatMap(({ expr }) => seriesIn(expr)));
     expect([...recorded].filter((name) => !used.has(name))).toEqual([]);
   });
 
-  it("are seen when they name what is not there", () => {
+  it("are reported if they use an unknown metric or label", () => {
     expect(seriesIn('sum(tenure_holders{group="tenure_term"}) # tenure_x').filter((name) => !known(name))).toEqual([
       "tenure_holders",
     ]);
@@ -131,7 +132,7 @@ describe("queries", () => {
   });
 });
 
-describe("texts of alerts", () => {
+describe("alert annotations", () => {
   it.each(alerts)("of $alert use labels that its query keeps", ({ expr, annotations }: Alert) => {
     const used = new Set(
       [
@@ -142,12 +143,12 @@ describe("texts of alerts", () => {
     );
     const dropsPod = /^\s*(?:\(\s*)?(?:group:|max by \(namespace, group\)|absent)/u.test(expr);
     if (dropsPod) expect(used.has("pod")).toBe(false);
-    for (const label of used) expect([...SCRAPERS_LABELS, "peer"]).toContain(label);
+    for (const label of used) expect([...TARGET_LABELS, "peer"]).toContain(label);
   });
 });
 
 describe("thresholds", () => {
-  it("in the rules are the values of the chart, with the same defaults", () => {
+  it("in the rules match the chart values and their defaults", () => {
     const values = parse(text("charts", "tenure", "values.yaml")) as {
       readonly monitoring: { readonly prometheusRule: { readonly thresholds: Readonly<Record<string, number>> } };
     };
@@ -162,7 +163,7 @@ describe("thresholds", () => {
 });
 
 describe("the dashboard", () => {
-  it("has panels with numbers of their own that do not cover each other", () => {
+  it("has panels with unique IDs that do not overlap", () => {
     const { panels } = dashboard;
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     const cells = panels.flatMap(({ gridPos: { x, y, w, h } }) =>
@@ -172,7 +173,7 @@ describe("the dashboard", () => {
     for (const { x, w } of panels.map(({ gridPos }) => gridPos)) expect(x + w).toBeLessThanOrEqual(24);
   });
 
-  it("explains every panel, and asks for one namespace and group in every query", () => {
+  it("describes every panel, and filters every query by namespace and group", () => {
     for (const { type, title, description, targets = [] } of dashboard.panels) {
       if (type === "row") continue;
       expect(description, title).toMatch(/\S{3,}.*\.$/u);
@@ -185,7 +186,7 @@ describe("the dashboard", () => {
     expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["datasource", "namespace", "group"]);
   });
 
-  it("shows what the contract asks for", () => {
+  it("shows the key leadership, latency and election metrics", () => {
     const shown = new Set(queriesOf(dashboard).flatMap(({ expr }) => seriesIn(expr)));
     for (const name of [
       "tenure_is_leader tenure_holding_since_timestamp_seconds tenure_fencing_token tenure_lease_remaining_seconds",

@@ -1,14 +1,14 @@
 /**
- * The rendered chart, whole: a change of what users get shows in these files. After a wanted change, run `npx vitest
- * run test/chart/render -u`.
+ * Snapshots of the rendered chart, which make every change to its output visible. After an intended change, run `npx
+ * vitest run test/chart/render -u`.
  */
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { type Ask, CHART, needs, render, ROOT, runHelm } from "./support/helm.ts";
+import { type RenderOptions, CHART, needs, render, ROOT, runHelm } from "./support/helm.ts";
 
 const SNAPSHOTS = join(ROOT, "test", "chart", "snapshots");
 
-const CASES: Readonly<Record<string, Ask>> = {
+const CASES: Readonly<Record<string, RenderOptions>> = {
   default: {},
   ha: { preset: "ha" },
   deployment: { values: { workload: { kind: "Deployment", ports: [{ containerPort: 8080 }] } } },
@@ -34,15 +34,18 @@ const CASES: Readonly<Record<string, Ask>> = {
 describe("the chart", () => {
   needs("helm");
 
-  it.each(Object.entries(CASES).map(([name, ask]) => ({ name, ask })))("renders: $name", async ({ name, ask }) => {
-    await expect(render(ask).stable).toMatchFileSnapshot(join(SNAPSHOTS, `${name}.yaml`));
-  });
+  it.each(Object.entries(CASES).map(([name, input]) => ({ name, input })))(
+    "renders: $name",
+    async ({ name, input }) => {
+      await expect(render(input).stable).toMatchFileSnapshot(join(SNAPSHOTS, `${name}.yaml`));
+    },
+  );
 
   it.each([[], ["-f", join(CHART, "values-ha.yaml")]])("passes helm lint %s", (...args) => {
     expect(runHelm(["lint", "--strict", CHART, ...args])).toMatchObject({ status: 0 });
   });
 
-  it("says what to type next", () => {
+  it("prints the next steps in its notes", () => {
     const notes = (args: readonly string[]): string =>
       runHelm(["install", "app", CHART, "--dry-run=client", ...args]).stdout.split("NOTES:")[1] ?? "";
     expect(notes([])).toContain("kubectl -n default rollout status statefulset/app");

@@ -1,6 +1,6 @@
 /** `workload.singleton` wraps the command of an unchanged image with tenure-run. */
 import { describe, expect, it } from "vitest";
-import { at, needs, podSpecOf, refusal, render } from "./support/helm.ts";
+import { at, needs, podSpecOf, renderError, render } from "./support/helm.ts";
 
 const PROGRAM = { image: "redis:8", command: ["redis-server", "--port", "6379"], args: ["--save"] };
 const SINGLETON = { ...PROGRAM, singleton: true };
@@ -8,7 +8,7 @@ const SINGLETON = { ...PROGRAM, singleton: true };
 describe("workload.singleton", () => {
   needs("helm");
 
-  it("runs the command by tenure-run, which an init container brings along", () => {
+  it("wraps the command in tenure-run, which an init container copies into the pod", () => {
     const values = { workload: SINGLETON, sidecar: { ports: { lock: 4141 } } };
     const spec = podSpecOf(render({ values }).get("StatefulSet"));
     expect(at(spec, "containers", 0)).toMatchObject({
@@ -30,27 +30,27 @@ describe("workload.singleton", () => {
     expect(at(spec, "volumes")).toContainEqual({ name: "tenure-run", emptyDir: { sizeLimit: "16Mi" } });
   });
 
-  it("works beside a plain container, too", () => {
+  it("works with a plain-container sidecar", () => {
     const values = { workload: SINGLETON, sidecar: { native: false } };
     const spec = podSpecOf(render({ values }).get("StatefulSet"));
     expect(at(spec, "initContainers")).toMatchObject([{ name: "tenure-run" }]);
     expect(at(spec, "containers")).toMatchObject([{ name: "app" }, { name: "tenure" }]);
   });
 
-  it("is off by default", () => {
+  it("is disabled by default", () => {
     const set = render({ values: { workload: PROGRAM } }).get("StatefulSet");
     expect(JSON.stringify(podSpecOf(set))).not.toContain("tenure-run");
   });
 
   it.each([
-    ["without a command", { ...SINGLETON, command: [] }, /needs workload\.image and workload\.command/u],
-    ["without an image", { ...SINGLETON, image: "" }, /needs workload\.image and workload\.command/u],
+    ["without a command", { ...SINGLETON, command: [] }, /requires workload\.image and workload\.command/u],
+    ["without an image", { ...SINGLETON, image: "" }, /requires workload\.image and workload\.command/u],
     [
-      "with a probe that fails in the other pods",
+      "with a probe, which would fail on standby pods",
       { ...SINGLETON, livenessProbe: { tcpSocket: { port: 6379 } } },
-      /allowed is no workload\.livenessProbe/u,
+      /remove workload\.livenessProbe/u,
     ],
-  ])("is refused %s", (_, workload, message) => {
-    expect(refusal({ values: { workload } })).toMatch(message);
+  ])("is rejected %s", (_, workload, message) => {
+    expect(renderError({ values: { workload } })).toMatch(message);
   });
 });

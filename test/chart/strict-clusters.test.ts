@@ -1,10 +1,10 @@
 /**
- * Clusters have rules of their own: quotas, policies, taints, meshes, users. The chart meets them in every pod that it
- * makes, or its values do.
+ * Checks that every pod of the chart can satisfy common cluster policies: quotas, required labels, taints, service
+ * meshes and assigned user IDs.
  */
 import { describe, expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { at, type KubeObject, needs, refusal, render, type Rendering } from "./support/helm.ts";
+import { at, type KubeObject, needs, renderError, render, type Rendering } from "./support/helm.ts";
 
 interface Pod {
   readonly kind: string;
@@ -26,10 +26,10 @@ const podsOf = (rendering: Rendering): readonly Pod[] =>
 const containersOf = ({ spec }: Pod): readonly unknown[] =>
   [at(spec, "initContainers"), at(spec, "containers")].flat().filter((container) => container !== undefined);
 
-describe("a rule for every pod of a namespace", () => {
+describe("a namespace-wide policy", () => {
   needs("helm");
 
-  it("can be met where each container must have limits", () => {
+  it("that requires resource limits can be satisfied", () => {
     const resources = { limits: { cpu: "1", memory: "128Mi" } };
     const pods = podsOf(render({ values: { sidecar: { resources }, workload: { resources } } }));
     expect(pods.map(({ kind }) => kind).toSorted()).toEqual(["CronJob", "Job", "Pod", "StatefulSet"]);
@@ -38,7 +38,7 @@ describe("a rule for every pod of a namespace", () => {
     }
   });
 
-  it("can be met where each pod must have a label, a toleration or an annotation", () => {
+  it("that requires a label, toleration or annotation can be satisfied", () => {
     const tolerations = [{ key: "team", operator: "Exists" }];
     const values = {
       commonLabels: { team: "shop" },
@@ -51,10 +51,10 @@ describe("a rule for every pod of a namespace", () => {
     }
   });
 
-  it("of a service mesh spares the pods that run once, which would not end beside a proxy", () => {
-    const once = podsOf(render()).filter(({ kind }) => kind !== "StatefulSet");
-    expect(once).toHaveLength(3);
-    for (const { kind, metadata } of once) {
+  it("that injects a mesh proxy is disabled for pods that must run to completion", () => {
+    const jobPods = podsOf(render()).filter(({ kind }) => kind !== "StatefulSet");
+    expect(jobPods).toHaveLength(3);
+    for (const { kind, metadata } of jobPods) {
       expect(metadata, kind).toMatchObject({
         labels: { "sidecar.istio.io/inject": "false" },
         annotations: { "linkerd.io/inject": "disabled" },
@@ -62,33 +62,34 @@ describe("a rule for every pod of a namespace", () => {
     }
   });
 
-  it("that changes lets the Job run again", () => {
+  it("that adds a label gives the immutable Job a new name", () => {
     const nameOf = (values: object): string => render({ values }).get("Job").metadata.name;
     expect(nameOf({ commonLabels: { team: "shop" } })).not.toBe(nameOf({}));
   });
 });
 
-/** Every text that YAML 1.1, which Kubernetes reads, takes for something else; as `path: value`. */
-function misreadIn(text: string): readonly string[] {
-  const isText = /^(?:name|namespace|\w+Name|value|labels|annotations|matchLabels|matchNames|selector|resourceNames)$/u;
-  const look = (value: unknown, path: readonly string[], within: boolean): readonly string[] => {
+/** Lists, as `path: value`, each string field that Kubernetes would parse as another type under YAML 1.1. */
+function findNonStrings(text: string): readonly string[] {
+  const stringField =
+    /^(?:name|namespace|\w+Name|value|labels|annotations|matchLabels|matchNames|selector|resourceNames)$/u;
+  const visit = (value: unknown, path: readonly string[], expectsString: boolean): readonly string[] => {
     if (typeof value !== "object" || value === null) {
-      return within && value !== null && typeof value !== "string"
+      return expectsString && value !== null && typeof value !== "string"
         ? [`${path.join(".")}: ${JSON.stringify(value)}`]
         : [];
     }
     return Object.entries(value).flatMap(([key, inner]) =>
-      look(
+      visit(
         inner,
         [...path, key],
-        isText.test(key) || (within && (Array.isArray(value) || isText.test(path.at(-1) ?? ""))),
+        stringField.test(key) || (expectsString && (Array.isArray(value) || stringField.test(path.at(-1) ?? ""))),
       ),
     );
   };
-  return parseAllDocuments(text, { version: "1.1" }).flatMap((document) => look(document.toJS(), [], false));
+  return parseAllDocuments(text, { version: "1.1" }).flatMap((document) => visit(document.toJS(), [], false));
 }
 
-describe("text", () => {
+describe("a string value", () => {
   needs("helm");
 
   const EVERYTHING = {
@@ -98,7 +99,7 @@ describe("text", () => {
     leaderService: { ports: [{ port: 80 }] },
   };
 
-  it.each(["123456", "no", "1e3", "0x10", "2026-12-24"])("stays text: %s", (name) => {
+  it.each(["123456", "no", "1e3", "0x10", "2026-12-24"])("is quoted: %s", (name) => {
     const values = {
       ...EVERYTHING,
       serviceAccount: { name },
@@ -107,29 +108,29 @@ describe("text", () => {
     };
     for (const mode of [values, { ...EVERYTHING, tls: { mode: "cert-manager", secretName: name } }, EVERYTHING]) {
       const { text } = render({ values: mode, release: name, args: ["--namespace", name] });
-      expect(misreadIn(text)).toEqual([]);
+      expect(findNonStrings(text)).toEqual([]);
     }
   });
 
-  it("is seen where it is none", () => {
-    expect(misreadIn("metadata: { name: no, labels: { a: 1 } }")).toEqual([
+  it("is reported if it parses as another type", () => {
+    expect(findNonStrings("metadata: { name: no, labels: { a: 1 } }")).toEqual([
       "metadata.name: false",
       "metadata.labels.a: 1",
     ]);
   });
 });
 
-describe("the image", () => {
+describe("image.repository", () => {
   needs("helm");
 
   it.each(["tenure:1.2", "registry.example.org:5000/tenure:1.2", `tenure@sha256:${"0".repeat(64)}`])(
-    "is refused with a tag or a digest in its name: %s",
+    "is rejected if it includes a tag or digest: %s",
     (repository) => {
-      expect(refusal({ values: { image: { repository } } })).toContain("go into image.tag and image.digest");
+      expect(renderError({ values: { image: { repository } } })).toContain("go into image.tag and image.digest");
     },
   );
 
-  it("may come from a registry with a port", () => {
+  it("can include a registry port", () => {
     expect(render({ values: { image: { repository: "registry.example.org:5000/a/tenure" } } }).text).toContain(
       "registry.example.org:5000/a/tenure:0.",
     );
@@ -139,7 +140,7 @@ describe("the image", () => {
 describe("nodes", () => {
   needs("helm");
 
-  it("that take none of the pods do not count when these are spread", () => {
+  it("whose taints exclude the pods are ignored by the spread constraints", () => {
     const set = podsOf(render({ preset: "ha" })).find(({ kind }) => kind === "StatefulSet");
     expect(at(set?.spec, "topologySpreadConstraints")).toMatchObject([
       { whenUnsatisfiable: "DoNotSchedule", nodeTaintsPolicy: "Honor" },
@@ -147,18 +148,18 @@ describe("nodes", () => {
     ]);
   });
 
-  it("may be removed by an autoscaler, although the pods have data there", () => {
+  it("can be removed by the cluster autoscaler despite the pods' emptyDir volumes", () => {
     const VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
-    const namedOf = (workload: object): unknown => {
+    const evictableVolumes = (workload: object): unknown => {
       const { metadata, spec } = podOf(render({ values: { workload } }).get("StatefulSet")) ?? {};
       const local = (at(spec, "volumes") as readonly object[]).filter((volume) => "emptyDir" in volume);
       const named = at(metadata, "annotations", VOLUMES);
       expect(String(named).split(",")).toEqual(expect.arrayContaining(local.map((volume) => at(volume, "name"))));
       return named;
     };
-    namedOf({});
-    namedOf({ singleton: true, image: "a", command: ["b"] });
-    expect(namedOf({ podAnnotations: { [VOLUMES]: "tenure-data,mine" } })).toBe("tenure-data,mine");
+    evictableVolumes({});
+    evictableVolumes({ singleton: true, image: "a", command: ["b"] });
+    expect(evictableVolumes({ podAnnotations: { [VOLUMES]: "tenure-data,mine" } })).toBe("tenure-data,mine");
   });
 });
 
@@ -168,7 +169,7 @@ describe("OpenShift", () => {
   const args = ["--api-versions=security.openshift.io/v1"];
   const usersIn = (text: string): readonly string[] => text.match(/(?:runAsUser|runAsGroup|fsGroup): \d+/gu) ?? [];
 
-  it("chooses the user of every pod, unless you do", () => {
+  it("assigns the user ID of every pod, unless the values set one", () => {
     expect(usersIn(render().text)).not.toEqual([]);
     expect(usersIn(render({ args }).text)).toEqual([]);
     const values = { sidecar: { securityContext: { runAsUser: 1234 } } };

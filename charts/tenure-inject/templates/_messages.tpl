@@ -1,4 +1,10 @@
 {{- define "tenure-inject.noCommand" -}}
-tenure/singleton: the first container has no command, and that of its image cannot be seen from here. Name it in the
-annotation tenure/command of the pods, such as "redis-server --port 6379". `docker inspect` shows it: Entrypoint and Cmd
+tenure/singleton is set, but the first container has no command, and an admission policy cannot read the image's.
+Set the pod annotation tenure/command, for example to "redis-server --port 6379".
+Use the Entrypoint and Cmd that `docker inspect` prints.
+{{- end -}}
+
+{{- define "tenure-inject.invalidCommand" -}}
+The annotation tenure/command is invalid: expected a command line with balanced quotes, such as nginx -g "daemon off;",
+or a JSON array of strings, such as ["nginx", "-g", "daemon off;"].
 {{- end -}}

@@ -1,8 +1,8 @@
 {{- /*
-(list EXPRESSION LEVELS): CEL for the same value, with so many levels of maps and lists of its own. The API server of
-Kubernetes 1.37 has structs in `params`, and refuses a patch that contains one.
+Takes a list: a CEL expression and a depth. Returns CEL that copies the value into plain maps and lists, down to that
+depth. The Kubernetes 1.37 API server represents `params` as structs, and rejects a patch that contains a struct.
 
-Each level pairs the keys with the values below it, copies those values, and puts them together again.
+Each level pairs the keys with their values, copies the values recursively, and reassembles the map or list.
 */ -}}
 {{- define "tenure-inject.plain" -}}
 {{- $value := index . 0 -}}

@@ -1,12 +1,12 @@
 {{- /*
-Puts the sidecar into each new pod with the label `tenure/inject`. What it consists of is not here: the release of the
-group has it in a PodTemplate of that name, made by the templates of its own pods.
+Injects the sidecar into each new pod with the label `tenure/inject`. The sidecar's spec comes from the PodTemplate that
+the label names, which the group's release renders from the same templates as the tenure chart's own pods.
 */ -}}
 {{- $version := "v1" -}}
 {{- if semverCompare "<1.36.0-0" .Capabilities.KubeVersion.Version -}}
 {{- $version = "v1beta1" -}}
 {{- if not (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy") -}}
-{{- fail (printf "Kubernetes %s has no MutatingAdmissionPolicy: allowed is 1.36 or later, or an API server with --feature-gates=MutatingAdmissionPolicy=true and --runtime-config=admissionregistration.k8s.io/v1beta1=true" .Capabilities.KubeVersion.Version) -}}
+{{- fail (printf "Kubernetes %s has no MutatingAdmissionPolicy: use 1.36 or later, or start the API server with --feature-gates=MutatingAdmissionPolicy=true and --runtime-config=admissionregistration.k8s.io/v1beta1=true" .Capabilities.KubeVersion.Version) -}}
 {{- end -}}
 {{- end -}}
 apiVersion: admissionregistration.k8s.io/{{ $version }}
@@ -21,28 +21,31 @@ spec:
     objectSelector:
       matchExpressions: [{ key: tenure/inject, operator: Exists }]
   matchConditions:
-    - name: its-group
+    - name: matches-group
       expression: params.metadata.name == object.metadata.labels['tenure/inject']
-    - name: not-yet
+    - name: not-injected
       expression: "!object.spec.?initContainers.orValue([]).exists(c, c.name == 'tenure')"
   failurePolicy: Fail
   reinvocationPolicy: IfNeeded
   variables:
     - name: group
       expression: {{ include "tenure-inject.plain" (list "params.template" 11) | quote }}
-    - name: notes
+    - name: annotations
       expression: object.metadata.?annotations.orValue({})
     - name: app
       expression: object.spec.containers[0]
-    # Of the first container. An image's own command cannot be seen from here.
+    - name: commandText
+      expression: string(variables.annotations['tenure/command'])
+    # The command of the first container. It is empty if the annotation is invalid, and validation.yaml rejects the pod.
     - name: command
-      expression: >-
-        'tenure/command' in variables.notes
-        ? variables.notes['tenure/command'].split(' ').filter(word, word != '')
-        : variables.app.?command.orValue([])
+      expression: |-
+        !('tenure/command' in variables.annotations) ? variables.app.?command.orValue([])
+        : !{{ include "tenure-inject.isValidCommand" "variables.commandText" | indent 8 | trim }} ? []
+        : {{ include "tenure-inject.parseCommand" "variables.commandText" | indent 8 | trim }}
     - name: isSingleton
-      expression: "'tenure/singleton' in object.metadata.labels && size(variables.command) > 0"
-    # What its container has more.
+      expression: >-
+        {{ include "tenure-inject.wantsSingleton" "object.metadata.labels" }} && size(variables.command) > 0
+    # The fields to add to a singleton's container.
     - name: run
       expression: variables.group.spec.containers[0]
   mutations:
@@ -55,7 +58,7 @@ spec:
           + (has(object.metadata.annotations) ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}])
           + variables.group.metadata.annotations.map(key, JSONPatch{
             op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey(key),
-            value: (key in variables.notes ? variables.notes[key] + ',' : '') + variables.group.metadata.annotations[key]
+            value: (key in variables.annotations ? variables.annotations[key] + ',' : '') + variables.group.metadata.annotations[key]
           })
     - patchType: JSONPatch
       jsonPatch:
@@ -71,7 +74,7 @@ spec:
           + (object.spec.terminationGracePeriodSeconds >= variables.group.spec.terminationGracePeriodSeconds ? [] : [JSONPatch{
             op: 'add', path: '/spec/terminationGracePeriodSeconds', value: variables.group.spec.terminationGracePeriodSeconds
           }])
-    # The program runs in one pod at a time, so that a probe would fail in the others.
+    # Wraps a singleton's command, and removes its probes, which would fail on standby pods.
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
@@ -94,4 +97,4 @@ spec:
   paramRef:
     selector:
       matchExpressions: [{ key: tenure/inject, operator: Exists }]
-    parameterNotFoundAction: Allow # then refused.yaml says what is missing
+    parameterNotFoundAction: Allow # validation.yaml then rejects the pod with a specific message

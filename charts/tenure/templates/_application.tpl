@@ -1,6 +1,5 @@
 {{/*
-The container of the user's application, or of the example worker when no image is given. The worker needs nothing but
-the sidecar's image.
+The application container, or the example worker if workload.image is empty. The worker runs on the sidecar image.
 */}}
 {{- define "tenure.application" -}}
 {{- $workload := .Values.workload -}}
@@ -25,10 +24,10 @@ the sidecar's image.
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   command: [node, /opt/worker/worker.mjs]
   {{- end }}
-  {{- $asksSidecar := or $workload.singleton (not $workload.image) }}
-  {{- if or $workload.env $asksSidecar }}
+  {{- $needsSidecarUrl := or $workload.singleton (not $workload.image) }}
+  {{- if or $workload.env $needsSidecarUrl }}
   env:
-    {{- if $asksSidecar }}
+    {{- if $needsSidecarUrl }}
     {{- toYaml $run.env | nindent 4 }}
     {{- end }}
     {{- with $workload.env }}
@@ -51,7 +50,7 @@ the sidecar's image.
   {{- end }}
   securityContext:
     {{- toYaml $workload.securityContext | nindent 4 }}
-  {{- if or $workload.volumeMounts $asksSidecar }}
+  {{- if or $workload.volumeMounts $needsSidecarUrl }}
   volumeMounts:
     {{- if $workload.singleton }}
     {{- toYaml $run.volumeMounts | nindent 4 }}

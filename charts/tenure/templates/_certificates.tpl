@@ -1,7 +1,7 @@
 {{/*
-The certificates of the peers: who makes them, and under which names. Every certificate names the service, and each pod
-of it by a wildcard, for server and client use: that is what a peer accepts. None of them is part of the release, so a
-rollback brings no old one back.
+Peer certificates. A peer accepts a certificate that names the headless Service and, through a wildcard, its pods, and
+that is valid for both server and client authentication. The certificates are not part of the Helm release, so a
+rollback cannot restore an old one.
 */}}
 
 {{- define "tenure.tlsSecretName" -}}
@@ -10,7 +10,7 @@ rollback brings no old one back.
 {{- end -}}
 
 {{/*
-What the Job and the CronJob run. Takes a list: the context of the chart, and more arguments for the program.
+The pod spec of the Job and the CronJob. Takes a list: the chart context, followed by additional program arguments.
 */}}
 {{- define "tenure.certificatePod" -}}
 {{- $t := index . 0 -}}
@@ -30,8 +30,8 @@ containers:
 {{- end -}}
 
 {{/*
-The Job makes the Secret if it is missing. Its name changes with what it runs, because a Job cannot be changed. The
-CronJob replaces the certificate and its CA twice a year, not on the same day for every release.
+The Job creates the Secret if it does not exist. A Job is immutable, so its name includes a hash of its pod template.
+The CronJob rotates the certificate and its CA twice a year, on a day that depends on the release.
 */}}
 {{- define "tenure.certificateJob" -}}
 {{- $name := printf "%s-certs" (include "tenure.fullname" .) -}}
@@ -47,7 +47,7 @@ kind: Role
 metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
 rules:
-  # A right to create cannot be limited to one name.
+  # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
   - { apiGroups: [""], resources: [secrets], resourceNames: [{{ include "tenure.tlsSecretName" . | quote }}], verbs: [get, patch] }
 ---
@@ -95,8 +95,8 @@ spec:
 {{- end -}}
 
 {{/*
-A CA of its own, unless an issuer is given. The CA's key stays when its certificate is renewed, so that certificates
-issued before and after trust each other.
+Creates a dedicated CA unless an issuer is configured. The CA keeps its key when its certificate is renewed, so that
+peer certificates issued before and after the renewal are trusted alike.
 */}}
 {{- define "tenure.certManagerCertificate" -}}
 {{- $name := include "tenure.fullname" . -}}

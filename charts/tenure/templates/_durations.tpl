@@ -1,21 +1,22 @@
 {{/*
-Durations as the program takes them: 300ms, 2s, 1.5s, 1m, 1h. A mistake shows before there is a pod.
+Parses durations such as 300ms, 1.5s and 1m30s, so that an invalid value fails the installation instead of the pods. The
+syntax is that of src/base/duration.ts, and test/chart/spellings.test.ts checks that the two parsers agree.
 */}}
 
-{{/* (dict "name" … "value" … "leastMs" … "mostMs" … "allowed" …): in whole milliseconds, or fails and says what is allowed. */}}
+{{/* Returns whole milliseconds, or fails. Takes a dict: name, value, leastMs, mostMs and allowed (the range as text). */}}
 {{- define "tenure.durationMs" -}}
-{{- $text := .value | toString -}}
-{{- $allowed := printf "allowed is a duration %s with its unit, ms, s, m or h, such as 1.5s" .allowed -}}
+{{- $text := .value | toString | trim -}}
+{{- $expected := printf "expected a duration %s with a unit (ms, s, m or h), such as 1.5s or 1m30s" .allowed -}}
+{{- $error := printf "%s is %q: %s" .name $text $expected -}}
+{{- $term := `([0-9]{1,12}(\.[0-9]{1,12})?|\.[0-9]{1,12}) *(ms|s|m|h) *` -}}
+{{- if not (regexMatch (printf "^(0|(%s)+)$" $term) $text) }}{{ fail $error }}{{ end -}}
+{{- $unitMs := dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0 -}}
 {{- $ms := 0.0 -}}
-{{- if regexMatch "^[0-9]{1,12}(\\.[0-9]{1,12})?(ms|s|m|h)$" $text -}}
-{{- $unit := regexFind "[a-z]+$" $text -}}
-{{- $ms = mulf (trimSuffix $unit $text | float64) (get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit) -}}
-{{- else if ne $text "0" -}}
-{{- fail (printf "%s is %q: %s" .name $text $allowed) -}}
+{{- range regexFindAll $term $text -1 -}}
+{{- $ms = addf $ms (mulf (regexFind "[0-9.]+" . | float64) (get $unitMs (regexFind "[a-z]+" .))) -}}
 {{- end -}}
-{{- if or (lt $ms (.leastMs | float64)) (gt $ms (.mostMs | float64)) -}}
-{{- fail (printf "%s is %q: %s" .name $text $allowed) -}}
-{{- end -}}
+{{- $ms = round $ms 0 -}}
+{{- if or (lt $ms (.leastMs | float64)) (gt $ms (.mostMs | float64)) }}{{ fail $error }}{{ end -}}
 {{- $ms | int64 -}}
 {{- end -}}
 
@@ -28,16 +29,16 @@ Durations as the program takes them: 300ms, 2s, 1.5s, 1m, 1h. A mistake shows be
 {{- end -}}
 
 {{/*
-What a pod needs to stop: the application, the drain beside it (plain) or nothing (native: it is gone when the sidecar
-hears of it), then the handover. A handover waits for its successor for up to one lease; the rest of a second lease and
-5 s are for leaving the group and for what the kubelet takes.
+The time that a pod needs to shut down: first the application, then the handover. A plain sidecar drains while the
+application stops, whereas a native sidecar receives SIGTERM only afterwards. The handover waits up to one lease
+duration for a successor. A second lease duration plus 5 s covers leaving the group and the kubelet's overhead.
 */}}
 {{- define "tenure.terminationGracePeriodSeconds" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $handover := add (divf (mulf 2 (include "tenure.leaseMs" $t | float64)) 1000 | ceil) 5 -}}
 {{- $application := $t.Values.stopping.applicationSeconds | int64 -}}
 {{- if not $t.Values.sidecar.native -}}
-{{- /* A lease that was given just before the drain began may outlast it. */ -}}
+{{- /* A lease that was granted just before the drain began can outlast the drain timeout. */ -}}
 {{- $drain := divf (addf (include "tenure.drainMs" $t | float64) (include "tenure.leaseMs" $t | float64)) 1000 | ceil | int64 -}}
 {{- $application = max $application $drain -}}
 {{- end -}}

@@ -1,13 +1,13 @@
 {{/*
-Names and labels. One label, tenure/group, selects the pods of a group, whichever chart they come from.
+Names and labels. The label tenure/group selects the pods of a group, regardless of which chart creates them.
 
-Every public template takes the root context of this chart, or that of a chart that has this one as its dependency
-`tenure`. Under an alias, pass `.Subcharts.<alias>`.
+Every public template takes the root context of this chart, or of a parent chart that declares it as the dependency
+`tenure`. If the dependency has an alias, pass `.Subcharts.<alias>`.
 */}}
 
 {{/*
-The name of everything that this chart makes, up to 46 characters: the release, so that `helm install app` runs app-0. As
-a dependency, the release and the chart, because the other chart has that name for itself.
+The base name of all objects, of at most 46 characters. A standalone installation uses the release name, so that `helm
+install app` runs app-0. A dependency appends the chart name, because the parent chart uses the release name.
 */}}
 {{- define "tenure.fullname" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
@@ -26,70 +26,77 @@ a dependency, the release and the chart, because the other chart has that name f
 {{- define "tenure.labels" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $chart := printf "%s-%s" $t.Chart.Name ($t.Chart.Version | replace "+" "_") | trunc 63 | trimSuffix "-" -}}
-{{- $ofChart := dict "helm.sh/chart" $chart "app.kubernetes.io/version" $t.Chart.AppVersion "app.kubernetes.io/managed-by" $t.Release.Service -}}
-{{- merge dict $t.Values.commonLabels $ofChart (include "tenure.lastingLabels" $t | fromYaml) | toYaml -}}
+{{- $chartLabels := dict "helm.sh/chart" $chart "app.kubernetes.io/version" $t.Chart.AppVersion "app.kubernetes.io/managed-by" $t.Release.Service -}}
+{{- merge dict $t.Values.commonLabels $chartLabels (include "tenure.lastingLabels" $t | fromYaml) | toYaml -}}
 {{- end -}}
 
-{{/* Those that a new version of the chart leaves as they are, for pods: else it would restart them. */}}
+{{/*
+The labels that do not depend on the chart version. Pods use only these, so that a new version alone restarts no pod.
+*/}}
 {{- define "tenure.lastingLabels" -}}
 {{- $name := .Values.nameOverride | default .Chart.Name | trunc 63 | trimSuffix "-" -}}
 {{- merge dict .Values.commonLabels (dict "app.kubernetes.io/name" $name "app.kubernetes.io/instance" .Release.Name) | toYaml -}}
 {{- end -}}
 
-{{/* metadata. Takes a list: the context of this chart, the name of the object. */}}
+{{/* Object metadata. Takes a list: the chart context and the object name. */}}
 {{- define "tenure.metadata" -}}
 {{ dict "name" (index . 1) "namespace" (index . 0).Release.Namespace | toYaml }}
 labels:
   {{- include "tenure.labels" (index . 0) | nindent 2 }}
 {{- end -}}
 
-{{/* What selects the pods of the group: in Services, budgets, policies and monitors. */}}
+{{/* The selector for the group's pods, used by Services, PodDisruptionBudgets, NetworkPolicies and monitors. */}}
 {{- define "tenure.selectorLabels" -}}
 {{ dict "tenure/group" (include "tenure.fullname" .) | toYaml }}
 {{- end -}}
 
-{{/* For the pods of a chart that includes this one: what the objects of this chart select them by. */}}
+{{/* The labels that the pods of a parent chart need, so that this chart's objects select them. */}}
 {{- define "tenure.podLabels" -}}
 {{ include "tenure.selectorLabels" . }}
 {{- end -}}
 
-{{/* For the same pods: an autoscaler may remove their node, because what they have there goes with them anyway. */}}
+{{/*
+Allows the cluster autoscaler to evict the pods despite their emptyDir volumes, which hold only disposable data.
+*/}}
 {{- define "tenure.podAnnotations" -}}
 cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tenure-data,tenure-run
 {{- end -}}
 
-{{/* Whether this file belongs to a chart that is another one's dependency. Takes the context of a file. */}}
+{{/* Whether this chart is rendered as a dependency. Takes the context of a template file. */}}
 {{- define "tenure.isDependency" -}}
 {{- if contains "/charts/" .Template.BasePath }}true{{ end -}}
 {{- end -}}
 
-{{/* Whether this chart runs pods of its own. */}}
+{{/* Whether this chart creates its own workload. */}}
 {{- define "tenure.runsWorkload" -}}
 {{- if kindIs "invalid" .Values.workload.enabled -}}
 {{- if not (or .Values.inject (include "tenure.isDependency" .)) }}true{{ end -}}
 {{- else if .Values.workload.enabled }}true{{ end -}}
 {{- end -}}
 
-{{/* The headless Service of the peers. */}}
+{{/* The name of the headless Service for peer discovery. */}}
 {{- define "tenure.serviceName" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $t.Values.service.name | default (printf "%s-peers" (include "tenure.fullname" $t)) -}}
 {{- end -}}
 
-{{/* Its full name: search domains do not apply. */}}
+{{/* The fully qualified name of the headless Service. The sidecar does not apply DNS search domains. */}}
 {{- define "tenure.serviceDomain" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- printf "%s.%s.svc.%s" (include "tenure.serviceName" $t) $t.Release.Namespace $t.Values.service.clusterDomain -}}
 {{- end -}}
 
-{{/* For `serviceAccountName:` of the pods. */}}
+{{/* The value for `serviceAccountName:` in the pod spec. */}}
 {{- define "tenure.serviceAccountName" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $name := include "tenure.fullname" $t -}}
 {{- $t.Values.serviceAccount.name | default ($t.Values.inject | ternary "default" $name) -}}
 {{- end -}}
 
-{{/* What every container of the sidecar's image has, so that rules of a namespace are met by all of them or by none. */}}
+{{/*
+The fields shared by all containers that use the sidecar image, so that one setting satisfies a namespace policy for
+all.
+*/}}
 {{- define "tenure.ownContainer" -}}
 image: {{ include "tenure.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -100,8 +107,8 @@ securityContext:
 {{- end -}}
 
 {{/*
-OpenShift gives each namespace users of its own, and refuses those of the defaults. Takes a list: the context of this
-chart, a security context.
+OpenShift assigns a range of user IDs to each namespace and rejects the chart's default IDs, so they are omitted there.
+Takes a list: the chart context and a security context.
 */}}
 {{- define "tenure.securityContext" -}}
 {{- $security := index . 1 -}}

@@ -1,12 +1,12 @@
 {{/*
-What the pods that run once have in common: those of the Job and the CronJob for certificates, and of `helm test`.
+Templates shared by the pods that run to completion: those of the certificate Job, the CronJob and `helm test`.
 */}}
 
 {{- define "tenure.jobLabels" -}}
 {{- merge dict .Values.jobs.podLabels (include "tenure.lastingLabels" . | fromYaml) | toYaml -}}
 {{- end -}}
 
-{{/* metadata of a Job's template. */}}
+{{/* The metadata of a Job's pod template. */}}
 {{- define "tenure.jobMetadata" -}}
 labels:
   {{- include "tenure.jobLabels" . | nindent 2 }}
@@ -16,7 +16,7 @@ annotations:
 {{- end }}
 {{- end -}}
 
-{{/* Where they run, and with which rights to pull the image. */}}
+{{/* Scheduling constraints and image pull secrets. */}}
 {{- define "tenure.jobPlace" -}}
 enableServiceLinks: false
 {{- with .Values.image.pullSecrets }}

@@ -1,6 +1,6 @@
 {{/*
-What a group needs beside its pods. This chart renders all of it by itself, also as a dependency; a chart that switches
-a part off can include the template with a context of its own.
+The supporting objects of a group. This chart renders all of them, even as a dependency. A parent chart that disables
+one can include its template with a different context.
 */}}
 
 {{- define "tenure.headlessService" -}}
@@ -9,7 +9,7 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- include "tenure.metadata" (list $t (include "tenure.serviceName" $t)) | nindent 2 }}
-    # For a ServiceMonitor. Argo CD changes the common labels, and tools like it do, too.
+    # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     {{- include "tenure.selectorLabels" $t | nindent 4 }}
   {{- with $t.Values.service.annotations }}
   annotations:
@@ -23,12 +23,12 @@ spec:
   selector:
     {{- include "tenure.selectorLabels" $t | nindent 4 }}
   ports:
-    # The name makes the SRV record _peer._tcp, by which pods are found whatever the serviceName of their StatefulSet is.
+    # This port name creates the SRV record _peer._tcp, which lists the pods regardless of a StatefulSet's serviceName.
     - { name: peer, port: {{ $t.Values.sidecar.ports.peer }}, targetPort: {{ $t.Values.sidecar.ports.peer }}, protocol: TCP }
     - { name: ops, port: {{ $t.Values.sidecar.ports.ops }}, targetPort: {{ $t.Values.sidecar.ports.ops }}, protocol: TCP }
 {{- end -}}
 
-{{/* As YAML; empty for none. */}}
+{{/* The ports of the leader Service as YAML, or nothing if there is no leader Service. */}}
 {{- define "tenure.leaderServicePorts" -}}
 {{- if .Values.leaderService.ports -}}
 {{- toYaml .Values.leaderService.ports -}}
@@ -39,7 +39,7 @@ spec:
 {{- end -}}
 {{- end -}}
 
-{{/* Without a selector: the holder writes it, and an upgrade does not touch it. */}}
+{{/* The Service has no selector in the chart. The leader writes the selector, and an upgrade leaves it unchanged. */}}
 {{- define "tenure.leaderService" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 apiVersion: v1
@@ -53,8 +53,8 @@ spec:
 {{- end -}}
 
 {{/*
-What the sidecar may do at the API server. These three objects stay when the release is uninstalled, because the pods
-still need them then: the last one says that the group has ended. The next installation takes them over.
+The sidecar's service account and RBAC permissions. They are kept on uninstall, because the terminating pods still need
+them: the last pod releases the group lease. The next installation adopts them.
 */}}
 {{- define "tenure.rights" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
@@ -71,20 +71,22 @@ kind: Role
 metadata:
   {{- include "tenure.rightsMetadata" $t | nindent 2 }}
 rules:
-  # The group lease. A right to create cannot be limited to a name.
+  # The group lease. RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ include "tenure.serviceName" $t | quote }}], verbs: [get, patch] }
   - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
-  # Events that name a new holder.
+  # Events that announce a new leader.
   - { apiGroups: [""], resources: [events], verbs: [create] }
   {{- if $t.Values.inject }}
-  # Not for the sidecar. By this right, the chart tenure-inject sees that a group is there, and which account it is for.
+  # Unused by the sidecar. tenure-inject checks this permission to verify that the group exists for a service account.
   - { apiGroups: [""], resources: [podtemplates], resourceNames: [{{ $name | quote }}], verbs: [get] }
   {{- end }}
   {{- if include "tenure.leaderServicePorts" $t }}
-  # The Service that leads to the holder.
+  # The leader Service.
   - { apiGroups: [""], resources: [services], resourceNames: [{{ $name }}-leader], verbs: [get, patch] }
-  # A Deployment's pod gives itself a label that the Service can select.
-  - { apiGroups: [""], resources: [pods/status], verbs: [patch] }
+  {{- with include "tenure.labelResource" $t }}
+  # A Deployment's pod adds a unique label to itself, which the leader Service selects.
+  - { apiGroups: [""], resources: [{{ . }}], verbs: [patch] }
+  {{- end }}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -97,6 +99,18 @@ subjects:
   {{- if include "tenure.bindsDefault" $t }}
   - { kind: ServiceAccount, name: default, namespace: {{ $t.Release.Namespace | quote }} }
   {{- end }}
+{{- end -}}
+
+{{/*
+The resource that a pod may patch to label itself, or nothing. A StatefulSet's pods already have a unique label. Omitting
+the permission for them lets a namespace administrator, who cannot grant it, install the chart.
+*/}}
+{{- define "tenure.labelResource" -}}
+{{- $permission := .Values.leaderService.labelPermission -}}
+{{- if eq $permission "auto" -}}
+{{- $isStatefulSet := and (include "tenure.runsWorkload" .) (eq .Values.workload.kind "StatefulSet") -}}
+{{- if or (not $isStatefulSet) .Values.inject (not .Chart.IsRoot) }}pods/status{{ end -}}
+{{- else if ne $permission "none" }}{{ $permission }}{{ end -}}
 {{- end -}}
 
 {{- define "tenure.rightsMetadata" -}}
@@ -119,8 +133,9 @@ spec:
 {{- end -}}
 
 {{/*
-A policy that selects a pod closes all ports that no policy opens. Policies add up: what this one opens, no other can
-close. So it opens other ports only on demand, as ranges around those that it is about.
+Once a NetworkPolicy selects a pod, every port that no policy allows is blocked. Policies are additive, so no other
+policy can block a port that this one allows. The remaining ports are therefore opened only on request, as ranges around
+the restricted ports.
 */}}
 {{- define "tenure.networkPolicy" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
@@ -136,14 +151,14 @@ spec:
       {{- include "tenure.selectorLabels" $t | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Peers: the pods of the group only.
+    # Only the group's pods may reach the peer port.
     - from:
         - podSelector:
             matchLabels:
               {{- include "tenure.selectorLabels" $t | nindent 14 }}
       ports:
         - { protocol: TCP, port: {{ $ports.peer }} }
-    # Metrics and probes; and `helm test`.
+    # The operations port, for metrics, probes and `helm test`.
     - from:
         {{- with $opsFrom }}
         {{- toYaml . | nindent 8 }}
@@ -161,7 +176,7 @@ spec:
     # networkPolicy.openOtherPorts
     - ports:
         {{- $from := 1 }}
-        {{- /* One or two ports, in order. */}}
+        {{- /* The one or two restricted ports, in ascending order. */}}
         {{- range $port := list (min (first $closed) (last $closed)) (max (first $closed) (last $closed)) | uniq }}
         {{- if lt ($from | int) ($port | int) }}
         - { protocol: TCP, port: {{ $from }}, endPort: {{ sub $port 1 }} }

@@ -1,25 +1,26 @@
 {{/*
-For users of 0.1.0: its releases, values and templates. `tenure.accept` turns them into today's, once for each rendering
-and before anything reads them, so that the rest of the chart knows today's only.
+Compatibility with the releases, values and templates of earlier chart versions. `tenure.accept` migrates the values
+once per rendering, before anything reads them, so that the rest of the chart handles only current values.
 */}}
 
 {{/*
-Values that 0.1.0 had and this chart has not, or the other way round, because `--reuse-values` brings old values without
-the defaults of this chart. `default` is what holds where a value is missing, `schema` what else is taken
-(scripts/docs/chart.ts reads it), and `instead` what NOTES.txt says to those who have set it.
+Values that were removed or added since 0.1.0. `--reuse-values` supplies the old values without this chart's defaults,
+so added values need a default here too. `default` applies if the value is missing, `schema` extends the accepted input
+(scripts/docs/chart.ts reads it), and `instead` is the note that NOTES.txt prints if the value is set.
 */}}
 {{- define "tenure.otherValues" -}}
-sidecar.gate: { default: true, instead: an application waits until its own pod is a member }
-storage.persistent: { default: false, instead: "no volume is needed. The release keeps its claims, which cannot change" }
+sidecar.gate: { default: true, instead: the application now always waits until its pod has joined the group }
+storage.persistent: { default: false, instead: "volumes are no longer needed, but the release keeps its claims because they are immutable" }
 storage.size: { default: 64Mi }
 storage.storageClassName: { default: "" }
 storage.accessModes: { default: [ReadWriteOnce] }
 storage.whenDeleted: { default: Retain }
 tls.mode: { default: chart, schema: { enum: [chart, cert-manager, secret, none, auto] } }
 tls.chart.validityDays: { default: 1095, instead: a CronJob renews the certificates twice a year }
-workload.serviceAccountName: { default: "", instead: serviceAccount.name has taken it over }
+workload.serviceAccountName: { default: "", instead: use serviceAccount.name instead }
 lease.applicationTimeout: { default: "" }
 leaderService.ports: { default: [] }
+leaderService.labelPermission: { default: auto }
 networkPolicy.openOtherPorts: { default: false }
 serviceAccount.name: { default: "" }
 workload.singleton: { default: false }
@@ -28,35 +29,37 @@ jobs.podLabels: { default: { sidecar.istio.io/inject: "false" } }
 jobs.podAnnotations: { default: { linkerd.io/inject: disabled } }
 {{- end -}}
 
-{{/* Takes the context of this chart. What it has to tell stands in .Values.accepted, which no user can set. */}}
+{{/*
+Takes the chart context. Stores the notes for NOTES.txt in .Values.accepted, which the schema forbids users to set.
+*/}}
 {{- define "tenure.accept" -}}
 {{- if not (hasKey .Values "accepted") -}}
 {{- $notes := list -}}
-{{- $isOld := hasKey .Values.sidecar "gate" -}}
+{{- $hasLegacyValues := hasKey .Values.sidecar "gate" -}}
 {{- range $path, $row := include "tenure.otherValues" . | fromYaml -}}
-{{- $in := $.Values -}}
+{{- $parent := $.Values -}}
 {{- $keys := splitList "." $path -}}
 {{- range initial $keys -}}
-{{- if not (hasKey $in .) }}{{ $_ := set $in . dict }}{{ end -}}
-{{- $in = get $in . -}}
+{{- if not (hasKey $parent .) }}{{ $_ := set $parent . dict }}{{ end -}}
+{{- $parent = get $parent . -}}
 {{- end -}}
 {{- $key := last $keys -}}
-{{- if not (hasKey $in $key) -}}
-{{- $_ := set $in $key $row.default -}}
-{{- else if and $row.instead (ne (get $in $key | toString) ($row.default | toString)) -}}
+{{- if not (hasKey $parent $key) -}}
+{{- $_ := set $parent $key $row.default -}}
+{{- else if and $row.instead (ne (get $parent $key | toString) ($row.default | toString)) -}}
 {{- $notes = append $notes (printf "%s: %s" $path $row.instead) -}}
 {{- end -}}
 {{- end -}}
 {{- if hasPrefix "0.1." (.Values.image.tag | toString) -}}
-{{- $notes = append $notes (printf "image.tag: the pods run %s, and this chart is for %s" .Values.image.tag .Chart.AppVersion) -}}
+{{- $notes = append $notes (printf "image.tag: the pods run %s, but this chart is for %s" .Values.image.tag .Chart.AppVersion) -}}
 {{- end -}}
 {{- $_ := set .Values "accepted" $notes -}}
 {{- with .Values.workload.serviceAccountName -}}
 {{- $_ := set $.Values.serviceAccount "name" ($.Values.serviceAccount.name | default .) -}}
 {{- end -}}
-{{- /* All values of 0.1.0 are there, and its policy closed the peer port alone. */ -}}
-{{- if $isOld }}{{ $_ := set .Values.networkPolicy "openOtherPorts" true }}{{ end -}}
-{{- /* A group without a majority heals by itself, so that nothing is to be told. */ -}}
+{{- /* The values come from 0.1.0, whose NetworkPolicy restricted only the peer port. */ -}}
+{{- if $hasLegacyValues }}{{ $_ := set .Values.networkPolicy "openOtherPorts" true }}{{ end -}}
+{{- /* This alert was removed, because a group recovers from quorum loss automatically. */ -}}
 {{- with ((.Values.monitoring).prometheusRule).alerts }}{{ $_ := unset . "TenureRescueNeeded" }}{{ end -}}
 {{- if and .Release.IsUpgrade .Chart.IsRoot }}{{ include "tenure.keep" . }}{{ end -}}
 {{- if eq .Values.tls.mode "auto" }}{{ $_ := set .Values.tls "mode" (include "tenure.tlsMode" .) }}{{ end -}}
@@ -64,8 +67,9 @@ jobs.podAnnotations: { default: { linkerd.io/inject: disabled } }
 {{- end -}}
 
 {{/*
-What an upgrade finds keeps its name and its volumes. 0.1.0 called `app-tenure` what is `app` today, and pods of both names
-would run side by side. Where no cluster can be asked, as in `helm template`, fullnameOverride and storage say it.
+Preserves the names and volumes of an existing release. 0.1.0 used the base name `app-tenure` where this chart uses
+`app`, and a rename would run both sets of pods side by side. Without access to a cluster, as in `helm template`, the
+user must set fullnameOverride and storage.
 */}}
 {{- define "tenure.keep" -}}
 {{- $name := .Values.nameOverride | default .Chart.Name -}}
@@ -73,7 +77,7 @@ would run side by side. Where no cluster can be asked, as in `helm template`, fu
 {{- if not (or .Values.fullnameOverride (contains $name .Release.Name)) -}}
 {{- $found := lookup "apps/v1" "StatefulSet" .Release.Namespace $old -}}
 {{- if not $found }}{{ $found = lookup "v1" "Service" .Release.Namespace (printf "%s-peers" $old) }}{{ end -}}
-{{- /* It may be that of a release called `app-tenure`. */ -}}
+{{- /* The object could belong to a different release that is named `app-tenure`. */ -}}
 {{- if eq .Release.Name (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $found) -}}
 {{- $_ := set .Values "fullnameOverride" $old -}}
 {{- end -}}
@@ -89,7 +93,9 @@ would run side by side. Where no cluster can be asked, as in `helm template`, fu
 {{- end -}}
 {{- end -}}
 
-{{/* `auto`: a group stays with the certificates that it has; a new one takes cert-manager where it is. */}}
+{{/*
+Resolves the mode `auto`. An existing group keeps its certificate source, and a new group prefers cert-manager.
+*/}}
 {{- define "tenure.tlsMode" -}}
 {{- $name := printf "%s-peers" (include "tenure.fullname" .) -}}
 {{- if ne .Values.tls.mode "auto" -}}
@@ -104,14 +110,14 @@ cert-manager
 {{- end -}}
 
 {{/*
-0.1.0 had the Secret of the peers in its releases, and Helm deletes what a release has no longer, also under pods that
-need it. So it is there once more, as it is, and with the word that Helm must keep it.
+In 0.1.0, the peer Secret was part of the release. Helm deletes objects that a release no longer contains, even while
+pods need them. The Secret is therefore rendered one last time, unchanged, with the annotation that makes Helm keep it.
 */}}
 {{- define "tenure.releasedSecret" -}}
 {{- if .Release.IsUpgrade -}}
 {{- $secret := lookup "v1" "Secret" .Release.Namespace (include "tenure.tlsSecretName" .) -}}
-{{- $notes := dig "metadata" "annotations" dict $secret -}}
-{{- if and (eq .Release.Name (dig "meta.helm.sh/release-name" "" $notes)) (not (hasKey $notes "helm.sh/resource-policy")) }}
+{{- $annotations := dig "metadata" "annotations" dict $secret -}}
+{{- if and (eq .Release.Name (dig "meta.helm.sh/release-name" "" $annotations)) (not (hasKey $annotations "helm.sh/resource-policy")) }}
 ---
 apiVersion: v1
 kind: Secret
@@ -126,7 +132,9 @@ data:
 {{- end -}}
 {{- end -}}
 
-{{/* For a StatefulSet's `volumeClaimTemplates:`, which cannot change; empty unless storage.persistent. */}}
+{{/*
+The value for a StatefulSet's `volumeClaimTemplates:`, which is immutable. Empty unless storage.persistent is true.
+*/}}
 {{- define "tenure.volumeClaimTemplates" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- include "tenure.accept" $t -}}
@@ -144,7 +152,7 @@ data:
 {{- end -}}
 {{- end -}}
 
-{{/* What a StatefulSet with such volumes has more. */}}
+{{/* The additional fields of a StatefulSet with persistent volumes. */}}
 {{- define "tenure.claims" -}}
 {{- with include "tenure.volumeClaimTemplates" . -}}
 volumeClaimTemplates:
@@ -156,14 +164,14 @@ persistentVolumeClaimRetentionPolicy: { whenDeleted: {{ $.Values.storage.whenDel
 {{- end -}}
 
 {{/*
-Whether the pods may run as the account `default`: those of a chart that was written for 0.1.0 name no account. Such a
-chart has no Service for the holder, and so needs no right to change pods.
+Whether to bind the Role to the `default` service account, because parent charts written for 0.1.0 name no account. Such
+a chart has no leader Service, so `default` never receives permission to modify pods this way.
 */}}
 {{- define "tenure.bindsDefault" -}}
 {{- if not (or .Values.inject (include "tenure.runsWorkload" .) .Values.serviceAccount.name (include "tenure.leaderServicePorts" .)) }}true{{ end -}}
 {{- end -}}
 
-{{/* Parts of 0.1.0 that have others in their place. */}}
+{{/* Templates of 0.1.0 that parent charts may still include. */}}
 {{- define "tenure.chartCertificate" -}}
 {{- include "tenure.certificateJob" . -}}
 {{- end -}}

@@ -1,9 +1,9 @@
 {{/*
-What makes a singleton of a program whose image knows nothing of tenure: tenure-run, which an init container brings, and
-which then starts the program.
+Runs an unmodified program as a singleton. An init container copies tenure-run into a shared volume, and tenure-run
+starts the program on the leader.
 */}}
 
-{{/* In the application's container; `command` comes before the program's own. */}}
+{{/* Fields for the application container. `command` is prepended to the program's command. */}}
 {{- define "tenure.run" -}}
 command: [/opt/tenure/tenure-run, --]
 env:
@@ -12,7 +12,7 @@ volumeMounts:
   - { name: tenure-run, mountPath: /opt/tenure, readOnly: true }
 {{- end -}}
 
-{{/* Under `initContainers:`. */}}
+{{/* Include under `initContainers:`. */}}
 {{- define "tenure.copyRun" -}}
 - name: tenure-run
   {{- include "tenure.ownContainer" . | nindent 2 }}
@@ -21,7 +21,7 @@ volumeMounts:
     - { name: tenure-run, mountPath: /opt/tenure }
 {{- end -}}
 
-{{/* Under `volumes:`. */}}
+{{/* Include under `volumes:`. */}}
 {{- define "tenure.runVolume" -}}
 - name: tenure-run
   emptyDir: { sizeLimit: 16Mi }

@@ -1,9 +1,11 @@
 {{/*
-The sidecar itself, for the pods of this chart and of others. It has what the program needs and nothing else: a token
-that no other container sees, no capability, and no writable place but its volume.
+The sidecar container, for the pods of this chart and of parent charts. It runs with least privilege: its service
+account token is mounted in no other container, it has no capabilities, and only its data volume is writable.
 */}}
 
-{{/* Under `initContainers:`. A native sidecar: started before the application, gates it, and stops after it. */}}
+{{/*
+Include under `initContainers:`. A native sidecar delays the application's start until it is ready, and stops last.
+*/}}
 {{- define "tenure.sidecar" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- if not $t.Values.sidecar.native -}}
@@ -13,7 +15,9 @@ that no other container sees, no capability, and no writable place but its volum
   restartPolicy: Always
 {{- end -}}
 
-{{/* Under `containers:`, where there are no native sidecars: started and stopped at the same time as the application. */}}
+{{/*
+Include under `containers:` if the cluster has no native sidecars. It starts and stops together with the application.
+*/}}
 {{- define "tenure.plainSidecar" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- if $t.Values.sidecar.native -}}
@@ -45,12 +49,13 @@ that no other container sees, no capability, and no writable place but its volum
     {{- with .Values.lease.heartbeatInterval }}
     - { name: TENURE_HEARTBEAT_INTERVAL, value: {{ . | quote }} }
     {{- end }}
-    {{- with .Values.lease.applicationTimeout }}
+    {{- /* Converted first, because `with` would skip the number 0. */}}
+    {{- with .Values.lease.applicationTimeout | toString }}
     - { name: TENURE_APPLICATION_TIMEOUT, value: {{ . | quote }} }
     {{- end }}
     - { name: TENURE_CLOCK_DRIFT, value: {{ .Values.lease.clockDrift | quote }} }
     {{- if $native }}
-    - { name: TENURE_SIGTERM, value: handover } # the application has stopped by then
+    - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM
     {{- else }}
     - { name: TENURE_SIGTERM, value: drain }
     - { name: TENURE_DRAIN_TIMEOUT, value: {{ .Values.stopping.drainTimeout | quote }} }
@@ -70,15 +75,15 @@ that no other container sees, no capability, and no writable place but its volum
   ports:
     - { name: peer, containerPort: {{ $ports.peer }} }
     - { name: ops, containerPort: {{ $ports.ops }} }
-  # With a native sidecar, the application starts once the pod is a member of the group. A probe that fails is a warning
-  # event, so the first one waits for the answer.
+  # With a native sidecar, the application starts once the pod has joined the group. Each failed probe causes a warning
+  # event, so the request waits for readiness instead of failing immediately.
   startupProbe:
     httpGet: { path: "/readyz?wait", port: ops }
     initialDelaySeconds: 1
     periodSeconds: 1
     timeoutSeconds: 10
     failureThreshold: {{ .Values.sidecar.startupSeconds }}
-  # Longer than the lease, so that a sidecar that hangs has lost it before the kubelet kills it.
+  # The threshold exceeds the lease duration, so that the lease of a hung sidecar expires before the kubelet kills it.
   livenessProbe:
     httpGet: { path: /healthz, port: ops }
     periodSeconds: 10
@@ -96,7 +101,7 @@ that no other container sees, no capability, and no writable place but its volum
     {{- end }}
 {{- end -}}
 
-{{/* Under `volumes:`. */}}
+{{/* Include under `volumes:`. */}}
 {{- define "tenure.volumes" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 - name: tenure-data

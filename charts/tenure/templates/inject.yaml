@@ -1,6 +1,6 @@
 {{- /*
-For pods of other charts: what the chart tenure-inject adds to those with the label `tenure/inject`. The container is
-what a singleton has more than the program itself.
+The template that the tenure-inject chart copies into pods with the label `tenure/inject`. The `app` container holds
+only the fields that are added to a singleton's container.
 */ -}}
 {{- if .Values.inject -}}
 {{- $run := include "tenure.run" . | fromYaml -}}

@@ -32,7 +32,7 @@ spec:
         {{- end }}
     spec:
       automountServiceAccountToken: {{ $workload.automountServiceAccountToken }}
-      # The variables that Kubernetes makes for Services are of no use here.
+      # Neither the sidecar nor the example worker uses service link variables.
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ include "tenure.terminationGracePeriodSeconds" . }}
       serviceAccountName: {{ include "tenure.serviceAccountName" . | quote }}
@@ -87,12 +87,12 @@ spec:
         {{- with $workload.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
         {{- else }}
-        {{- /* Zones are a wish always: a cluster may have fewer of them than the group has pods. */}}
+        {{- /* The zone constraint is always a preference, because a cluster may have fewer zones than pods. */}}
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
           topologyKey: {{ . }}
           whenUnsatisfiable: {{ eq . "kubernetes.io/hostname" | ternary $workload.whenUnsatisfiable "ScheduleAnyway" }}
-          # Nodes that take none of these pods do not count, such as those of the control plane, or one that is drained.
+          # Ignore nodes whose taints exclude these pods, such as control plane nodes and drained nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:

@@ -1,8 +1,8 @@
 /**
- * A real kube-apiserver with its etcd, on loopback, for one file of tests. There are no controllers and no nodes:
- * objects are checked and stored, and no pod starts. `stop` leaves nothing behind.
+ * A real kube-apiserver and etcd on loopback, for one test file. There are no controllers or nodes, so objects are
+ * validated and stored but no pod starts. `stop` removes all state.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -18,9 +18,9 @@ const TOKEN = "an-administrator-of-this-test";
 const START_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 
-export interface Verdict {
+export interface ApiResponse {
   readonly status: number;
-  /** What the server warns of, as it would tell a user of kubectl. */
+  /** The Warning headers, which kubectl would print. */
   readonly warnings: readonly string[];
   readonly body: string;
 }
@@ -38,17 +38,17 @@ export class ApiServer {
   readonly kubeconfig: string;
   readonly port: number;
   readonly #children: readonly ChildProcess[];
-  #said = "";
+  #stderr = "";
 
   private constructor(directory: string, port: number, children: readonly ChildProcess[]) {
     this.directory = directory;
     this.kubeconfig = join(directory, "kubeconfig");
     this.port = port;
     this.#children = children;
-    for (const child of children) child.stderr?.on("data", (bytes: Buffer) => (this.#said += bytes.toString()));
+    for (const child of children) child.stderr?.on("data", (bytes: Buffer) => (this.#stderr += bytes.toString()));
   }
 
-  static async start(): Promise<ApiServer> {
+  static async start(extraFlags: readonly string[] = []): Promise<ApiServer> {
     const directory = mkdtempSync(join(tmpdir(), "tenure-apiserver-"));
     const [port, clients, peers] = await Promise.all([freePort(), freePort(), freePort()]);
     const file = (name: string, text: string): string => {
@@ -81,6 +81,7 @@ export class ApiServer {
       `--service-account-signing-key-file=${key}`,
       `--token-auth-file=${tokens}`,
       "--authorization-mode=RBAC",
+      ...extraFlags,
     ]);
     const server = new ApiServer(directory, port, [api, etcd]);
     try {
@@ -95,13 +96,13 @@ export class ApiServer {
   async #ready(): Promise<void> {
     const end = performance.now() + START_TIMEOUT_MS;
     for (;;) {
-      const status = await this.ask("GET", "/readyz").then(
-        (verdict) => verdict.status,
+      const status = await this.request("GET", "/readyz").then(
+        (response) => response.status,
         () => 0,
       );
       if (status === 200) break;
-      const hasEnded = this.#children.some(({ exitCode }) => exitCode !== null);
-      if (hasEnded || performance.now() > end) throw new Error(`the API server does not start\n${this.#said}`);
+      const hasExited = this.#children.some(({ exitCode }) => exitCode !== null);
+      if (hasExited || performance.now() > end) throw new Error(`the API server did not start\n${this.#stderr}`);
       await delay(POLL_MS);
     }
     const cluster = {
@@ -119,12 +120,12 @@ export class ApiServer {
     writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 });
   }
 
-  async ask(method: string, path: string, body?: unknown): Promise<Verdict> {
+  async request(method: string, path: string, body?: unknown): Promise<ApiResponse> {
     const ca = await readFile(join(this.directory, "certificates", "apiserver.crt"));
     const headers = { authorization: `Bearer ${TOKEN}`, "content-type": "application/json" };
     return new Promise((resolve, reject) => {
       const options = { host: "127.0.0.1", port: this.port, method, path, headers, ca, agent: false } as const;
-      const asked = request(options, (response) => {
+      const outgoing = request(options, (response) => {
         let text = "";
         response.setEncoding("utf8");
         response.on("data", (part: string) => (text += part));
@@ -133,19 +134,27 @@ export class ApiServer {
           resolve({ status: response.statusCode ?? 0, warnings: warning === undefined ? [] : [warning], body: text });
         });
       });
-      asked.on("error", reject);
-      asked.end(body === undefined ? undefined : JSON.stringify(body));
+      outgoing.on("error", reject);
+      outgoing.end(body === undefined ? undefined : JSON.stringify(body));
     });
   }
 
-  /** Creates the object, or checks it in a dry run. Unknown and double fields are faults. */
-  create(object: KubeObject, namespace: string, { dryRun }: { readonly dryRun: boolean }): Promise<Verdict> {
+  /** Creates the object, or validates it in a dry run. Unknown and duplicate fields are errors. */
+  create(object: KubeObject, namespace: string, { dryRun }: { readonly dryRun: boolean }): Promise<ApiResponse> {
     const query = `?fieldValidation=Strict${dryRun ? "&dryRun=All" : ""}`;
-    return this.ask("POST", `${pathOfKind(object, namespace)}${query}`, object);
+    return this.request("POST", `${pathOfKind(object, namespace)}${query}`, object);
+  }
+
+  /** Runs Helm against this server, and returns its output. Throws Helm's error if it fails. */
+  helm(namespace: string, ...args: readonly string[]): string {
+    const all = [...args, "--kubeconfig", this.kubeconfig, "--namespace", namespace];
+    const { status, stdout, stderr } = spawnSync(pathOf("helm"), all, { encoding: "utf8" });
+    if (status !== 0) throw new Error(stderr);
+    return stdout;
   }
 
   async stop(): Promise<void> {
-    // First the API server, because it complains without its store.
+    // Stop the API server first, because it logs errors once etcd is gone.
     for (const child of this.#children) {
       const ended = new Promise((resolve) => child.once("close", resolve));
       if (child.exitCode === null && child.signalCode === null) {

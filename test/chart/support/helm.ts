@@ -1,6 +1,4 @@
-/**
- * What Helm makes of the chart, as text and as objects. `render` fails on any complaint of Helm; `refusal` expects one.
- */
+/** Renders charts with Helm, as text and as objects. `render` expects success, and `renderError` expects failure. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeEach } from "vitest";
@@ -23,9 +21,9 @@ export interface KubeObject {
   readonly data?: Readonly<Record<string, string>>;
 }
 
-export interface Ask {
+export interface RenderOptions {
   readonly values?: unknown;
-  /** A values file beside the chart's own. */
+  /** The name of a preset, such as `ha` for values-ha.yaml. */
   readonly preset?: string;
   readonly chart?: string;
   readonly release?: string;
@@ -33,7 +31,7 @@ export interface Ask {
   readonly args?: readonly string[];
 }
 
-/** Skips every test of a file, with the reason, where a tool is not installed. */
+/** Skips every test in the enclosing suite, with a reason, if a tool is not installed. */
 export function needs(...tools: readonly Requirement[]): void {
   const reason = toolSkipReason(...tools);
   beforeEach((context) => {
@@ -45,12 +43,19 @@ export function runHelm(
   args: readonly string[],
   input = "",
 ): { status: number | null; stdout: string; stderr: string } {
-  // No file of this user, and no cluster.
+  // Isolate Helm from the user's plugins and cluster.
   const env = { ...process.env, HELM_NO_PLUGINS: "1", KUBECONFIG: "/dev/null" };
   return spawnSync(pathOf("helm"), args, { cwd: ROOT, env, input, encoding: "utf8", maxBuffer: 2 ** 26 });
 }
 
-function template({ values = {}, preset, chart = CHART, release = "app", kubernetes = KUBERNETES, args = [] }: Ask) {
+function template({
+  values = {},
+  preset,
+  chart = CHART,
+  release = "app",
+  kubernetes = KUBERNETES,
+  args = [],
+}: RenderOptions) {
   const presets = preset === undefined ? [] : ["-f", join(CHART, `values-${preset}.yaml`)];
   const all = ["template", release, chart, "--kube-version", kubernetes, ...presets, "-f", "-", ...args];
   return runHelm(all, JSON.stringify(values));
@@ -64,19 +69,20 @@ export class Rendering {
     this.text = text;
     this.objects = parseAllDocuments(text)
       .map((document): unknown => {
-        // Such as two equal keys.
-        const [fault] = [...document.errors, ...document.warnings];
-        if (fault !== undefined) throw fault;
+        // A duplicate key, for example.
+        const [problem] = [...document.errors, ...document.warnings];
+        if (problem !== undefined) throw problem;
         return document.toJSON() as unknown;
       })
       .filter((object): object is KubeObject => typeof object === "object" && object !== null && "kind" in object);
   }
 
-  /** The one object of this kind, and of this name if there are several. */
+  /** Returns the only object of this kind and, if given, this name. */
   get(kind: string, name?: string): KubeObject {
     const found = this.all(kind).filter((object) => name === undefined || object.metadata.name === name);
     const [only] = found;
-    if (only === undefined || found.length > 1) throw new Error(`${found.length} of ${kind} ${name ?? ""}`);
+    if (only === undefined || found.length > 1)
+      throw new Error(`expected one ${kind} ${name ?? ""}, found ${found.length}`);
     return only;
   }
 
@@ -84,7 +90,7 @@ export class Rendering {
     return this.objects.filter((object) => object.kind === kind);
   }
 
-  /** The text with what differs from one rendering to the next taken out. */
+  /** The text without the embedded scripts and their hash, for snapshots. */
   get stable(): string {
     return this.text
       .replaceAll(/^(\s+tenure\/worker: )\S+$/gmu, "$1(hash)")
@@ -92,21 +98,21 @@ export class Rendering {
   }
 }
 
-/** Throws with Helm's message when it refuses. */
-export function render(ask: Ask = {}): Rendering {
-  const { status, stdout, stderr } = template(ask);
+/** Throws Helm's error if rendering fails. */
+export function render(input: RenderOptions = {}): Rendering {
+  const { status, stdout, stderr } = template(input);
   if (status !== 0) throw new Error(stderr);
   return new Rendering(stdout);
 }
 
-/** What Helm says against these values. Throws when it takes them. */
-export function refusal(ask: Ask): string {
-  const { status, stderr } = template(ask);
-  if (status === 0) throw new Error(`not refused: ${JSON.stringify(ask.values)}`);
+/** Returns Helm's error. Throws if rendering succeeds. */
+export function renderError(input: RenderOptions): string {
+  const { status, stderr } = template(input);
+  if (status === 0) throw new Error(`expected Helm to reject these values: ${JSON.stringify(input.values)}`);
   return stderr;
 }
 
-/** Follows keys and positions: `at(object, "spec", "containers", 0, "image")`. */
+/** Returns the value at a path of keys and indexes: `at(object, "spec", "containers", 0, "image")`. */
 export function at(object: unknown, ...path: readonly (string | number)[]): unknown {
   let inner = object;
   for (const key of path) inner = typeof inner === "object" && inner !== null ? Reflect.get(inner, key) : undefined;
@@ -129,7 +135,7 @@ export function sidecarOf(object: KubeObject): unknown {
   return all.find((container) => at(container, "name") === "tenure");
 }
 
-/** The environment as the kubelet would make it for the pod of this name. */
+/** The sidecar's environment, with the pod name substituted for every downward API field. */
 export function environmentOf(object: KubeObject, podName: string): Record<string, string> {
   const variables = at(sidecarOf(object), "env") as readonly Variable[];
   return Object.fromEntries(variables.map(({ name, value }) => [name, value ?? podName]));

@@ -1,6 +1,6 @@
 /**
- * Preloaded into a script under test: `dns.lookup` answers from the variable HOSTS, a JSON object of names and
- * addresses.
+ * Preloaded into a script under test, to make `dns.lookup` resolve names from the environment variable HOSTS, a JSON
+ * object that maps names to addresses.
  */
 import dns from "node:dns/promises";
 import { syncBuiltinESMExports } from "node:module";

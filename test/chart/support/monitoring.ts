@@ -1,4 +1,4 @@
-/** The chart's alert rules and dashboard as values, and the metrics that their queries name. */
+/** Parses the chart's alert rules and dashboard, and extracts the series that their queries use. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -93,7 +93,7 @@ export function queriesOf({
   ];
 }
 
-/** As Grafana does it, for an hour that is shown. */
+/** Substitutes the dashboard variables as Grafana would for a time range of one hour. */
 export function fillIn(expr: string): string {
   return expr
     .replaceAll("$__rate_interval", "60s")
@@ -102,7 +102,7 @@ export function fillIn(expr: string): string {
     .replaceAll("$group", "app");
 }
 
-/** Names of series in a query: of metrics, and of what rules record. Comments and quoted texts hold none. */
+/** The names of the metrics and recorded series in a query, ignoring comments and strings. */
 export function seriesIn(expr: string): readonly string[] {
   const code = expr.replaceAll(/"[^"]*"|#.*$/gmu, "");
   const found = code.match(/\b(?:\w+:\w+:\w+|(?:tenure|process)_\w+|ALERTS)\b/gu) ?? [];
@@ -114,7 +114,7 @@ export interface ToolRun {
   readonly output: string;
 }
 
-/** What a test says when it cannot run; null when promtool is there. */
+/** Returns the skip reason, or null if promtool is installed. */
 export function missingPromtool(): string | null {
   return spawnSync("promtool", ["--version"]).status === 0 ? null : "needs promtool: Debian's package prometheus";
 }

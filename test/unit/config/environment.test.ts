@@ -51,3 +51,10 @@ describe("readEnvironment", () => {
     expect(Object.fromEntries(given)).toEqual({ httpPort: "4041", peerPort: "tcp" });
   });
 });
+
+describe("whitespace in a value", () => {
+  it("is trimmed, and a blank value is treated as unset", () => {
+    const { given } = readEnvironment({ TENURE_PRIORITY: " 5\n", TENURE_NAME: " \t" });
+    expect([...given]).toEqual([["priority", "5"]]);
+  });
+});

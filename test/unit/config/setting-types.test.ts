@@ -44,16 +44,23 @@ check("a duration from 300ms to 1h", duration(300, 3_600_000), {
   "2000": null,
   "0": null,
   "2S": null,
-  "2 s": null,
-  " 2s": null,
-  "2s\n": null,
+  "2 s": 2_000,
+  " 2s": 2_000,
+  "2s\n": 2_000,
   "-2s": null,
   "+2s": null,
   "2sec": null,
   "1d": null,
-  "1m30s": null,
+  "1m30s": 90_000,
+  "1m 0.5s 1ms": 60_501,
+  "1h0m0s": 3_600_000,
+  "1m30": null,
+  "1 5s": null,
+  x2s: null,
+  "2s!3s": null,
+  "": null,
   s: null,
-  ".5s": null,
+  ".5s": 500,
   "1e3ms": null,
   "1000.4ms": 1_000,
   "0x2s": null,
@@ -124,18 +131,29 @@ check("a fraction", fractionBetween(0, 0.5), {
   "-0.1": null,
   "10%": null,
   NaN: null,
-  "1e-1": null,
+  "1e-05": 0.000_01,
   ".": null,
 });
 
 check("a choice", choice(["drain", "handover"]), {
   drain: "drain",
   handover: "handover",
-  Drain: null,
+  Drain: "drain",
   "drain ": null,
   x: null,
 });
-check("a boolean", booleanType, { true: true, false: false, yes: null, "1": null, TRUE: null });
+check("a boolean", booleanType, {
+  true: true,
+  false: false,
+  True: true,
+  FALSE: false,
+  yes: true,
+  off: false,
+  "1": true,
+  "0": false,
+  "2": null,
+  maybe: null,
+});
 check("a port", port, { "0": 0, "7400": 7400, "65535": 65_535, "65536": null, "-1": null, http: null });
 
 check("a path of at most 5 bytes", path("a path", 5), {

@@ -1,9 +1,9 @@
 {{/*
-What the objects of monitoring share. The rules and the dashboard need the labels namespace, pod and group on every
-series, whichever monitor scraped it.
+Templates shared by the monitoring objects. The rules and the dashboard require the labels namespace, pod and group on
+every series, regardless of which monitor scraped it.
 */}}
 
-{{/* metadata. Takes a dict: root, name, settings (namespace, labels, annotations). */}}
+{{/* Object metadata. Takes a dict: root, name and settings (namespace, labels, annotations). */}}
 {{- define "tenure.monitoring.metadata" -}}
 {{ dict "name" .name "namespace" (.settings.namespace | default .root.Release.Namespace) | toYaml }}
 labels:
@@ -28,7 +28,7 @@ annotations:
   scrapeTimeout: {{ . }}
   {{- end }}
   relabelings:
-    # The group, by the label that its pods are selected by.
+    # Copy the pod label tenure/group to the series label `group`.
     - sourceLabels: [__meta_kubernetes_pod_label_tenure_group]
       targetLabel: group
     - sourceLabels: [__meta_kubernetes_pod_node_name]
@@ -44,9 +44,9 @@ annotations:
 
 {{- define "tenure.monitoring.validate" -}}
 {{- if and .Values.monitoring.podMonitor.enabled .Values.monitoring.serviceMonitor.enabled -}}
-{{- fail "monitoring.podMonitor.enabled and monitoring.serviceMonitor.enabled are both true, and every pod would be scraped twice: allowed is one of them" -}}
+{{- fail "monitoring.podMonitor.enabled and monitoring.serviceMonitor.enabled are both true, so every pod would be scraped twice: enable only one of them" -}}
 {{- end -}}
 {{- if and .Values.monitoring.serviceMonitor.enabled (not .Values.service.create) -}}
-{{- fail "monitoring.serviceMonitor.enabled is true and service.create is false, so there is no Service with the labels and the port ops: allowed is monitoring.podMonitor" -}}
+{{- fail "monitoring.serviceMonitor.enabled is true and service.create is false, so there is no Service to scrape: use monitoring.podMonitor instead" -}}
 {{- end -}}
 {{- end -}}

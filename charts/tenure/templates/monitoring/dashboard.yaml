@@ -1,4 +1,4 @@
-{{- /* For Grafana's sidecar that loads dashboards from ConfigMaps. One serves all groups: they are chosen in it. */ -}}
+{{- /* A ConfigMap for Grafana's dashboard sidecar. One dashboard covers all groups, which a variable selects. */ -}}
 {{- with .Values.monitoring.dashboard -}}
 {{- if .enabled -}}
 {{- $name := printf "%s-dashboard" (include "tenure.fullname" $) -}}

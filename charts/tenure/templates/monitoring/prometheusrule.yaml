@@ -1,17 +1,17 @@
 {{- /*
-files/rules.yaml, for this release: `group!=""` becomes its namespace and group, a number before `# monitoring.…` the
-value of that name, and what `alerts` says of an alert holds.
+Adapts files/rules.yaml to this release. `group!=""` is replaced with the release's namespace and group, a number before
+a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied.
 */ -}}
 {{- with .Values.monitoring.prometheusRule -}}
 {{- if .enabled -}}
 {{- $settings := . -}}
-{{- $own := printf "namespace=%q,group=%q" $.Release.Namespace (include "tenure.fullname" $) -}}
+{{- $selector := printf "namespace=%q,group=%q" $.Release.Namespace (include "tenure.fullname" $) -}}
 {{- $known := list -}}
 {{- $groups := list -}}
 {{- range ($.Files.Get "files/rules.yaml" | fromYaml).groups -}}
   {{- $rules := list -}}
   {{- range .rules -}}
-    {{- $expr := .expr | replace "group!=\"\"" $own -}}
+    {{- $expr := .expr | replace "group!=\"\"" $selector -}}
     {{- range $name, $value := $settings.thresholds -}}
       {{- $mark := printf "[0-9.]+ # monitoring\\.prometheusRule\\.thresholds\\.%s\\b" $name -}}
       {{- $expr = regexReplaceAll $mark $expr (toString $value) -}}
@@ -21,10 +21,10 @@ value of that name, and what `alerts` says of an alert holds.
       {{- $rules = append $rules $rule -}}
     {{- else -}}
       {{- $known = append $known .alert -}}
-      {{- $change := get $settings.alerts .alert | default dict -}}
-      {{- if or (not (hasKey $change "enabled")) $change.enabled -}}
-        {{- with $change.for }}{{ $_ := set $rule "for" . }}{{ end -}}
-        {{- with $change.severity }}{{ $_ := set $rule.labels "severity" . }}{{ end -}}
+      {{- $override := get $settings.alerts .alert | default dict -}}
+      {{- if or (not (hasKey $override "enabled")) $override.enabled -}}
+        {{- with $override.for }}{{ $_ := set $rule "for" . }}{{ end -}}
+        {{- with $override.severity }}{{ $_ := set $rule.labels "severity" . }}{{ end -}}
         {{- $_ := set $rule "labels" (mergeOverwrite $rule.labels $settings.alertLabels) -}}
         {{- with $settings.runbookBaseUrl -}}
           {{- $_ := unset $rule.annotations "runbook" -}}
@@ -38,7 +38,7 @@ value of that name, and what `alerts` says of an alert holds.
 {{- end -}}
 {{- range $name, $_ := $settings.alerts -}}
   {{- if not (has $name $known) -}}
-    {{- fail (printf "monitoring.prometheusRule.alerts names %q: allowed are %s" $name (join ", " $known)) -}}
+    {{- fail (printf "monitoring.prometheusRule.alerts contains the unknown alert %q: expected one of %s" $name (join ", " $known)) -}}
   {{- end -}}
 {{- end -}}
 {{- with $settings.additionalRules -}}

@@ -18,14 +18,14 @@ metadata:
   {{- dict "name" $name "namespace" .Release.Namespace | toYaml | nindent 2 }}
   labels:
     {{- merge (include "tenure.jobLabels" . | fromYaml) (include "tenure.labels" . | fromYaml) | toYaml | nindent 4 }}
-    # Lets it through the NetworkPolicy to the operations port.
+    # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: {{ include "tenure.fullname" . | quote }}
   annotations:
     {{- with .Values.jobs.podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
     helm.sh/hook: test
-    {{- /* Helm 3 deletes a pod that succeeded before it reads the logs. */}}
+    {{- /* With hook-succeeded, Helm 3 would delete the pod before reading its logs. */}}
     helm.sh/hook-delete-policy: before-hook-creation{{ if semverCompare ">=4.0.0-0" .Capabilities.HelmVersion.Version }},hook-succeeded{{ end }}
 spec:
   restartPolicy: Never

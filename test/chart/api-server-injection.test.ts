@@ -1,0 +1,193 @@
+/**
+ * Runs the tenure-inject policies in a real API server, and installs the chart as a namespace administrator.
+ *
+ * `npm run test:apiserver` installs the API server and runs these tests. CI always runs them.
+ */
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { toolSkipReason } from "../../scripts/tools.ts";
+import { type ApiResponse, ApiServer } from "./support/api-server.ts";
+import { at, CHART, type KubeObject, ROOT } from "./support/helm.ts";
+
+const NAMESPACE = "shop";
+const RBAC = "rbac.authorization.k8s.io";
+const DEPLOYMENTS = `/apis/apps/v1/namespaces/${NAMESPACE}/deployments`;
+const TENURE_RUN = ["/opt/tenure/tenure-run", "--"];
+const FLAGS = [
+  "--feature-gates=MutatingAdmissionPolicy=true",
+  "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
+];
+/** The API server loads policies, their parameters and RBAC changes asynchronously. */
+const EVENTUALLY = { timeout: 50_000, interval: 250 };
+
+interface PodOptions {
+  readonly group?: string;
+  readonly singleton?: string;
+  readonly command?: string;
+}
+
+function podTemplate({ group = "lock", singleton, command }: PodOptions): { metadata: object; spec: object } {
+  return {
+    metadata: {
+      name: "web",
+      labels: { app: "web", "tenure/inject": group, "tenure/singleton": singleton },
+      annotations: { "tenure/command": command },
+    },
+    spec: { containers: [{ name: "web", image: "web", readinessProbe: { tcpSocket: { port: 80 } } }] },
+  };
+}
+
+function deployment(options: PodOptions): object {
+  const spec = { selector: { matchLabels: { app: "web" } }, template: podTemplate(options) };
+  return { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "web" }, spec };
+}
+
+const parse = ({ body }: ApiResponse): unknown => JSON.parse(body);
+const skipReason = toolSkipReason("helm", "etcd", "kube-apiserver");
+
+describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReason ? ` (${skipReason})` : ""}`, () => {
+  let server: ApiServer;
+
+  const create = async (object: KubeObject & Readonly<Record<string, unknown>>): Promise<void> => {
+    expect(await server.create(object, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
+  };
+  const admitPod = (options: PodOptions): Promise<ApiResponse> =>
+    server.request("POST", `/api/v1/namespaces/${NAMESPACE}/pods?dryRun=All`, podTemplate(options));
+  const admitDeployment = (options: PodOptions): Promise<ApiResponse> =>
+    server.request("POST", `${DEPLOYMENTS}?dryRun=All`, deployment(options));
+
+  beforeAll(async () => {
+    server = await ApiServer.start(FLAGS);
+    await create({ apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } });
+    await create({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "default" } });
+    server.helm(NAMESPACE, "install", "tenure-inject", join(ROOT, "charts", "tenure-inject"));
+    server.helm(NAMESPACE, "install", "lock", CHART, "--set=inject=true");
+    await vi.waitFor(async () => {
+      expect((await admitPod({})).body).toContain("tenure-data");
+      expect((await admitPod({ group: "unknown" })).status).toBe(422);
+      expect((await admitDeployment({ group: "unknown" })).status).toBe(422);
+    }, EVENTUALLY);
+  }, 240_000);
+
+  afterAll(() => server.stop());
+
+  describe("tenure/singleton", () => {
+    it.each(["true", "True", "yes", ""])("wraps the command and removes the probes if it is %j", async (singleton) => {
+      const container = at(parse(await admitPod({ singleton, command: "web" })), "spec", "containers", 0);
+      expect(container).toMatchObject({ command: [...TENURE_RUN, "web"] });
+      expect(container).not.toHaveProperty("readinessProbe");
+    });
+
+    it.each(["false", "False", "no", "off", "0"])("injects only the sidecar if it is %j", async (singleton) => {
+      for (const options of [{ singleton }, { singleton, command: "web" }]) {
+        const spec = at(parse(await admitPod(options)), "spec");
+        expect(spec).toMatchObject({ initContainers: [{ name: "tenure" }], containers: [{ readinessProbe: {} }] });
+        expect(at(spec, "containers", 0)).not.toHaveProperty("command");
+        expect(await admitDeployment(options)).toMatchObject({ status: 201 });
+      }
+    });
+
+    it("is rejected without a command", async () => {
+      for (const admit of [admitPod, admitDeployment]) {
+        expect((await admit({ singleton: "yes" })).body).toContain("the first container has no command");
+      }
+    });
+  });
+
+  describe("tenure/command", () => {
+    it.each<readonly [string, readonly string[]]>([
+      ["  shop \t --serve\n", ["shop", "--serve"]],
+      ['nginx -g "daemon off;"', ["nginx", "-g", "daemon off;"]],
+      [`sh -c 'echo "$A" \\\\'`, ["sh", "-c", 'echo "$A" \\\\']],
+      [`a --name="it's \\"b\\""c '' ""`, ["a", `--name=it's "b"c`, "", ""]],
+      [String.raw`a b\ c \d+ "\d" é`, ["a", "b c", String.raw`\d+`, String.raw`\d`, "é"]],
+      ["a \\\n  --b\n", ["a", "--b"]],
+      ['["nginx","-g","daemon off;"]', ["nginx", "-g", "daemon off;"]],
+      [String.raw` [ "sh", "", "a \u0026\u0026 \"é\"\\n\n" ] `, ["sh", "", 'a && "é"\\n\n']],
+    ])("parses %j", async (command, expected) => {
+      const response = await admitPod({ singleton: "yes", command });
+      expect(at(parse(response), "spec", "containers", 0, "command"), response.body).toEqual([
+        ...TENURE_RUN,
+        ...expected,
+      ]);
+      expect(await admitDeployment({ singleton: "yes", command })).toMatchObject({ status: 201 });
+    });
+
+    it.each(['nginx -g "daemon off;', "it's", "a \\", " ", "[]", "[nginx, -g]", '["a" "b"]', '["\\u00e9"]'])(
+      "rejects %j",
+      async (command) => {
+        for (const admit of [admitPod, admitDeployment]) {
+          expect((await admit({ singleton: "yes", command })).body).toContain("tenure/command is invalid");
+        }
+      },
+    );
+  });
+
+  it("suggests a command that sets the image and creates the missing group", async () => {
+    const message = String(at(parse(await admitDeployment({ group: "missing" })), "message"));
+    const [, command = ""] = message.replace("<registry>", "registry.example.org").split("run: helm ");
+    server.helm(NAMESPACE, ...command.replace("charts/tenure", CHART).split(" "));
+    await vi.waitFor(async () => {
+      expect(await admitDeployment({ group: "missing" })).toMatchObject({ status: 201 });
+      expect((await admitPod({ group: "missing" })).body).toContain("registry.example.org/tenure:");
+    }, EVENTUALLY);
+  });
+
+  it("allows a workload to be scaled and deleted in the foreground after its group is gone", async () => {
+    const [path, group] = [`${DEPLOYMENTS}/web`, "removed"];
+    server.helm(NAMESPACE, "install", group, CHART, "--set=inject=true");
+    await vi.waitFor(async () => {
+      expect(await server.request("POST", DEPLOYMENTS, deployment({ group }))).toMatchObject({ status: 201 });
+    }, EVENTUALLY);
+    server.helm(NAMESPACE, "uninstall", group);
+    // Helm keeps the RBAC objects, so remove the binding as a user or a GitOps tool would.
+    await server.request("DELETE", `/apis/${RBAC}/v1/namespaces/${NAMESPACE}/rolebindings/${group}`);
+    await vi.waitFor(async () => expect((await admitDeployment({ group })).status).toBe(422), EVENTUALLY);
+
+    const update = async (field: "metadata" | "spec", changes: object): Promise<number> => {
+      const current = parse(await server.request("GET", path)) as Readonly<Record<typeof field, object>>;
+      return (await server.request("PUT", path, { ...current, [field]: { ...current[field], ...changes } })).status;
+    };
+    expect(await update("spec", { template: podTemplate({ group, command: "changed" }) })).toBe(422);
+    expect(await update("spec", { replicas: 0 })).toBe(200);
+    await server.request("DELETE", `${path}?propagationPolicy=Foreground`);
+    // The garbage collector completes the deletion with this update.
+    expect(await update("metadata", { finalizers: [] })).toBe(200);
+    expect(await server.request("GET", path)).toMatchObject({ status: 404 });
+  });
+
+  describe("a namespace administrator", () => {
+    const install = (release: string, values: string): string =>
+      server.helm(NAMESPACE, "install", release, CHART, "--kube-as-user=team", `--set=${values}`);
+    const PORT = "workload.image=web,workload.ports[0].containerPort=8080";
+
+    // No controller aggregates roles here, so bind each ClusterRole that would be aggregated into `admin`.
+    beforeAll(async () => {
+      const roles = at(parse(await server.request("GET", `/apis/${RBAC}/v1/clusterroles`)), "items") as KubeObject[];
+      for (const { name, labels = {} } of roles.map(({ metadata }) => metadata)) {
+        if (!["admin", "edit", "view"].some((role) => labels[`${RBAC}/aggregate-to-${role}`] === "true")) continue;
+        await create({
+          apiVersion: `${RBAC}/v1`,
+          kind: "RoleBinding",
+          metadata: { name },
+          roleRef: { apiGroup: RBAC, kind: "ClusterRole", name },
+          subjects: [{ kind: "User", name: "team" }],
+        });
+      }
+    });
+
+    it.each([
+      ["defaults", "replicas=3"],
+      ["statefulset", PORT],
+      ["deployment", `${PORT},workload.kind=Deployment,leaderService.labelPermission=pods`],
+      ["injected", "inject=true"],
+      ["injected-statefulset", "inject=true,leaderService.ports[0].port=80,leaderService.labelPermission=none"],
+    ])("can install %s", (release, values) => {
+      expect(install(release, values)).toContain("STATUS: deployed");
+    });
+
+    it("cannot grant access to pods/status", () => {
+      expect(() => install("status", `${PORT},workload.kind=Deployment`)).toThrow("pods/status");
+    });
+  });
+});
