@@ -63,10 +63,10 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 rules:
-  # The group lease. A right to create cannot be limited to a name.
+  # The group lease. RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["app-peers"], verbs: [get, patch] }
   - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
-  # Events that name a new holder.
+  # Events that announce a new leader.
   - { apiGroups: [""], resources: [events], verbs: [create] }
 ---
 # Source: tenure/templates/rights.yaml
@@ -100,7 +100,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.6.0
     helm.sh/chart: tenure-0.6.0
-    # For a ServiceMonitor. Argo CD changes the common labels, and tools like it do, too.
+    # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
   type: ClusterIP
@@ -110,7 +110,7 @@ spec:
   selector:
     tenure/group: app
   ports:
-    # The name makes the SRV record _peer._tcp, by which pods are found whatever the serviceName of their StatefulSet is.
+    # This port name creates the SRV record _peer._tcp, which lists the pods regardless of a StatefulSet's serviceName.
     - { name: peer, port: 7400, targetPort: 7400, protocol: TCP }
     - { name: ops, port: 9464, targetPort: 9464, protocol: TCP }
 
@@ -147,7 +147,7 @@ spec:
         tenure/worker: (hash)
     spec:
       automountServiceAccountToken: false
-      # The variables that Kubernetes makes for Services are of no use here.
+      # Neither the sidecar nor the example worker uses service link variables.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 39
       serviceAccountName: "app"
@@ -191,7 +191,7 @@ spec:
             - { name: TENURE_DATA_DIR, value: /var/lib/tenure }
             - { name: TENURE_LEASE_DURATION, value: "2s" }
             - { name: TENURE_CLOCK_DRIFT, value: "0.1" }
-            - { name: TENURE_SIGTERM, value: handover } # the application has stopped by then
+            - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM
             - { name: TENURE_PEER_PORT, value: "7400" }
             - { name: TENURE_HTTP_PORT, value: "4040" }
             - { name: TENURE_OPS_PORT, value: "9464" }
@@ -200,15 +200,15 @@ spec:
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }
-          # With a native sidecar, the application starts once the pod is a member of the group. A probe that fails is a warning
-          # event, so the first one waits for the answer.
+          # With a native sidecar, the application starts once the pod has joined the group. Each failed probe causes a warning
+          # event, so the request waits for readiness instead of failing immediately.
           startupProbe:
             httpGet: { path: "/readyz?wait", port: ops }
             initialDelaySeconds: 1
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 600
-          # Longer than the lease, so that a sidecar that hangs has lost it before the kubelet kills it.
+          # The threshold exceeds the lease duration, so that the lease of a hung sidecar expires before the kubelet kills it.
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 10
@@ -256,7 +256,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          # Nodes that take none of these pods do not count, such as those of the control plane, or one that is drained.
+          # Ignore nodes whose taints exclude these pods, such as control plane nodes and drained nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -264,7 +264,7 @@ spec:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          # Nodes that take none of these pods do not count, such as those of the control plane, or one that is drained.
+          # Ignore nodes whose taints exclude these pods, such as control plane nodes and drained nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -382,7 +382,7 @@ metadata:
     app.kubernetes.io/version: 0.6.0
     helm.sh/chart: tenure-0.6.0
     sidecar.istio.io/inject: "false"
-    # Lets it through the NetworkPolicy to the operations port.
+    # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
   annotations:
     linkerd.io/inject: disabled

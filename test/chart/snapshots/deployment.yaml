@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/version: 0.6.0
     helm.sh/chart: tenure-0.6.0
 rules:
-  # A right to create cannot be limited to one name.
+  # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
   - { apiGroups: [""], resources: [secrets], resourceNames: ["app-peers-tls"], verbs: [get, patch] }
 ---
@@ -93,14 +93,14 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 rules:
-  # The group lease. A right to create cannot be limited to a name.
+  # The group lease. RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["app-peers"], verbs: [get, patch] }
   - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
-  # Events that name a new holder.
+  # Events that announce a new leader.
   - { apiGroups: [""], resources: [events], verbs: [create] }
-  # The Service that leads to the holder.
+  # The leader Service.
   - { apiGroups: [""], resources: [services], resourceNames: [app-leader], verbs: [get, patch] }
-  # A Deployment's pod gives itself a label that the Service can select.
+  # A Deployment's pod adds a unique label to itself, which the leader Service selects.
   - { apiGroups: [""], resources: [pods/status], verbs: [patch] }
 ---
 # Source: tenure/templates/certificate.yaml
@@ -150,7 +150,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.6.0
     helm.sh/chart: tenure-0.6.0
-    # For a ServiceMonitor. Argo CD changes the common labels, and tools like it do, too.
+    # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
   type: ClusterIP
@@ -160,7 +160,7 @@ spec:
   selector:
     tenure/group: app
   ports:
-    # The name makes the SRV record _peer._tcp, by which pods are found whatever the serviceName of their StatefulSet is.
+    # This port name creates the SRV record _peer._tcp, which lists the pods regardless of a StatefulSet's serviceName.
     - { name: peer, port: 7400, targetPort: 7400, protocol: TCP }
     - { name: ops, port: 9464, targetPort: 9464, protocol: TCP }
 ---
@@ -212,7 +212,7 @@ spec:
         tenure/worker: (hash)
     spec:
       automountServiceAccountToken: false
-      # The variables that Kubernetes makes for Services are of no use here.
+      # Neither the sidecar nor the example worker uses service link variables.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 39
       serviceAccountName: "app"
@@ -257,7 +257,7 @@ spec:
             - { name: TENURE_DATA_DIR, value: /var/lib/tenure }
             - { name: TENURE_LEASE_DURATION, value: "2s" }
             - { name: TENURE_CLOCK_DRIFT, value: "0.1" }
-            - { name: TENURE_SIGTERM, value: handover } # the application has stopped by then
+            - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM
             - { name: TENURE_PEER_PORT, value: "7400" }
             - { name: TENURE_HTTP_PORT, value: "4040" }
             - { name: TENURE_OPS_PORT, value: "9464" }
@@ -266,15 +266,15 @@ spec:
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }
-          # With a native sidecar, the application starts once the pod is a member of the group. A probe that fails is a warning
-          # event, so the first one waits for the answer.
+          # With a native sidecar, the application starts once the pod has joined the group. Each failed probe causes a warning
+          # event, so the request waits for readiness instead of failing immediately.
           startupProbe:
             httpGet: { path: "/readyz?wait", port: ops }
             initialDelaySeconds: 1
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 600
-          # Longer than the lease, so that a sidecar that hangs has lost it before the kubelet kills it.
+          # The threshold exceeds the lease duration, so that the lease of a hung sidecar expires before the kubelet kills it.
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 10
@@ -324,7 +324,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          # Nodes that take none of these pods do not count, such as those of the control plane, or one that is drained.
+          # Ignore nodes whose taints exclude these pods, such as control plane nodes and drained nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -332,7 +332,7 @@ spec:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          # Nodes that take none of these pods do not count, such as those of the control plane, or one that is drained.
+          # Ignore nodes whose taints exclude these pods, such as control plane nodes and drained nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -480,7 +480,7 @@ metadata:
     app.kubernetes.io/version: 0.6.0
     helm.sh/chart: tenure-0.6.0
     sidecar.istio.io/inject: "false"
-    # Lets it through the NetworkPolicy to the operations port.
+    # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
   annotations:
     linkerd.io/inject: disabled
