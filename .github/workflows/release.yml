@@ -1,11 +1,12 @@
 # Pushing a tag such as v0.6.0 publishes the image, the chart and the clients. See docs/internals/release.md for the
-# steps before that.
+# steps before that. Every step skips what is already published, so the workflow can be re-run after a failure.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions:
   contents: read
+concurrency: release-${{ github.ref }}
 
 jobs:
   test:
@@ -32,6 +33,11 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
           echo "IMAGE=$owner/tenure" >>"$GITHUB_ENV"
           echo "CHARTS=$owner/charts" >>"$GITHUB_ENV"
+      - name: Extract the release notes from the changelog
+        run: |
+          awk -v heading="## $VERSION " 'index($0, "## ") == 1 { on = index($0, heading) == 1; next } on' \
+            CHANGELOG.md >"$RUNNER_TEMP/notes.md"
+          test -s "$RUNNER_TEMP/notes.md"
       - uses: docker/login-action@v3
         with:
           registry: ghcr.io
@@ -40,7 +46,13 @@ jobs:
       - uses: sigstore/cosign-installer@v3
 
       - uses: docker/setup-buildx-action@v3
+      - name: Look up the published image
+        id: published
+        run: |
+          digest=$(.github/scripts/publish.sh image_digest)
+          echo "digest=$digest" >>"$GITHUB_OUTPUT"
       - uses: docker/build-push-action@v6
+        if: steps.published.outputs.digest == ''
         id: image
         with:
           push: true
@@ -52,7 +64,7 @@ jobs:
           sbom: true
           provenance: mode=max
       - run: cosign sign --yes --recursive "$IMAGE@$DIGEST"
-        env: { DIGEST: "${{ steps.image.outputs.digest }}" }
+        env: { DIGEST: "${{ steps.published.outputs.digest || steps.image.outputs.digest }}" }
 
       - name: Publish the charts
         id: chart
@@ -60,9 +72,9 @@ jobs:
           sed -i "s|^  repository: tenure$|  repository: $IMAGE|" charts/tenure/values.yaml
           grep -qF "repository: $IMAGE" charts/tenure/values.yaml
           helm package charts/tenure charts/tenure-inject
-          helm push "tenure-inject-$VERSION.tgz" "oci://$CHARTS"
-          helm push "tenure-$VERSION.tgz" "oci://$CHARTS" 2>&1 | tee push.log
-          echo "digest=$(sed -n 's|^Digest: ||p' push.log)" >>"$GITHUB_OUTPUT"
+          .github/scripts/publish.sh chart tenure-inject
+          digest=$(.github/scripts/publish.sh chart tenure)
+          echo "digest=$digest" >>"$GITHUB_OUTPUT"
       - run: cosign sign --yes "$CHARTS/tenure@$DIGEST"
         env: { DIGEST: "${{ steps.chart.outputs.digest }}" }
       - uses: actions/attest-build-provenance@v3
@@ -75,33 +87,24 @@ jobs:
         run: |
           npm ci
           node scripts/release/packages.ts "https://github.com/$GITHUB_REPOSITORY"
-          node scripts/release/go-tags.ts "github.com/$GITHUB_REPOSITORY" | xargs git push origin
+          tags=$(node scripts/release/go-tags.ts "github.com/$GITHUB_REPOSITORY")
+          xargs .github/scripts/publish.sh go_tags <<<"$tags"
       - uses: actions/attest-build-provenance@v3
         with: { subject-path: dist/packages/* }
       # Each registry needs an account. The packages are attached to the GitHub release in any case.
       - name: Publish to npm
         if: vars.PUBLISH_NPM == 'true'
-        run: npm publish --provenance --access public dist/packages/*.tgz
+        run: .github/scripts/publish.sh npm_package
       - name: Select the files for PyPI
         run: mkdir dist/pypi && cp dist/packages/*.whl dist/packages/*.tar.gz dist/pypi
       - uses: pypa/gh-action-pypi-publish@release/v1
         if: vars.PUBLISH_PYPI == 'true'
-        with: { packages-dir: dist/pypi }
+        with: { packages-dir: dist/pypi, skip-existing: true }
       - name: Sign and publish to Maven Central
         if: vars.PUBLISH_MAVEN == 'true'
-        run: |
-          gpg --batch --import <<<"$KEY"
-          mkdir dist/maven && cd dist/maven
-          jar --extract --file "../packages/tenure-java-$VERSION.zip"
-          find . -name '*.jar' -o -name '*.pom' | xargs -n 1 gpg --batch --armor --detach-sign
-          jar --create --no-manifest --file ../maven.zip .
-          curl --fail-with-body -H "Authorization: Bearer $TOKEN" -F bundle=@../maven.zip \
-            "https://central.sonatype.com/api/v1/publisher/upload?publishingType=AUTOMATIC"
+        run: .github/scripts/publish.sh maven_bundle
         env: { KEY: "${{ secrets.MAVEN_KEY }}", TOKEN: "${{ secrets.MAVEN_TOKEN }}" }
 
-      - name: Create the GitHub release from the changelog
-        run: |
-          awk -v heading="## $VERSION " 'index($0, "## ") == 1 { on = index($0, heading) == 1; next } on' CHANGELOG.md >notes.md
-          test -s notes.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --title "$VERSION" --notes-file notes.md dist/packages/*
+      - name: Create the GitHub release
+        run: .github/scripts/publish.sh github_release "$RUNNER_TEMP/notes.md"
         env: { GH_TOKEN: "${{ github.token }}" }

@@ -1,4 +1,4 @@
-# Values of the chart that run Redis in the pod that holds the lock, with its data on a volume that all pods reach.
+# Chart values that run Redis only on the leader, with its data on a volume that all pods share.
 # [values]
 workload:
   singleton: true

@@ -1,5 +1,4 @@
-# Values of the chart that run examples/typescript/server.ts, from a ConfigMap. Its ports are also those of the Service
-# app-leader.
+# Chart values that run examples/typescript/server.ts from a ConfigMap. The Service app-leader uses the same ports.
 # [values]
 workload:
   image: tenure:0.6.0 # for its Node

@@ -1,5 +1,5 @@
-# A store that refuses stale tokens, for the tutorial: examples/store/http-store.ts, from a ConfigMap, on the Node of the
-# sidecar's image. One value, in a file that lives as long as the pod.
+# The store of the quick start, which rejects stale tokens. It runs examples/store/http-store.ts from a ConfigMap on the
+# sidecar image, and keeps one value in a file that is deleted with the pod.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,7 +15,7 @@ metadata:
   name: store
 spec:
   replicas: 1
-  strategy: { type: Recreate } # two of them would be two stores
+  strategy: { type: Recreate } # two pods would be two independent stores
   selector: { matchLabels: { app: store } }
   template:
     metadata: { labels: { app: store } }

@@ -1,5 +1,5 @@
-# Values of the chart that run writer.ts, from a ConfigMap, in the pod that holds the lock. An application with an image
-# of its own needs the first four only.
+# Chart values that run writer.ts from a ConfigMap, only on the leader. An application with its own image does not need
+# the volume.
 # [values]
 workload:
   singleton: true

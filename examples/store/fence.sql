@@ -1,9 +1,9 @@
--- A database that refuses stale tokens: PostgreSQL 9.5 or later, SQLite 3.35 or later.
+-- Statements that reject stale fencing tokens, for PostgreSQL 9.5 or SQLite 3.35, or later.
 --
--- The rule: check and write are one transaction; an older token is refused, an equal one is accepted (a holder writes
--- more than once). The fence row stays for ever, also when everything else is deleted.
+-- The check and the write must be in one transaction. A lower token is rejected. An equal token is accepted, because a
+-- holder writes more than once. Never delete a fence row, even when the data that it protects is deleted.
 --
--- Put these statements into the one function that writes, so that no write forgets the fence: see sql_store.py and
+-- Put these statements in the only function that writes, so that no write bypasses the fence. See sql_store.py and
 -- sql-store.ts.
 
 -- [schema]
@@ -13,15 +13,15 @@ CREATE TABLE fence (
 );
 -- [/schema]
 
--- First in each transaction: take the fence. One row: go on, and the row stays locked until COMMIT, so that a later
--- holder waits for this transaction and is not overtaken by it. No row: ROLLBACK, a later holder was here.
+-- Run this first in every transaction. If it returns a row, continue: the row stays locked until COMMIT, so a newer
+-- holder waits for this transaction. If it returns none, a newer holder has written, so roll back.
 -- [take]
 INSERT INTO fence (resource, token) VALUES (:resource, :token)
 ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE fence.token <= excluded.token
 RETURNING token;
 -- [/take]
 
--- Or, when one row is all that is written: keep the token in that row. No row changed means refused.
+-- To protect a single row, keep the token in that row instead. If no row is updated, the token was stale.
 -- [row]
 UPDATE progress SET value = :value, token = :token WHERE id = :id AND token <= :token;
 -- [/row]
