@@ -272,6 +272,21 @@ paths:
         "403": { $ref: "#/components/responses/Forbidden" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/NotLockHolder" }
+    head:
+      operationId: headLock
+      tags: [named locks]
+      summary: Same as GET, without the response body
+      parameters:
+        - { $ref: "#/components/parameters/Lock" }
+        - { $ref: "#/components/parameters/Client" }
+        - { $ref: "#/components/parameters/Index" }
+        - { $ref: "#/components/parameters/Wait" }
+      responses:
+        "200": { $ref: "#/components/responses/LockHolderNoBody" }
+        "400": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
+        "503": { $ref: "#/components/responses/NoBody" }
   /locks/{lock}/resign:
     post:
       operationId: resignLock
@@ -379,6 +394,14 @@ paths:
               schema: { $ref: "#/components/schemas/Locks" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "500": { $ref: "#/components/responses/Internal" }
+    head:
+      operationId: headLocks
+      tags: [named locks]
+      summary: Same as GET, without the response body
+      responses:
+        "200": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
   /cluster:
     get:
       operationId: getCluster
@@ -497,13 +520,13 @@ components:
         The `index` of the previous response. Makes the request a long poll. On every route, a request with an `index`
         above the current one waits for the next change, except that a client that holds the named lock or a partition
         gets an immediate response.
-      schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
+      schema: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
       example: 59742123041
     Wait:
       name: wait
       in: query
-      description: The long-poll timeout, with a unit (ms, s or m), from 0s to 300s. Requires `index`.
-      schema: { type: string, pattern: "^[0-9]{1,9}(ms|s|m)$", default: 30s }
+      description: The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. Requires `index`.
+      schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$", default: 30s }
       example: 30s
     Lock:
       name: lock
@@ -526,8 +549,8 @@ components:
       in: query
       description: |
         Tries the lock without staying in the queue. The value is how long to wait while the lock's status is unknown,
-        with a unit (ms, s or m), from 0s to 300s. Cannot be combined with `index`.
-      schema: { type: string, pattern: "^[0-9]{1,9}(ms|s|m)$" }
+        such as 1.5s or 1m30s, from 0s to 300s. Cannot be combined with `index`.
+      schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$" }
       example: 10s
   headers:
     RemainingMs:
@@ -557,7 +580,7 @@ components:
               - type: object
                 properties:
                   isLeader: { const: true }
-                  token: { type: integer }
+                  token: { type: integer, format: int64 }
                   deadlineMonotonicNs: { type: string }
           example:
             isLeader: true
@@ -605,6 +628,12 @@ components:
             reason: follower
             index: 59742123042
             client: null
+    LockHolderNoBody:
+      description: This process holds the lock.
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+        Fencing-Token: { $ref: "#/components/headers/FencingToken" }
+        Remaining-Ms: { $ref: "#/components/headers/RemainingMs" }
     LockHolder:
       description: This process holds the lock until the deadline. All requests without `client` count as one process.
       headers:
@@ -619,7 +648,7 @@ components:
               - type: object
                 properties:
                   isLeader: { const: true }
-                  token: { type: integer }
+                  token: { type: integer, format: int64 }
                   deadlineMonotonicNs: { type: string }
           example:
             isLeader: true
@@ -754,14 +783,17 @@ components:
           type: string
         token:
           type: [integer, "null"]
+          format: int64
           description: The fencing token. Null unless `isLeader` is true.
           minimum: 1
           maximum: 9007199254740991
         term:
           type: integer
+          format: int64
           minimum: 0
         remainingMs:
           type: integer
+          format: int64
           description: The time until the deadline, rounded down to whole milliseconds. 0 unless `isLeader` is true.
           minimum: 0
         deadlineMonotonicNs:
@@ -772,6 +804,7 @@ components:
           $ref: "#/components/schemas/Reason"
         index:
           type: integer
+          format: int64
           description: |
             A counter that increases whenever this response changes, apart from `remainingMs` and the deadline. It is
             initialized from the wall clock, so it normally keeps increasing across restarts of the sidecar.
@@ -822,6 +855,7 @@ components:
         group: { $ref: "#/components/schemas/Leader/properties/group" }
         token:
           type: [integer, "null"]
+          format: int64
           description: |
             The fencing token, which is larger than every earlier token of this lock. Null unless `isLeader` is true.
           minimum: 1
@@ -832,6 +866,7 @@ components:
         reason: { $ref: "#/components/schemas/LockReason" }
         index:
           type: integer
+          format: int64
           description: The change counter of this lock, used like the `index` of `/leader`.
           minimum: 0
         client:
@@ -869,6 +904,7 @@ components:
       properties:
         of:
           type: integer
+          format: int64
           description: |
             The number of partitions, which must be the same in all pods. A process that sends a different number
             receives no partitions until all processes with the previous number have stopped.
@@ -894,6 +930,7 @@ components:
               name: { type: string }
               token:
                 type: integer
+                format: int64
                 description: The fencing token, which is larger than every earlier token of this lock.
                 minimum: 1
                 maximum: 9007199254740991
@@ -905,6 +942,7 @@ components:
         term: { $ref: "#/components/schemas/Leader/properties/term" }
         remainingMs:
           type: integer
+          format: int64
           description: How long this process may act under all of its partitions. 0 if it holds none.
           minimum: 0
         deadlineMonotonicNs:
@@ -913,6 +951,7 @@ components:
         reason: { $ref: "#/components/schemas/ShareReason" }
         index:
           type: integer
+          format: int64
           description: The change counter of this share, used like the `index` of `/leader`.
           minimum: 0
       example:
@@ -954,11 +993,13 @@ components:
       properties:
         token:
           type: [integer, "null"]
+          format: int64
           description: The fencing token to give up. Defaults to the current token of this process if absent or null.
           minimum: 1
           maximum: 9007199254740991
         keepMs:
           type: integer
+          format: int64
           description: The keep time, during which the lock stays unavailable after the release.
           minimum: 0
           maximum: 3600000
@@ -982,7 +1023,7 @@ components:
             required: [name, token, client]
             properties:
               name: { type: string }
-              token: { type: integer, minimum: 1 }
+              token: { type: integer, format: int64, minimum: 1 }
               client: { type: [string, "null"] }
         waiting:
           type: array
@@ -994,7 +1035,7 @@ components:
             properties:
               name: { type: string }
               client: { type: [string, "null"] }
-              waitedMs: { type: integer, minimum: 0 }
+              waitedMs: { type: integer, format: int64, minimum: 0 }
         locks:
           type: [array, "null"]
           description: All locks of the group that are held, kept or requested. Null unless this pod is the Raft leader.
@@ -1007,9 +1048,10 @@ components:
               holder:
                 type: [string, "null"]
                 description: The pod that holds the lock.
-              token: { type: [integer, "null"], minimum: 1 }
+              token: { type: [integer, "null"], format: int64, minimum: 1 }
               keptMs:
                 type: integer
+                format: int64
                 description: The remaining keep time.
                 minimum: 0
               waiting:
@@ -1021,7 +1063,7 @@ components:
                   required: [name, waitedMs]
                   properties:
                     name: { type: string }
-                    waitedMs: { type: integer, minimum: 0 }
+                    waitedMs: { type: integer, format: int64, minimum: 0 }
       example:
         group: app
         self: app-1
@@ -1042,6 +1084,7 @@ components:
       properties:
         token:
           type: [integer, "null"]
+          format: int64
           description: The fencing token to give up. Defaults to the current token if absent or null.
           minimum: 1
           maximum: 9007199254740991
@@ -1096,7 +1139,7 @@ components:
           type: [string, "null"]
           description: Null while this pod is not in a group.
         self: { type: string }
-        term: { type: integer, minimum: 0 }
+        term: { type: integer, format: int64, minimum: 0 }
         leader:
           type: [string, "null"]
           description: The Raft leader, or null if this pod knows of none.
@@ -1105,11 +1148,12 @@ components:
           description: The leader (the holder of the default lock), or null if this pod knows of none.
         holderForMs:
           type: [integer, "null"]
+          format: int64
           description: How long this pod has known `holder` as the leader. Null if no leader is known.
           minimum: 0
-        commitIndex: { type: integer, minimum: 0 }
-        lastIndex: { type: integer, minimum: 0 }
-        tokenBase: { type: [integer, "null"], minimum: 0 }
+        commitIndex: { type: integer, format: int64, minimum: 0 }
+        lastIndex: { type: integer, format: int64, minimum: 0 }
+        tokenBase: { type: [integer, "null"], format: int64, minimum: 0 }
         leaseDurationMs: { type: number, exclusiveMinimum: 0 }
         groupLease:
           type: object
@@ -1150,7 +1194,7 @@ components:
               peer: { type: string, description: "The peer's pod name or address" }
               code: { type: string }
               message: { type: string }
-              agoMs: { type: integer, minimum: 0 }
+              agoMs: { type: integer, format: int64, minimum: 0 }
       example:
         group: app
         groupId: 00112233445566778899aabbccddeeff
@@ -1209,6 +1253,7 @@ components:
         version: { type: [string, "null"] }
         matchIndex:
           type: [integer, "null"]
+          format: int64
           description: The highest log index replicated to this member. Known only to the Raft leader.
           minimum: 0
         eligible: { type: [boolean, "null"] }
@@ -1240,7 +1285,7 @@ components:
       properties:
         group: { type: string }
         self: { type: string }
-        now: { type: integer, description: The wall clock of this pod. }
+        now: { type: integer, format: int64, description: The wall clock of this pod. }
         jobs:
           type: array
           maxItems: 8192
@@ -1253,12 +1298,15 @@ components:
               pod: { type: string, description: The pod in which the job last started. }
               startedAt:
                 type: integer
+                format: int64
                 description: When the job last started. For a lock that was released with a keep time, the time of the release.
               dueAt:
                 type: [integer, "null"]
+                format: int64
                 description: The occurrence of the last run, if the scheduler named one.
               keepUntil:
                 type: [integer, "null"]
+                format: int64
                 description: The end of the keep time, if there is one. It may have passed.
       example:
         group: app
@@ -1277,8 +1325,8 @@ components:
       properties:
         name: { type: string }
         id: { type: string, pattern: "^[0-9a-f]{32}$" }
-        token: { type: integer, minimum: 1, maximum: 9007199254740991 }
-        term: { type: integer, minimum: 0 }
+        token: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
+        term: { type: integer, format: int64, minimum: 0 }
         end:
           type: string
           enum: [released, superseded, current]
@@ -1287,12 +1335,14 @@ components:
             `current` means that the log records no end, although the lease may have expired.
         firstSeenMs:
           type: [integer, "null"]
+          format: int64
           description: |
             How long ago this pod first saw this entry as current. Null if it never did, because the log has no
             timestamps.
           minimum: 0
         lastSeenMs:
           type: [integer, "null"]
+          format: int64
           description: How long ago this pod last saw this entry as current. Null if it never did.
           minimum: 0
     Error:

@@ -21,8 +21,8 @@ const LOCK_PATH = /^\/locks(?:\/(?<name>.*)\/(?<action>leader|resign))?$/su;
 const SHARE_PATH = /^\/(?<action>shares)\/(?<name>.*)$/su;
 
 const ALLOWED_METHODS: Readonly<Record<string, readonly string[]>> = {
-  "": ["GET"],
-  leader: ["GET", "PUT"],
+  "": ["GET", "HEAD"],
+  leader: ["GET", "HEAD", "PUT"],
   resign: ["POST"],
   shares: ["PUT"],
 };

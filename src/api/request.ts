@@ -9,6 +9,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { parseDuration } from "../base/duration.ts";
 import { TenureError } from "../base/errors.ts";
 import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_CLIENTS_PER_CONNECTION, MAX_WAIT_MS } from "../base/limits.ts";
 import type { Application } from "../ports/application.ts";
@@ -55,8 +56,6 @@ export interface LongPollQuery {
 
 const CLIENT = new RegExp(`^[\\w.-]{1,${MAX_CLIENT_LENGTH}}$`);
 const DIGITS = /^\d{1,16}$/;
-const DURATION = /^(\d{1,9})(ms|s|m)$/;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
 const EXPECTED_DURATION = `a duration such as 30s or 500ms, from 0s to ${MAX_WAIT_MS / 1_000}s`;
 
 /** Returns the client ID, or null if there is none. Throws `query_invalid`. */
@@ -74,7 +73,7 @@ export function parseLongPoll(query: URLSearchParams): LongPollQuery | null {
     if (wait !== null) throw new TenureError("query_invalid", "wait requires index, the last change index received");
     return null;
   }
-  return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseDuration("wait", wait) };
+  return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseWait("wait", wait) };
 }
 
 /** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */
@@ -89,7 +88,7 @@ export function parseLockQuery(query: URLSearchParams): LockQuery {
   const text = singleValue(query, "try");
   const poll = parseLongPoll(query);
   if (text !== null && poll !== null) throw new TenureError("query_invalid", "try cannot be combined with index");
-  return { tryMs: text === null ? null : parseDuration("try", text), poll };
+  return { tryMs: text === null ? null : parseWait("try", text), poll };
 }
 
 function parseIndex(text: string): number {
@@ -98,14 +97,13 @@ function parseIndex(text: string): number {
   return index;
 }
 
-function parseDuration(name: "wait" | "try", text: string): number {
-  const [, digits, unit] = DURATION.exec(text) ?? [];
-  const unitMs = unit === undefined ? undefined : UNIT_MS[unit];
-  if (digits === undefined || unitMs === undefined) {
-    const hint = DIGITS.test(text) ? " (the unit is missing)" : "";
-    throw invalidParameter(name, text, EXPECTED_DURATION + hint);
+function parseWait(name: "wait" | "try", text: string): number {
+  let waitMs: number;
+  try {
+    waitMs = parseDuration(text);
+  } catch {
+    throw invalidParameter(name, text, EXPECTED_DURATION + (DIGITS.test(text) ? " (the unit is missing)" : ""));
   }
-  const waitMs = Number(digits) * unitMs;
   if (waitMs > MAX_WAIT_MS) throw invalidParameter(name, text, EXPECTED_DURATION);
   return waitMs;
 }

@@ -88,12 +88,19 @@ describe("long poll", () => {
     expect(json(await send("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
   });
 
+  it.each(["0", "1.5s", "1m30s", "%202s%20"])("accepts the duration %s for wait and try", async (duration) => {
+    const { application, request } = await startApiFixture();
+    application.hold(7);
+    expect(await request(`/leader?index=0&wait=${duration}`)).toMatchObject({ status: 200 });
+    expect(await request({ method: "PUT", path: `/locks/a/leader?try=${duration}` })).toMatchObject({ status: 200 });
+  });
+
   it.each([
     ["index=1&wait=30", "expected a duration such as 30s or 500ms, from 0s to 300s (the unit is missing)"],
     ["index=1&wait=abc", 'invalid wait "abc": expected a duration'],
     ["index=1&wait=-1s", 'invalid wait "-1s"'],
     ["index=1&wait=301s", "from 0s to 300s"],
-    ["index=1&wait=1.5s", 'invalid wait "1.5s"'],
+    ["index=1&wait=5m1s", "from 0s to 300s"],
     ["index=1&wait=", 'invalid wait ""'],
     ["index=-1&wait=1s", 'invalid index "-1": expected an integer from 0 to 2^53 - 1'],
     ["index=9007199254740993", "invalid index"],

@@ -45,7 +45,13 @@ interface Document {
 const TEXT = readFileSync(new URL("../../openapi.yaml", import.meta.url), "utf8");
 const RAW = parse(TEXT) as Document;
 const SPEC = resolve(RAW) as Document;
-const ajv = new Ajv2020.default({ strict: true, allowUnionTypes: true, strictRequired: false, keywords: ["example"] });
+const ajv = new Ajv2020.default({
+  strict: true,
+  allowUnionTypes: true,
+  strictRequired: false,
+  keywords: ["example"],
+  formats: { int64: true },
+});
 
 /** Inlines every reference. The document has no recursive schemas. */
 function resolve(node: unknown): unknown {
@@ -127,6 +133,9 @@ function cases(): Case[] {
   addGetAndHead(200, "/leader", { prepare: holdLocks });
   addGetAndHead(200, "/leader?index=0&wait=1s", { prepare: holdLocks });
   addGetAndHead(400, "/leader?index=x");
+  addGetAndHead(200, "/locks", { prepare: lockHere });
+  addGetAndHead(403, "/locks", { headers: foreignHost });
+  addGetAndHead(500, "/locks", { prepare: failInternally });
   addGetAndHead(403, "/leader", { headers: foreignHost });
   addGetAndHead(500, "/leader", { prepare: failInternally });
   addGetAndHead(503, "/leader");
@@ -149,7 +158,7 @@ function cases(): Case[] {
       { status: 503, request: { ...request, body: good }, prepare: shutDown },
     );
   }
-  for (const method of ["GET", "PUT"]) {
+  for (const method of ["GET", "HEAD", "PUT"]) {
     const path = "/locks/report/leader";
     list.push(
       { status: 200, request: { method, path }, prepare: lockHere },
@@ -160,12 +169,7 @@ function cases(): Case[] {
       { status: 500, request: { method, path }, prepare: failInternally },
     );
   }
-  list.push(
-    { status: 200, request: { path: "/locks" }, prepare: lockHere },
-    { status: 403, request: { path: "/locks", headers: foreignHost } },
-    { status: 500, request: { path: "/locks" }, prepare: failInternally },
-    { status: 409, request: { method: "POST", path: "/locks/report/resign" } },
-  );
+  list.push({ status: 409, request: { method: "POST", path: "/locks/report/resign" } });
   for (const path of ["/init", "/rescue"]) {
     const request = { path, method: "POST", body: "{}" };
     list.push({ status: 409, request }, { status: 403, request: { ...request, headers: foreignHost } });
@@ -236,6 +240,14 @@ describe("responses", () => {
 });
 
 describe("openapi.yaml", () => {
+  it("declares every integer as int64, because code generators default to 32 bits", () => {
+    const nodesOf = (node: unknown): readonly object[] =>
+      typeof node === "object" && node !== null ? [node, ...Object.values(node).flatMap(nodesOf)] : [];
+    const integers = nodesOf(RAW).filter((node) => "type" in node && [node.type].flat().includes("integer"));
+    expect(integers.length).toBeGreaterThan(20);
+    for (const schema of integers) expect(schema).toHaveProperty("format", "int64");
+  });
+
   it("is OpenAPI 3.1 with unique operation IDs and valid examples", () => {
     expect(SPEC.openapi).toBe("3.1.0");
     const ids = operations().map(({ operation }) => operation.operationId);
