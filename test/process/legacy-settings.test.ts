@@ -12,7 +12,7 @@ it("three local sidecars form a group once all have started, and log the ignored
   await group.startMember("app-0");
   await group.startMember("app-1");
   const waits = await group.member("app-0").logged(({ code }) => code === "group_lease_unavailable");
-  expect(waits["message"]).toMatch(/^waits until .*app-2 started in /u);
+  expect(waits["message"]).toMatch(/^waiting for .*app-2 to start and register in /u);
   for (const name of ["app-0", "app-1"]) expect(await group.member(name).leader()).toMatchObject({ name: null });
 
   await group.startMember("app-2");

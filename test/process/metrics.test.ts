@@ -223,7 +223,7 @@ describe("the log", () => {
     expect(holder.stderr).toBe("");
     for (const line of holder.log) {
       expect(line).toMatchObject({ time: expect.stringMatching(ISO_TIME) as string, level: "info" });
-      expect(line["message"]).toMatch(/^[a-z].{5,}/u);
+      expect(line["message"]).toMatch(/^(?:[a-z]|Raft ).{5,}/u);
     }
     // Sort by time, because the last line is written synchronously and may overtake a pending write.
     const byTime = holder.log.toSorted((a, b) => (String(a["time"]) < String(b["time"]) ? -1 : 0));

@@ -76,7 +76,7 @@ describe("a group with mutual TLS", () => {
     const intruders: readonly (readonly [string, IssuedCertificate | null])[] = [
       ["another CA", await leafOf("app-1", otherCa)],
       ["expired", await issue(ca, { dnsNames, ...past })],
-      ["has no DNS name", await issue(ca, { dnsNames: [], commonName: `app-1.${SERVICE}` })],
+      ["its names are missing", await issue(ca, { dnsNames: [], commonName: `app-1.${SERVICE}` })],
       ["DNS:web\\.example", await issue(ca, { dnsNames: ["web.example"] })],
       ["DNS:app-2\\.", await leafOf("app-2")],
       ["extended key usage", await issue(ca, { dnsNames, clientAuth: false })],
