@@ -76,7 +76,8 @@ export class JobDriver implements RecordedKeeps {
     if (record?.run !== null) return null;
     let until = this.#keepEnds.get(record);
     if (until === undefined) {
-      const wallMs = unixMs(this.#options.clock);
+      // The wall clock is read in whole milliseconds, and rounding must not shorten the keep time.
+      const wallMs = unixMs(this.#options.clock) - 1;
       const leftMs = isKeptAt(record, wallMs) ? record.keepUntil - Math.max(wallMs, record.startedAt) : 0;
       until = monotonicMs(now.monotonicMs + leftMs);
       this.#keepEnds.set(record, until);

@@ -95,7 +95,9 @@ export class NodeLocks implements NamedLocks, Sessions {
       observe: (event) => node.observe(event),
       maxRequests: this.#limits.maxLockRequests,
       requestCount: 0,
-      register: (interest, now) => this.#register(interest, now),
+      // The session's own clock reading may precede a release that it has just made. The leader would discard a report
+      // with that timestamp as overtaken (N7), and the request would never be granted.
+      register: (interest) => this.#register(interest, node.options.clock.now()),
       subscribe: (interest, onChange) => this.#subscribe(interest, onChange),
       refuse: (interest) => this.#refuse(interest),
       lockReasonOf: (status, now) => this.#lockReasonOf(status, now),

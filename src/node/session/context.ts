@@ -25,7 +25,7 @@ export interface SessionHost {
   /** The current number of those requests. The sessions maintain it. */
   requestCount: number;
   /** Creates or repeats a request. Returns an error instead if the pod has reached its limit. */
-  register(interest: Interest, now: Now): TenureError | null;
+  register(interest: Interest): TenureError | null;
   /** Keeps the request alive, and calls `onChange` after its status has changed, until the result is called. */
   subscribe(interest: Interest, onChange: () => void): () => void;
   /** Withdraws a request that the leader has refused, and returns the error for the client. */

@@ -124,7 +124,7 @@ export class LockQueue extends Target {
   #evaluate(requests: Iterable<QueuedRequest>, now: Now, reportsChanges = false): void {
     if (this.#waiting.size === 0) return this.#withdrawIfLost();
     const { context, interest } = this;
-    const error = this.#current === null ? context.host.register(interest, now) : null;
+    const error = this.#current === null ? context.host.register(interest) : null;
     if (error !== null) return this.#rejectAll(error);
     this.#grantIfHeld(now);
     const status = this.#waiting.size === 0 ? null : this.#status(now);

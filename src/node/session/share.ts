@@ -39,7 +39,7 @@ export class SessionShare extends Target {
   refresh(now: Now): void {
     const { context, interest } = this;
     const requests = context.host.pod.lockRequests;
-    const error = context.host.register(interest, now);
+    const error = context.host.register(interest);
     if (error !== null) return this.#reject(error);
     if (requests.driver?.shareStatus(interest)?.reason === "too-many-locks" && this.#partitions.size === 0) {
       return this.#reject(context.host.refuse(interest));
