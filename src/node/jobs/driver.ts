@@ -9,7 +9,7 @@ import { isKeptAt } from "../../raft/job-rules.ts";
 import type { JobRecord } from "../../raft/job-table.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import { JobLeader } from "./leader.ts";
-import type { JobOperations } from "./operations.ts";
+import type { JobOperations, JobReplica } from "./operations.ts";
 import { unixMs } from "./wall-clock.ts";
 
 export interface JobDriverOptions {
@@ -25,7 +25,7 @@ export interface JobDriverOptions {
   readonly offer: (input: Input) => boolean;
 }
 
-export class JobDriver implements RecordedKeeps {
+export class JobDriver implements JobReplica, RecordedKeeps {
   readonly #options: JobDriverOptions;
   readonly #leader: JobLeader;
   /** The end of each lock's keep time on the monotonic clock, fixed at first use. */
@@ -44,7 +44,6 @@ export class JobDriver implements RecordedKeeps {
     });
   }
 
-  /** Whether this pod knows of a member that ignores job records (J9). */
   get isMixed(): boolean {
     return !this.#options.core.members.every((member) => this.supportsJobs(member));
   }
@@ -62,7 +61,6 @@ export class JobDriver implements RecordedKeeps {
     return this.#options.core.jobs.get(name);
   }
 
-  /** Includes uncommitted entries, because a follower learns of a commit only with the next heartbeat. */
   latest(name: string): JobRecord | undefined {
     return this.#options.core.latestJobs().get(name);
   }

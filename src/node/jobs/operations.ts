@@ -7,14 +7,26 @@
 import { MAX_JOB_OPERATIONS } from "../../base/limits.ts";
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { JobReply } from "../../ports/job-messages.ts";
+import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import { type JobOperation, type JobResult, mergeRecords, unexpired } from "../../raft/job-rules.ts";
 import type { JobRecord } from "../../raft/job-table.ts";
-import type { JobDriver } from "./driver.ts";
+import type { LeadershipView } from "../../raft/leadership-view.ts";
 import { unixMs } from "./wall-clock.ts";
 
 /** `unsupported` means that the Raft leader runs a version without job records. */
 export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & { readonly isMixed: boolean };
+
+/** The job records of this pod's current group, and the connection to its leader. */
+export interface JobReplica {
+  /** Whether this pod knows of a member that ignores job records (J9). */
+  readonly isMixed: boolean;
+  supportsJobs(member: Member): boolean;
+  leadership(): LeadershipView;
+  committed(name: string): JobRecord | undefined;
+  /** Includes uncommitted entries, because a follower learns of a commit only with the next heartbeat. */
+  latest(name: string): JobRecord | undefined;
+  send(to: Member, message: JobRequest): void;
+}
 
 interface Submission {
   /** Evaluated at every transmission, so that a duration can reflect the time that has passed. */
@@ -31,7 +43,7 @@ interface Transmission {
 export class JobOperations {
   readonly #clock: Clock;
   readonly #retransmitMs: number;
-  #driver: JobDriver | null = null;
+  #driver: JobReplica | null = null;
   readonly #queue: Submission[] = [];
   #batch: readonly Submission[] = [];
   #seq = 0;
@@ -46,11 +58,11 @@ export class JobOperations {
   }
 
   /** Null while this pod is not in a group. */
-  get driver(): JobDriver | null {
+  get driver(): JobReplica | null {
     return this.#driver;
   }
 
-  attach(driver: JobDriver | null): void {
+  attach(driver: JobReplica | null): void {
     this.#driver = driver;
     this.#sent = null;
   }

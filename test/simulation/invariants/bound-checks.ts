@@ -11,10 +11,10 @@ import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 /**
- * One timer each for the core, bootstrap, a drain, a handover, the end of an election, named-lock deadlines and idle
- * waiters, plus timers that are being replaced.
+ * One timer each for the core, bootstrap, a drain, a handover, the end of an election, named-lock deadlines, idle
+ * waiters and the scheduler's session, plus timers that are being replaced.
  */
-const MAX_TIMERS = 10;
+const MAX_TIMERS = 11;
 
 /** Allowance for uncommitted entries, which cannot be compacted. */
 const UNCOMMITTED = 64;

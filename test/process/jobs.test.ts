@@ -1,0 +1,127 @@
+/** Job records on real sidecars: a full table on the wire and on disk, and rolling updates from and to 0.5.0. */
+import { once } from "node:events";
+import { request } from "node:http";
+import type { Socket } from "node:net";
+import { createInterface } from "node:readline";
+import { expect, it, onTestFinished } from "vitest";
+import { MAX_JOB_RECORDS, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
+import type { JobListResponse } from "../../src/ports/application.ts";
+import type { JobRun, SessionEvent } from "../../src/ports/session.ts";
+import type { LocalGroup } from "../support/local-group.ts";
+import { createGroup, startGroup } from "../support/process-test.ts";
+import { unpackProgram } from "../support/released.ts";
+import { MAIN, type Sidecar } from "../support/sidecar.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+
+const HOUR_MS = 3_600_000;
+const TIMEOUT_MS = 180_000;
+const SETTINGS = { leaseDuration: "2s", heartbeatInterval: "400ms", env: { TENURE_SIGTERM: "handover" } };
+let lastId = 0;
+
+/** Resolves to "started", the reason of the denial, or the code of the error. */
+type RunJob = (name: string, job?: Partial<JobRun>) => Promise<string>;
+
+/** Opens a session whose jobs finish as soon as they have started. */
+async function connect({ ports }: Sidecar): Promise<RunJob> {
+  const headers = { Connection: "Upgrade", Upgrade: "tenure-session" };
+  const upgrade = request({ host: "127.0.0.1", port: ports.api, path: `/session?client=c${(lastId += 1)}`, headers });
+  const [, socket, head] = (await once(upgrade.end(), "upgrade")) as [unknown, Socket, Buffer];
+  socket.unshift(head);
+  const send = (message: object): boolean => socket.write(`${JSON.stringify(message)}\n`);
+  const renewals = setInterval(() => send({ op: "renew", at: performance.now() }), 250);
+  socket.setNoDelay().once("close", () => clearInterval(renewals));
+  onTestFinished(() => void socket.destroy());
+  const waiting = new Map<number | undefined, (result: string) => void>();
+  const lines = createInterface(socket).on("error", () => socket.destroy());
+  lines.on("line", (line) => {
+    const event = JSON.parse(line) as SessionEvent;
+    if (event.event === "granted") send({ op: "release", id: event.id });
+    if (event.event === "granted") waiting.get(event.id)?.("started");
+    else if (event.event === "denied") waiting.get(event.id)?.(event.reason);
+    else if (event.event === "error") waiting.get(event.id)?.(event.code);
+  });
+  return (name, fields) =>
+    new Promise((resolve) => {
+      const id = (lastId += 1);
+      waiting.set(id, resolve);
+      const job = { run: `r${id}`, calledAt: Date.now(), keepMs: HOUR_MS, ...fields };
+      send({ op: "acquire", id, name, at: performance.now(), job });
+    });
+}
+
+async function untilRecorded(group: LocalGroup, member: Sidecar, count: number): Promise<void> {
+  await group.until(`${count} records in ${member.name}`, async () => {
+    const { jobs } = JSON.parse((await member.request("GET", "/jobs")).text) as JobListResponse;
+    return jobs.length === count || null;
+  });
+}
+
+async function replace(group: LocalGroup, name: string): Promise<Sidecar> {
+  const member = group.member(name);
+  member.kill("SIGTERM");
+  await member.exited;
+  await group.emptyDirectory(name);
+  await group.startMember(name);
+  await group.untilFormed();
+  return group.member(name);
+}
+
+it(
+  "a full table with the longest names reaches a new pod and survives its restart",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const group = await startGroup({ size: 2, ...SETTINGS });
+    const leader = await group.untilFormed();
+    const run = await connect(leader);
+    const nameOf = (index: number): string => String(index).padStart(MAX_LOCK_NAME_BYTES, '"');
+    let next = 0;
+    const fill = async (): Promise<void> => {
+      while (next < MAX_JOB_RECORDS) expect(await run(nameOf((next += 1)), { dueAt: 1 })).toBe("started");
+    };
+    await Promise.all(Array.from({ length: 128 }, fill));
+    expect(await run("one-more")).toBe("too_many_jobs");
+
+    const name = group.othersThan(leader)[0]?.name ?? "";
+    await untilRecorded(group, await replace(group, name), MAX_JOB_RECORDS);
+    await group.member(name).crash();
+    const restarted = await group.startMember(name);
+    await untilRecorded(group, restarted, MAX_JOB_RECORDS);
+    expect(await (await connect(restarted))(nameOf(1), { dueAt: 1 })).toBe("already-ran");
+  },
+);
+
+it(
+  "a job is not repeated while 0.5.0 is upgraded, and 0.5.0 opens the disk afterwards",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const temporary = await createTemporaryDirectory();
+    onTestFinished(() => temporary.remove());
+    const released = await unpackProgram("0.5.0", temporary.path);
+    const upgraded = new Set<string>();
+    const main = (name: string): string => (upgraded.has(name) ? MAIN : released);
+    const group = await createGroup({ size: 3, main, ...SETTINGS });
+    await Promise.all(group.names.map((name) => group.startMember(name)));
+    const old = await group.untilFormed();
+    const [first = "", second = ""] = group.othersThan(old).map(({ name }) => name);
+    const upgrade = (name: string): Promise<Sidecar> => {
+      upgraded.add(name);
+      return replace(group, name);
+    };
+
+    const runInFirst = await connect(await upgrade(first));
+    expect(await runInFirst("report")).toBe("started");
+    expect(await runInFirst("late", { calledAt: Date.now() - HOUR_MS })).toBe("job_unrecorded");
+    const attempt = await old.request("PUT", "/locks/report/leader?client=legacy&try=20s");
+    expect(JSON.parse(attempt.text)).toMatchObject({ isLeader: false, name: first });
+    await upgrade(second);
+    const runInLast = await connect(await upgrade(old.name));
+    expect(await runInLast("report")).toBe("follower");
+
+    expect(await runInLast("cleanup")).toBe("started");
+    await untilRecorded(group, group.member(second), 1);
+    upgraded.delete(second);
+    await group.member(second).crash();
+    await group.startMember(second);
+    await group.untilFormed();
+  },
+);
