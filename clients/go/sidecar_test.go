@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	tenure "example.com/tenure/clients/go"
 )
@@ -64,7 +65,9 @@ func BenchmarkAcquireRelease(b *testing.B) {
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
 			lock := tenure.Lock{URL: url, Name: "bench/" + strconv.FormatInt(names.Add(1), 10)}
-			hold, err := lock.Acquire(context.Background())
+			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			hold, err := lock.Acquire(ctx)
+			cancel()
 			if err == nil {
 				err = hold.Release()
 			}

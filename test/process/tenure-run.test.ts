@@ -165,6 +165,21 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
 
+    it("runs each occurrence once with --due and --period, regardless of the keep time", async () => {
+      const start = (...options: readonly string[]): Singleton["exited"] =>
+        run([...options, "--try", "sh", "-c", "exit 3"]).exited;
+      const due = Math.floor(Date.now() / 1000) - 600;
+      const rfc3339 = new Date(due * 1000).toISOString();
+      expect(await start("--lock", "due", "--keep", "0s", "--due", String(due))).toBe(3);
+      expect(await start("--lock", "due", "--keep", "0s", "--due", rfc3339)).toBe(0);
+      expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 60))).toBe(3);
+      expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 120))).toBe(3);
+
+      const everyThirtyDays = ["--lock", "period", "--keep", "0s", "--period", "720h"];
+      expect(await start(...everyThirtyDays)).toBe(3);
+      expect(await start(...everyThirtyDays)).toBe(0);
+    });
+
     it("stops a program that exceeds --max-hold, and releases its lock", async () => {
       const singleton = run(["--lock", "slow", "--then", "exit", "--max-hold", "1s", "sleep", "1000"]);
       expect(await singleton.exited).toBe(143);
