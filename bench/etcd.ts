@@ -92,7 +92,7 @@ function startMember(member: number, directory: string): { readonly pid: number;
 }
 
 /** Retries until the members have elected a leader. */
-export async function grantLease(member: number): Promise<string> {
+async function grantLease(member: number): Promise<string> {
   for (;;) {
     try {
       const { text } = await requestEtcd(member, "/v3/lease/grant", { TTL: LEASE_SECONDS });
@@ -112,7 +112,7 @@ function urlOf(firstPort: number, member: number): string {
   return `http://127.0.0.1:${firstPort + member}`;
 }
 
-export async function requestEtcd(member: number, path: string, body: unknown): Promise<HttpResponse> {
+async function requestEtcd(member: number, path: string, body: unknown): Promise<HttpResponse> {
   const response = await (await prepareRequest(portOf(member), "POST", path, body))();
   if (response.status !== 200) throw new Error(`etcd: ${response.status} ${response.text}`);
   return response;

@@ -7,8 +7,8 @@ import { measureClients } from "./clients.ts";
 import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
 import { measureLeaderThroughput, measureServers } from "./leader-throughput.ts";
-import { compareLocks } from "./locks.ts";
-import { measureIdleLocks, measureDefaultLock } from "./locks-cost.ts";
+import { measureLibraries, measureScale } from "./libraries.ts";
+import { measureDefaultLock } from "./interference.ts";
 import { type LargeGroupCost, measureLargeGroup, measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
 import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./statistics.ts";
@@ -21,8 +21,8 @@ Measures a group of real sidecars: failover, handover, GET /leader, resource usa
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
 \`npm run tools -- etcd\`.
 
-  --quick       use fewer runs (takes about a minute)
-  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, clients
+  --quick       use fewer runs (takes a few minutes)
+  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference, clients
   --help        print this help
 `;
 
@@ -94,9 +94,9 @@ async function footprint(): Promise<readonly Row[]> {
     const starts = await measureStarts(group, quick ? 5 : 20);
     const memory = (extra: number): string => `+${extra.toFixed(1)} MiB over ${cost.bareMiB.toFixed(1)}`;
     return [
-      scalarRow("resident memory, leader, vs. bare node:http", memory(cost.holderMiB), "+20 MiB"),
+      scalarRow("resident memory, leader, vs. bare node:http", memory(cost.holderMiB), "+26 MiB"),
       scalarRow("resident memory, leader before the first request", memory(cost.freshMiB), ""),
-      scalarRow("resident memory, follower", memory(cost.followerMiB), "+20 MiB"),
+      scalarRow("resident memory, follower", memory(cost.followerMiB), "+26 MiB"),
       scalarRow("CPU (one core), leader", `${cost.holderCpu.toFixed(2)} %`, "0.6 %"),
       scalarRow("CPU (one core), follower", `${cost.followerCpu.toFixed(2)} %`, "0.4 %"),
       ...(cost.othersCpu === null
@@ -156,12 +156,9 @@ async function processes(): Promise<readonly Row[]> {
   ];
 }
 
-async function locks(): Promise<readonly Row[]> {
-  const compared = await compareLocks(quick, log);
-  log("thousands of idle locks …");
-  const idle = await measureIdleLocks(quick);
+function interference(): Promise<readonly Row[]> {
   log("default lock under named-lock traffic …");
-  return [...compared, ...idle, ...(await measureDefaultLock(quick))];
+  return measureDefaultLock(quick);
 }
 
 async function main(): Promise<void> {
@@ -181,7 +178,9 @@ async function main(): Promise<void> {
   if (wants("footprint")) rows.push(...(await footprint()));
   if (wants("members")) rows.push(...(await members()));
   if (wants("processes")) rows.push(...(await processes()));
-  if (wants("locks")) rows.push(...(await locks()));
+  if (wants("locks")) rows.push(...(await measureLibraries(quick, log)));
+  if (wants("scale")) rows.push(...(await measureScale(quick, log)));
+  if (wants("interference")) rows.push(...(await interference()));
   if (wants("clients")) rows.push(...(await measureClients()));
   console.log(`\n${renderTable(rows)}\n\nlease duration 2 s (default), Node ${process.version}, ${process.platform}`);
 }
