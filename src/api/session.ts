@@ -115,7 +115,7 @@ export class SessionServer {
 
 function upgradeRequired(): TenureError {
   const headers = `"Connection: Upgrade" and "Upgrade: ${SESSION_PROTOCOL}"`;
-  return new TenureError("upgrade_required", `a session requires a GET request without a body, with the headers ${headers}`);
+  return new TenureError("upgrade_required", `a session requires a GET request with no body, and ${headers}`);
 }
 
 interface ConnectionOptions {
