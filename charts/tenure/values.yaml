@@ -97,6 +97,9 @@ lease:
   # polling. From 0 (disabled) to 10h. Defaults to ten lease durations.
   # @schema {type: [string, integer]}
   applicationTimeout: ""
+  # Lets a surviving voter recover from quorum loss in about 10 s instead of 5 minutes. In return, losing a voter just
+  # as an API server outage begins stops all locks until it ends. Disable it if pods share nodes with the control plane.
+  fastRecovery: true
   # Maximum error in the rate of any clock, as a fraction: 0.1 means 10%.
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1

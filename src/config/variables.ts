@@ -102,9 +102,18 @@ export const VARIABLES = {
     type: duration(limits.MIN_GROUP_LEASE_DURATION_MS, limits.MAX_GROUP_LEASE_DURATION_MS, 1_000),
     default: derived("follows the number of voters: 110s for one or two, 5m for three or more", () => null),
     description:
-      "How long the remaining pods wait after a loss of quorum before they bootstrap a new group. A longer duration " +
-      "tolerates longer API server outages; a shorter one recovers from quorum loss sooner. Must be at least twice " +
+      "How long new pods wait before they bootstrap a group after all voters have been lost. A longer duration " +
+      "tolerates longer API server outages; a shorter one recovers from such a loss sooner. Must be at least twice " +
       "the lease duration.",
+  }),
+  fastRecovery: setting({
+    name: "TENURE_FAST_RECOVERY",
+    type: booleanType,
+    default: text("true"),
+    description:
+      "Whether a surviving voter bootstraps a new group about 10 s after a loss of quorum, instead of waiting for " +
+      "the group lease. In return, losing a voter just as an API server outage begins stops all locks until the " +
+      "outage ends. Set it to false if voters share nodes with the control plane. It has no effect on two voters.",
   }),
   podUid: setting<string | null>({
     name: "TENURE_POD_UID",

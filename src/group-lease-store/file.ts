@@ -46,6 +46,7 @@ const FileSchema = v.object({
   leader: v.nullable(v.string()),
   holder: v.nullable(v.object({ name: v.string(), token: Count })),
   pair: v.exactOptional(v.nullable(v.object({ voters: v.array(v.string()), only: v.nullable(v.string()) }))),
+  tickets: v.exactOptional(v.array(v.string())),
 });
 const VERSION_FILE = /^(?<number>[1-9]\d{0,14})\.json$/;
 const STAGING_FILE = /^(?<number>[1-9]\d{0,14})\.[0-9a-z]+\.json$/;

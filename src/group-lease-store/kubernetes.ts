@@ -43,9 +43,10 @@ const Annotations = v.object({
   "tenure/leader": v.optional(v.string(), ""),
   /** The most recent fencing token. It is kept while the lock is free. */
   "tenure/token": v.optional(Count, "0"),
-  /** The IDs of a two-voter group, and the ID of the voter that holds the tiebreaker. */
+  /** Set by versions 0.3.0 to 0.5.0; see `Pair`. */
   "tenure/pair": v.optional(v.string(), ""),
   "tenure/only": v.optional(v.string(), ""),
+  "tenure/tickets": v.optional(v.string(), ""),
 });
 
 export async function openKubernetesGroupLease(options: KubernetesGroupLeaseOptions): Promise<GroupLeaseStore> {
@@ -134,6 +135,7 @@ class KubernetesGroupLease implements GroupLeaseStore {
       leader: output["tenure/leader"] || null,
       holder: spec.holderIdentity === "" ? null : { name: spec.holderIdentity, token: output["tenure/token"] },
       pair: pairOf(output["tenure/pair"], output["tenure/only"]),
+      ...(output["tenure/tickets"] !== "" && { tickets: output["tenure/tickets"].split(" ") }),
     };
   }
 
@@ -202,6 +204,7 @@ function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean)
     "tenure/token": record.holder?.token.toString(),
     "tenure/pair": record.pair?.voters.join(" ") ?? "",
     "tenure/only": record.pair?.only ?? "",
+    "tenure/tickets": record.tickets?.join(" ") ?? absent,
   };
 }
 

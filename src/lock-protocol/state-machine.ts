@@ -54,10 +54,12 @@ export class LockStateMachine {
   /** Null unless this node leads. */
   #leader: LockLeader | null = null;
 
-  constructor(options: LockStateMachineOptions) {
+  /** @param predecessor the state machine whose holds this one takes over (N11). It must not be used afterwards. */
+  constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
     this.#options = options;
     this.#timing = lockTimingOf(options.timing);
-    this.#member = new LockMember(this.#timing, options.startedAt);
+    this.#member = predecessor === undefined ? new LockMember(this.#timing, options.startedAt) : predecessor.#member;
+    if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
   }
 
   step(input: LockInput, now: Now): LockEffects {

@@ -14,6 +14,7 @@ import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
 import {
   MIN_REVISION_JOBS,
+  MIN_REVISION_TICKETS,
   MIN_REVISION_TWO_VOTERS,
   type PeerMessage,
   type TransportHandlers,
@@ -23,7 +24,7 @@ import { isMemberOf } from "../raft/entry.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
-import type { LocalState } from "./group-lease/policy.ts";
+import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
@@ -58,7 +59,7 @@ export class TenureNode {
       newId: () => entropy.seed(),
       supportsJobs,
       // A pod that is joining has no group yet, so `send` would drop the message.
-      send: ({ name, id }, message) => transport.connectedId(name) === id && transport.sendTo(name, message),
+      send: (to, message) => transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message),
     });
     this.replicas = new ReplicaManager({
       node: options,
@@ -225,7 +226,7 @@ export class TenureNode {
     const { clock, transport } = this.options;
     for (const member of members) {
       this.peers.addTransient(member, clock.monotonic());
-      if (this.#needsGroup) transport.sendTo(member.name, { kind: "joinRequest" });
+      if (this.#needsGroup) transport.sendTo(member.name, this.replicas.joinRequest);
     }
   }
 
@@ -236,7 +237,7 @@ export class TenureNode {
       connected: (peer, _groupId, version, revision) => {
         this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
-        if (this.#needsGroup) transport.sendTo(peer.name, { kind: "joinRequest" });
+        if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
         // The peer's first message arrived before there was a connection to reply on, and the next may take a long
         // time.
         if (this.replicas.current?.core.isRemoved(peer.id) === true)
@@ -258,13 +259,9 @@ export class TenureNode {
     this.peers.recordMessage(from, clock.monotonic());
     switch (message.kind) {
       case "joinRequest":
-        this.peers.addTransient(from, clock.monotonic());
-        replica?.joinRequests.onRequest(from, clock.now());
-        return replica?.reconcileMembership(clock.now()) === true ? this.#leaseManager.wake() : undefined;
+        return this.#onJoinRequest(from, revision >= MIN_REVISION_TICKETS && message.withoutTickets !== true);
       case "joinElsewhere":
-        return this.peers.shouldFollowRedirect(from, message.leader)
-          ? this.#onMembersFound([message.leader])
-          : undefined;
+        return this.#onRedirect(from, message.leader);
       case "joinAccepted":
         return this.#onJoinAccepted(message.snapshot);
       case "snapshotPart": {
@@ -290,6 +287,17 @@ export class TenureNode {
     }
   }
 
+  #onJoinRequest(from: Member, supportsTickets: boolean): void {
+    const { clock } = this.options;
+    this.peers.addTransient(from, clock.monotonic());
+    this.replicas.current?.joinRequests.onRequest(from, clock.now(), supportsTickets);
+    this.replicas.current?.reconcileMembership(clock.now());
+  }
+
+  #onRedirect(from: Member, leader: Member): void {
+    if (this.peers.shouldFollowRedirect(from, leader)) this.#onMembersFound([leader]);
+  }
+
   /**
    * A Raft leader reports that a committed configuration includes this incarnation, which has never voted or promised.
    */
@@ -311,12 +319,12 @@ export class TenureNode {
   #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {
     switch (outcome.kind) {
       case "bootstrapped":
-        return this.replicas.bootstrap(outcome.record, outcome.predecessor, outcome.validity);
+        return this.replicas.bootstrap(outcome);
       case "groupEnded":
         this.observe({ kind: "groupOver", groupId: outcome.groupId });
         return this.replicas.reset();
-      case "tiebreakerChanged":
-        return this.replicas.current?.perform({ kind: "tiebreaker", leadership: outcome.leadership });
+      case "planWritten":
+        return this.replicas.current?.perform(outcome);
       case "extended": {
         if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isInTransition) return;
         this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
@@ -343,9 +351,13 @@ export class TenureNode {
       this.peers.syncConnections();
     this.peers.expireTransient(now.monotonicMs);
     if (eventKinds.includes("removed")) return this.#onRemoved();
-    if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin();
-    if (replica.reconcileMembership(now)) this.#leaseManager.wake();
+    if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
+    replica.reconcileMembership(now);
     replica.checkApplicationActivity(now);
-    if (replica.mayNeedGroupLeaseWrite(eventKinds, now)) this.#leaseManager.wakeDebounced();
+    const manager = this.#leaseManager;
+    const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
+    replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
+    const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);
+    if (isPlanDue || replica.mayNeedGroupLeaseWrite(eventKinds, now)) manager.wakeDebounced();
   }
 }

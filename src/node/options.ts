@@ -10,6 +10,9 @@ import type { Observer } from "../ports/observer.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 
+/** Long enough to detect an API server outage and to waive the tickets, with one write every 5 s (R5). */
+const MIN_PLEDGE_MS = 10_000;
+
 /** The source of randomness. It is injected so that simulations are deterministic. */
 export interface Entropy {
   /** 32 random hexadecimal digits. */
@@ -26,6 +29,8 @@ export interface CapacityLimits {
   readonly maxLockRequests: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
   readonly tokenHeadroom: number;
+  /** The shortest pledge of one of three or more voters, and so the time to recover from quorum loss. Default: 10 s. */
+  readonly minPledgeMs: number;
   /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
   readonly maxJobs: number;
 }
@@ -33,8 +38,9 @@ export interface CapacityLimits {
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
   const maxLocks = limits?.maxLocks ?? MAX_LOCKS;
   const tokenHeadroom = limits?.tokenHeadroom ?? TOKEN_HEADROOM;
+  const minPledgeMs = limits?.minPledgeMs ?? MIN_PLEDGE_MS;
   const maxJobs = limits?.maxJobs ?? MAX_JOB_RECORDS;
-  return { maxLocks, maxLockRequests: limits?.maxLockRequests ?? 2 * maxLocks, tokenHeadroom, maxJobs };
+  return { maxLocks, maxLockRequests: limits?.maxLockRequests ?? 2 * maxLocks, tokenHeadroom, minPledgeMs, maxJobs };
 }
 
 export interface NodeOptions {
@@ -45,6 +51,8 @@ export interface NodeOptions {
   readonly timing: LeaseTiming;
   /** Null selects a duration by the size of the group; see group-lease/duration.ts. */
   readonly groupLeaseDurationMs: number | null;
+  /** Whether three or more voters use recovery tickets. Two voters always do. */
+  readonly fastRecovery: boolean;
   readonly priority: number;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */

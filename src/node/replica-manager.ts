@@ -6,15 +6,17 @@
  */
 import { present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
-import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base/types.ts";
+import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
+import { logIndex, type Member, type Now, term } from "../base/types.ts";
 import { tokenBaseAfter } from "../lease/token.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
-import type { LocalPeer } from "../ports/transport.ts";
+import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import type { JobRecord } from "../raft/job-table.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
+import type { Bootstrap } from "./group-lease/manager.ts";
 import type { Validity } from "./group-lease/tracker.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import type { PodState } from "./pod-state.ts";
@@ -22,9 +24,20 @@ import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
 
 type LogState = Pick<StoredState, "hardState" | "entries">;
+/** What a bootstrapped group takes over from the previous replica of this process. */
+type Inherited = Pick<ReplicaOptions, "promisedUntil" | "previousLocks">;
 
 const INITIAL_HARD_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 const EMPTY_LOG: LogState = { hardState: INITIAL_HARD_STATE, entries: [] };
+const NOTHING_INHERITED: Inherited = { promisedUntil: null };
+
+/**
+ * The pod UID as this version stores it. Versions before 0.6.0 ignore recovery tickets, so they must not resume a
+ * member that has supported them. With the suffix, they take the directory for another pod's and join as a new member.
+ */
+export function storedPodUid(podUid: string | null): string {
+  return `${podUid ?? ""}+tickets`;
+}
 
 export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "snapshots" | "supportsJobs"> {
   readonly node: NodeOptions;
@@ -71,6 +84,16 @@ export class ReplicaManager {
     return this.#isInTransition;
   }
 
+  /** The request with which this incarnation joins a group. */
+  get joinRequest(): MembershipMessage {
+    return { kind: "joinRequest", ...(!this.#supportsTickets && { withoutTickets: true }) };
+  }
+
+  /** An incarnation that an older version created can be resumed by that version, so it never supports tickets. */
+  get #supportsTickets(): boolean {
+    return this.#identity?.podUid === storedPodUid(this.#options.node.podUid);
+  }
+
   requireSelf(): Member {
     const { id, name } = present(this.#identity, "the identity is loaded before it is used");
     return { id, name };
@@ -103,7 +126,8 @@ export class ReplicaManager {
     let stored: StoredState = await storage.load();
     this.#legacyGroup = stored.legacyGroup ?? null;
     const isInterrupted = stored.snapshot === null && stored.hardState.largestPromiseMs > 0;
-    if (stored.identity !== null && (stored.identity.podUid !== podUid || isInterrupted)) {
+    const isOwn = stored.identity?.podUid === podUid || stored.identity?.podUid === storedPodUid(podUid);
+    if (stored.identity !== null && (!isOwn || isInterrupted)) {
       // The directory belongs to another pod or holds an interrupted bootstrap. That incarnation must never act again.
       await storage.wipe();
       stored = { identity: null, snapshot: null, ...EMPTY_LOG };
@@ -111,7 +135,7 @@ export class ReplicaManager {
     await this.#adoptIdentity(stored.identity);
     const { snapshot } = stored;
     if (snapshot === null) return;
-    this.#createReplica(snapshot, stored, null, null);
+    this.#createReplica(snapshot, stored, null, NOTHING_INHERITED);
     const lastIndex = stored.entries.at(-1)?.index ?? snapshot.index;
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
   }
@@ -148,18 +172,27 @@ export class ReplicaManager {
    * Enters a new group as its only member and under a new incarnation, after the bootstrap write has succeeded (G6).
    * The group is persisted before any lock is claimed in it.
    */
-  async bootstrap(record: GroupRecord, predecessor: GroupRecord | null, validity: Validity | null): Promise<void> {
+  async bootstrap({ record, predecessor, validity, ticket }: Bootstrap): Promise<void> {
     const { groupId, tokenBase } = record;
     await this.settled();
-    const previousCore = this.#replica?.core ?? null;
-    await this.#transition(async () => {
+    const previous = this.#replica;
+    const previousCore = previous?.core ?? null;
+    // Once this pod's pledge has expired, the old group grants nothing, so a valid hold can continue (N11).
+    const previousLocks = ticket === null ? undefined : previous?.namedLocks;
+    const enter = async (): Promise<void> => {
       const { clock, storage, transport } = this.#options.node;
       if (previousCore !== null) await this.#resetIdentity();
-      // The other of two voters may hold the lock until this promise expires. Read the promise only now that the old
-      // replica has stopped and can no longer extend it (P2).
+      // The old group stops waiting for a ticket that its owner has discarded while the write was in flight (R3).
+      if (ticket !== null && previousCore?.ticket.id !== ticket) return;
+      // The old group may hold the lock until this pod's promise expires, and with a ticket until its pledge does. Read
+      // both only now that the old replica has stopped and can no longer extend them (R3).
       const promise = previousCore?.promise ?? null;
-      // N10: named locks of the previous group may outlive it, and may have been granted under a longer lease.
-      const largestPromiseMs = Math.max(promise?.largestMs ?? 0, predecessor?.longestLeaseMs ?? 0);
+      const pledgeEnd = ticket === null ? null : (previousCore?.ticket.pledgeEnd ?? null);
+      const waitUntil = pledgeEnd ?? promise?.until ?? clock.monotonic();
+      // The persisted duration covers that wait across a restart (L4). It also covers the named locks of the previous
+      // group, which may outlive it and may have been granted under a longer lease (N10).
+      const waitMs = Math.min(Math.ceil(waitUntil - clock.monotonic()), MAX_LEASE_DURATION_MS);
+      const largestPromiseMs = Math.max(promise?.largestMs ?? 0, predecessor?.longestLeaseMs ?? 0, waitMs);
       const hardState = { ...INITIAL_HARD_STATE, largestPromiseMs };
       if (largestPromiseMs > 0) await storage.append({ hardState, entries: [] });
       const configuration = { voters: [{ ...this.requireSelf(), address: transport.address }], learners: [] };
@@ -167,9 +200,11 @@ export class ReplicaManager {
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...(jobs.length > 0 && { jobs }) };
       await storage.saveSnapshot(snapshot);
-      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, promise?.until ?? clock.monotonic());
-      this.#options.observe({ kind: "founded", groupId, tokenBase });
-    });
+      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, { promisedUntil: waitUntil, previousLocks });
+      this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
+    };
+    await this.#transition(enter, previousLocks !== undefined);
+    previous?.stopNamedLocks();
   }
 
   /** Leaves a group that has ended or has removed this member, and starts a new incarnation. */
@@ -187,16 +222,16 @@ export class ReplicaManager {
     await this.#options.node.storage.wipe();
   }
 
-  #transition(change: () => Promise<void>): Promise<void> {
+  #transition(change: () => Promise<void>, keepsNamedLocks = false): Promise<void> {
     this.#isInTransition = true;
-    this.#lastTransition = this.#runTransition(change);
+    this.#lastTransition = this.#runTransition(change, keepsNamedLocks);
     return this.#lastTransition;
   }
 
-  async #runTransition(change: () => Promise<void>): Promise<void> {
+  async #runTransition(change: () => Promise<void>, keepsNamedLocks: boolean): Promise<void> {
     const { changed, onGroupChanged, fail } = this.#options;
     try {
-      await this.#replica?.stop();
+      await this.#replica?.stop(keepsNamedLocks);
       this.#carriedJobs = this.#replica?.core.latestJobRecords() ?? this.#carriedJobs;
       this.#replica = null;
       changed();
@@ -225,19 +260,14 @@ export class ReplicaManager {
       const conflict = `the data directory belongs to "${stored.name}", but this pod is "${name}"`;
       throw new TenureError("storage_in_use", `${conflict}; give each pod its own directory`);
     }
-    const identity = stored ?? { id: entropy.id(), name, podUid };
+    const identity = stored ?? { id: entropy.id(), name, podUid: storedPodUid(podUid) };
     if (stored === null) await storage.saveIdentity(identity);
     this.#identity = identity;
     this.#options.observe({ kind: "started", member: name, incarnation: identity.id, version });
   }
 
-  #enterGroup(
-    snapshot: Snapshot,
-    validity: Validity | null,
-    state = EMPTY_LOG,
-    until: MonotonicMs | null = null,
-  ): void {
-    const replica = this.#createReplica(snapshot, state, validity, until);
+  #enterGroup(snapshot: Snapshot, validity: Validity | null, state = EMPTY_LOG, inherited = NOTHING_INHERITED): void {
+    const replica = this.#createReplica(snapshot, state, validity, inherited);
     this.#options.onGroupChanged();
     this.#options.node.transport.setLocal(this.localPeer());
     replica.start();
@@ -246,22 +276,22 @@ export class ReplicaManager {
     this.#options.changed();
   }
 
-  /** @param promisedUntil The expiry of the previous replica's promise, or null to derive it from the disk. */
   #createReplica(
     snapshot: Snapshot,
     { hardState, entries }: LogState,
     validity: Validity | null,
-    promisedUntil: MonotonicMs | null,
+    inherited: Inherited,
   ): Replica {
     const { afterBatch, onGroupChanged: _, ...options } = this.#options;
     const replica = new Replica({
       ...options,
       self: this.requireSelf(),
+      supportsTickets: this.#supportsTickets,
       snapshot,
       state: { hardState, entries },
       groupLeaseEnd: validity?.end ?? null,
       tokenCeiling: validity?.tokenCeiling,
-      promisedUntil,
+      ...inherited,
       afterBatch: (batch, now) => afterBatch(replica, batch, now),
     });
     this.#replica = replica;

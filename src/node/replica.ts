@@ -10,15 +10,17 @@ import type { PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot, Storage, StoredState } from "../ports/storage.ts";
-import type { Transport } from "../ports/transport.ts";
+import type { MembershipMessage, Transport } from "../ports/transport.ts";
 import { Core } from "../raft/core.ts";
 import type { Effects, Input } from "../raft/effect.ts";
+import type { TicketPolicy } from "../raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { IdleHandover } from "./default-lock/idle-handover.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
-import { type LocalGroup, localPairOf } from "./group-lease/policy.ts";
+import type { LocalGroup } from "./group-lease/policy.ts";
+import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
 import { HolderWatch } from "./holder-watch.ts";
 import { JobDriver } from "./jobs/driver.ts";
 import type { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
@@ -49,6 +51,7 @@ type NodeDependencies = Pick<
   | "clock"
   | "drainTimeoutMs"
   | "entropy"
+  | "fastRecovery"
   | "groupLeaseDurationMs"
   | "limits"
   | "priority"
@@ -63,6 +66,10 @@ export interface ReplicaOptions {
   readonly snapshots: Pick<SnapshotTransfer, "prepare">;
   readonly supportsJobs: (peer: Member) => boolean;
   readonly self: Member;
+  /** False for an incarnation that an older version created, because that version could resume it. */
+  readonly supportsTickets: boolean;
+  /** The named locks of the previous replica, if this one continues them after a recovery (N11). */
+  readonly previousLocks?: NamedLockDriver | undefined;
   /** The snapshot that precedes the log in `state`. */
   readonly snapshot: Snapshot;
   readonly state: Pick<StoredState, "hardState" | "entries">;
@@ -89,6 +96,7 @@ export class Replica {
   readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
+  readonly recoveryTiming: RecoveryTiming;
   readonly #options: ReplicaOptions;
   readonly #clock: Clock;
   readonly #transport: ReplicaDependencies["transport"];
@@ -98,21 +106,24 @@ export class Replica {
   readonly #statusTimer: DeadlineTimer;
   readonly #idleHandover: IdleHandover;
   readonly #shutdown: GracefulShutdown;
+  /** The policy that was last submitted to the core, if this incarnation supports tickets. */
+  #ticketPolicy: TicketPolicy | undefined;
 
   constructor(options: ReplicaOptions) {
-    const { node, pod, self, snapshot, state, groupLeaseEnd, promisedUntil, observe, changed, fail } = options;
-    const { clock, storage, timing, priority, entropy, drainTimeoutMs, transport } = node;
-    const { groupId, tokenBase, index, term, configuration, lock, jobs, removed } = snapshot;
+    const { node, pod, self, snapshot, observe, changed, fail } = options;
+    const { clock, storage, timing, drainTimeoutMs, transport } = node;
+    const { groupId, tokenBase, configuration } = snapshot;
     this.groupId = groupId;
     this.tokenBase = tokenBase;
     this.#options = options;
     this.#clock = clock;
     this.#transport = transport;
     this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
-    const base = { index, term, configuration };
-    const [bootedAt, seed] = [clock.now(), entropy.seed()];
-    const start = { ...state, base, tokenBase, lock, jobs, removed, bootedAt, groupLeaseEnd, promisedUntil };
-    const core = new Core({ self, timing, priority, seed, ...start, tokenCeiling: options.tokenCeiling });
+    this.recoveryTiming = recoveryTimingOf(node);
+    const { pledgeMs } = this.recoveryTiming;
+    const initialPolicy = { pledgeMs, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
+    this.#ticketPolicy = options.supportsTickets ? initialPolicy : undefined;
+    const core = createCore(options, this.#ticketPolicy);
     this.core = core;
     this.joinRequests = new JoinRequests({
       core,
@@ -153,20 +164,7 @@ export class Replica {
       },
       offer: (input) => this.offer(input),
     });
-    this.namedLocks = new NamedLockDriver({
-      core,
-      self,
-      timing,
-      maxLocks: capacityLimits(node).maxLocks,
-      clock,
-      send: (to, message) => {
-        transport.send(to, message);
-      },
-      offer: (input) => this.offer(input),
-      observe,
-      changed: (names) => pod.lockRequests.notify(names, "change"),
-      answered: (names) => pod.lockRequests.notify(names, "answer"),
-    });
+    this.namedLocks = this.#createNamedLocks();
     this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
     this.#shutdown = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
     this.#statusTimer = new DeadlineTimer(
@@ -226,15 +224,25 @@ export class Replica {
     return this.#runner.syncingMs(now.monotonicMs);
   }
 
-  /**
-   * Proposes the next membership change, if this node is the Raft leader and one is due. Returns true if the leader now
-   * wants the tiebreaker or no longer wants it, in which case the group-lease manager must be woken (P3).
-   */
-  reconcileMembership(now: Now): boolean {
-    const wantedTiebreaker = this.joinRequests.wantsTiebreaker;
+  /** Proposes the next membership change, if this node is the Raft leader and one is due. */
+  reconcileMembership(now: Now): void {
     const change = this.joinRequests.reconcile(now);
     if (change !== null) this.offer({ kind: "change", change });
-    return this.joinRequests.wantsTiebreaker !== wantedTiebreaker;
+  }
+
+  /** Notifies the core if the facts that determine which recovery tickets are wanted have changed. */
+  updateTicketPolicy(isStoreUnavailable: boolean, isTicketInUse: boolean): void {
+    const previous = this.#ticketPolicy;
+    if (previous === undefined) return;
+    const { hasLegacyJoiner } = this.joinRequests;
+    const isSame =
+      previous.isStoreUnavailable === isStoreUnavailable &&
+      previous.isTicketInUse === isTicketInUse &&
+      previous.hasLegacyJoiner === hasLegacyJoiner;
+    if (isSame) return;
+    const policy = { ...previous, isStoreUnavailable, isTicketInUse, hasLegacyJoiner };
+    this.#ticketPolicy = policy;
+    void this.perform({ kind: "setTicketPolicy", policy });
   }
 
   /**
@@ -260,8 +268,10 @@ export class Replica {
 
   /** The state of this group, as input to the group-lease policy. */
   localGroup(now: Now): LocalGroup {
-    const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, joinRequests } = this;
-    const { self, node } = this.#options;
+    const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, recoveryTiming } = this;
+    const { node } = this.#options;
+    const { configuration, ticket } = core;
+    const needsProbe = configuration.voters.length > 2 && configuration.tickets !== undefined;
     const { role, leader, isLeaseValid, groupLeaseEnd, current } = core.lockView(now);
     const isLeader = role === "leader" && isLeaseValid;
     const isFollower = role !== "leader" && leader !== null && !lock.isLeaderless(now);
@@ -275,7 +285,10 @@ export class Replica {
       expiresAt: groupLeaseEnd,
       leader: isLeader ? this.#transport.address : (leaderMember?.address ?? null),
       holder: current === null ? null : { name: current.holder.name, token: current.token },
-      pair: localPairOf(core, self, joinRequests.wantsTiebreaker, node.timing.clockDrift, now),
+      ticket: ticket.id,
+      recoveryAt: ticket.recoveryAt,
+      ticketPlan: core.ticketPlan(now),
+      probeIntervalMs: needsProbe ? recoveryTiming.probeIntervalMs : Infinity,
       isVacant: this.#holderWatch.vacantMs(now.monotonicMs) > 2 * node.timing.leaseDurationMs,
     };
   }
@@ -302,9 +315,9 @@ export class Replica {
   }
 
   /** The Raft leader responds by admitting this member again. A voter that knows of its removal responds with that. */
-  requestToJoin(): void {
+  requestToJoin(request: MembershipMessage): void {
     for (const { name } of this.core.configuration.voters) {
-      this.#transport.sendTo(name, { kind: "joinRequest" });
+      this.#transport.sendTo(name, request);
     }
   }
 
@@ -316,14 +329,42 @@ export class Replica {
     return this.#shutdown.leave(drainTimeoutMs);
   }
 
-  stop(): Promise<void> {
-    const { lockRequests, jobs } = this.#options.pod;
+  /** @param keepsNamedLocks Whether clients can keep using their named locks, until `stopNamedLocks` is called. */
+  stop(keepsNamedLocks = false): Promise<void> {
+    const { jobs } = this.#options.pod;
     this.lock.stop();
     this.#statusTimer.stop();
-    this.namedLocks.stop();
-    if (lockRequests.driver === this.namedLocks) lockRequests.attach(null);
+    if (!keepsNamedLocks) this.stopNamedLocks();
     if (jobs.driver === this.jobs) jobs.attach(null);
     return this.#runner.stop();
+  }
+
+  stopNamedLocks(): void {
+    const { lockRequests } = this.#options.pod;
+    this.namedLocks.stop();
+    if (lockRequests.driver === this.namedLocks) lockRequests.attach(null);
+  }
+
+  #createNamedLocks(): NamedLockDriver {
+    const { node, pod, self, observe, previousLocks } = this.#options;
+    const { clock, timing, transport } = node;
+    return new NamedLockDriver(
+      {
+        core: this.core,
+        self,
+        timing,
+        maxLocks: capacityLimits(node).maxLocks,
+        clock,
+        send: (to, message) => {
+          transport.send(to, message);
+        },
+        offer: (input) => this.offer(input),
+        observe,
+        changed: (names) => pod.lockRequests.notify(names, "change"),
+        answered: (names) => pod.lockRequests.notify(names, "answer"),
+      },
+      previousLocks,
+    );
   }
 
   get #tokenHeadroom(): number {
@@ -356,4 +397,14 @@ export class Replica {
     const seen = this.#holderWatch.update(current, released, now.monotonicMs);
     if (seen !== null) this.#options.observe({ kind: "tenureSeen", ...seen });
   }
+}
+
+function createCore(options: ReplicaOptions, ticketPolicy: TicketPolicy | undefined): Core {
+  const { node, self, snapshot, state, groupLeaseEnd, tokenCeiling, promisedUntil } = options;
+  const { clock, entropy, timing, priority } = node;
+  const { tokenBase, index, term, configuration, lock, jobs, removed } = snapshot;
+  const base = { index, term, configuration };
+  const [bootedAt, seed] = [clock.now(), entropy.seed()];
+  const start = { ...state, base, tokenBase, lock, jobs, removed, bootedAt, groupLeaseEnd, promisedUntil };
+  return new Core({ self, timing, priority, seed, ...start, tokenCeiling, ticketPolicy });
 }

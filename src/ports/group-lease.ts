@@ -7,10 +7,7 @@
  */
 import type { JobRecord } from "../raft/job-table.ts";
 
-/**
- * The tiebreaker of a two-voter group. Either voter may bootstrap the next group after losing contact with the other,
- * unless `only` restricts that to one of them.
- */
+/** How versions 0.3.0 to 0.5.0 record two voters, either of which (or `only` one) may bootstrap the next group. */
 export interface Pair {
   readonly voters: readonly string[];
   readonly only: string | null;
@@ -44,8 +41,10 @@ export interface GroupRecord {
   readonly leader: string | null;
   /** The current holder of the default lock. Informational only; the protocol never reads it. */
   readonly holder: { readonly name: string; readonly token: number } | null;
-  /** Null or absent if no voter may fail over by itself. Versions before 0.3.0 ignore this field. */
+  /** Followers preserve it for an older Raft leader. A leader of this version clears it. */
   readonly pair?: Pair | null;
+  /** The published recovery tickets (R1). Absent if there are none. Versions before 0.6.0 ignore this field. */
+  readonly tickets?: readonly string[];
 }
 
 export interface VersionedGroupRecord {

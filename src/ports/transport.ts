@@ -20,7 +20,7 @@ import type { Snapshot } from "./storage.ts";
  */
 export type MembershipMessage =
   /** A request for admission, from a node that has no group or is not in its group's configuration. */
-  | { readonly kind: "joinRequest" }
+  | { readonly kind: "joinRequest"; readonly withoutTickets?: true }
   /** A redirect from a member that is not the leader. */
   | { readonly kind: "joinElsewhere"; readonly leader: Member }
   /** The leader's confirmation that a committed configuration includes the receiver, with the group's state. */
@@ -40,11 +40,13 @@ export interface LocalPeer {
   readonly version: string;
 }
 
-/** The first protocol revision that implements the two-voter rules (src/raft/two-voters.ts). */
+/** The first protocol revision that supports a group of two voters. */
 export const MIN_REVISION_TWO_VOTERS = 2;
 /** The first protocol revisions that support named locks and shares, respectively. */
 export const MIN_REVISION_LOCKS = 2;
 export const MIN_REVISION_SHARES = 3;
+/** The first protocol revision that supports recovery tickets. */
+export const MIN_REVISION_TICKETS = 4;
 /** The first protocol revision that supports job records. */
 export const MIN_REVISION_JOBS = 4;
 

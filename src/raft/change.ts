@@ -11,15 +11,19 @@
  * (docs/adr/0008-changes-of-members.md). src/node/membership/policy.ts decides which changes to propose.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import { MAX_MEMBERS } from "../base/limits.ts";
+import { KUBERNETES_TIMEOUT_MS, MAX_MEMBERS } from "../base/limits.ts";
 import { logIndex, type Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
-import { needsTiebreaker } from "./two-voters.ts";
 import { appendAsLeader, openRound } from "./replication.ts";
-import type { CoreState } from "./state.ts";
-import { transferTarget } from "./transfer.ts";
+import type { CoreState, Leadership } from "./state.ts";
+import { isChangeBlocked, reviewTickets } from "./ticket-list.ts";
+import { resign, transferTarget } from "./transfer.ts";
+import { awaitsRevocation } from "./view.ts";
+
+/** A node that has yielded within this time waits out its requests before it yields again. */
+const YIELD_MEMORY_MS = 6 * KUBERNETES_TIMEOUT_MS;
 
 /** Whether this node may append a configuration at `now`. */
 export function mayChange(state: CoreState, now: Now): boolean {
@@ -44,13 +48,52 @@ function areVotersCommitted({ committedConfiguration, voters }: CoreState): bool
 /** Appends the configuration that results from `change`. Does nothing if the change is not allowed or is a no-op. */
 export function changeMembers(state: CoreState, change: MemberChange, now: Now, out: Outbox): void {
   const { leadership, log } = state;
-  if (leadership === null || !mayChange(state, now) || needsTiebreaker(state, change)) return;
-  const configuration = applyChange(state, change);
-  if (configuration === null) return;
-  const index = logIndex(log.lastIndex + 1);
+  if (leadership === null || !mayChange(state, now) || isChangeBlocked(state, change)) return;
+  const members = applyChange(state, change);
+  if (members === null) return;
+  const { tickets } = log.configuration;
+  const admitsLegacy = change.kind === "addLearner" && change.supportsTickets !== true;
+  const configuration = tickets === undefined || admitsLegacy ? members : { ...members, tickets };
+  out.event({ kind: "configurationChanged", configuration });
+  appendConfiguration(state, leadership, configuration, now, out);
+}
+
+/** Updates the listed tickets. Runs in every step. The quorums stay the same, so it blocks no membership change. */
+export function changeTickets(state: CoreState, now: Now, out: Outbox): void {
+  const { leadership, log } = state;
+  if (leadership === null) return;
+  const tickets = reviewTickets(state, leadership, now);
+  if (tickets === null || !mayChange(state, now)) return yieldIfBlocked(state, leadership, now, out);
+  appendConfiguration(state, leadership, { ...log.configuration, tickets }, now, out);
+}
+
+/**
+ * Hands over if the lock has expired because this leader cannot revoke a ticket (R4), since the next voter may be able
+ * to reach the API server. If the API server is merely slow for all voters, later leaders wait for its response.
+ */
+function yieldIfBlocked(state: CoreState, { electedAt, resignation }: Leadership, now: Now, out: Outbox): void {
+  const { tickets, voters, self } = state;
+  if (tickets.storeUnavailableSince === null || resignation !== null || !awaitsRevocation(state, now)) return;
+  const hasYielded = tickets.yieldedAt !== null && now.holderMs < tickets.yieldedAt + YIELD_MEMORY_MS;
+  if (hasYielded && now.holderMs < electedAt.holderMs + KUBERNETES_TIMEOUT_MS) return;
+  const position = voters.findIndex(({ id }) => id === self.id);
+  const inTurn = [...voters.slice(position + 1), ...voters.slice(0, position)];
+  const successor = inTurn.find(({ name }) => transferTarget(state, name, now) !== null);
+  if (successor === undefined) return;
+  tickets.yieldedAt = now.holderMs;
+  resign(state, successor.name, false, now, out);
+}
+
+function appendConfiguration(
+  state: CoreState,
+  leadership: Leadership,
+  configuration: Configuration,
+  now: Now,
+  out: Outbox,
+): void {
+  const index = logIndex(state.log.lastIndex + 1);
   appendAsLeader(state, { kind: "config", index, term: state.term, configuration }, out);
   assert(state.isVoter(state.self.id), "a leader never removes or demotes itself");
-  out.event({ kind: "configurationChanged", configuration });
   openRound(state, leadership, now, out);
 }
 

@@ -16,7 +16,7 @@ import {
   type Now,
 } from "../base/types.ts";
 import { ceilingOf } from "../lease/token.ts";
-import { changeMembers, mayChange } from "./change.ts";
+import { changeMembers, changeTickets, mayChange } from "./change.ts";
 import { onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
 import { expire, reclaim } from "./claim.ts";
 import type { Effects, Input, MemberChange } from "./effect.ts";
@@ -31,18 +31,12 @@ import type { Configuration, CoreSnapshot } from "./entry.ts";
 import type { Message } from "./message.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import { Outbox } from "./outbox.ts";
-import {
-  forgetPartner,
-  learnPartner,
-  mayLead,
-  setTiebreaker,
-  needsTiebreaker,
-  pairOf,
-  type PairView,
-} from "./two-voters.ts";
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
+import { isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
+import type { TicketPlan } from "./ticket-state.ts";
+import { defaultLockCover, discardTicket, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
 import { runLeaderTasks, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
@@ -73,9 +67,9 @@ export class Core {
     const out = new Outbox();
     expire(state, now, out);
     this.#dispatch(input, now, out);
+    changeTickets(state, now, out);
     runLeaderTasks(state, now, out);
     compactWhenDue(state, out);
-    forgetPartner(state);
     checkState(state);
     checkTransition(before, state, now);
     return out.finish(state.hardState);
@@ -94,7 +88,8 @@ export class Core {
     const { groupLeaseEnd } = this.#state;
     if (!claimState.held && issuedDeadline !== null && issuedDeadline > last.monotonicMs)
       deadlines.push(issuedDeadline);
-    for (const end of [leaseEnd(this.#state), groupLeaseEnd, quorumDeadline(this.#state)]) {
+    const cover = defaultLockCover(this.#state, leadership);
+    for (const end of [leaseEnd(this.#state), groupLeaseEnd, cover, quorumDeadline(this.#state)]) {
       if (end !== null && end > last.holderMs) deadlines.push(now.monotonicMs + (end - now.holderMs));
     }
     return monotonicMs(Math.min(...deadlines));
@@ -188,14 +183,20 @@ export class Core {
     return mayChange(this.#state, now);
   }
 
-  /** Null unless this node is one of exactly two voters. */
-  get pair(): PairView | null {
-    return pairOf(this.#state);
+  /** This node's recovery ticket, the expiry of its pledge, and when it may use the ticket if that is published. */
+  get ticket(): { readonly id: string; readonly pledgeEnd: MonotonicMs; readonly recoveryAt: MonotonicMs } {
+    const state = this.#state;
+    return { id: ownTicket(state), pledgeEnd: pledgeEnd(state), recoveryAt: recoveryAt(state) };
   }
 
-  /** Whether this leader must acquire the tiebreaker before it can make the change (see two-voters.ts). */
-  needsTiebreaker(change: MemberChange): boolean {
-    return needsTiebreaker(this.#state, change);
+  /** Returns what a write of the Lease at `now` does with the tickets, or null if it must leave them as they are. */
+  ticketPlan(now: Now): TicketPlan | null {
+    return ticketPlanOf(this.#state, now);
+  }
+
+  /** Whether the change has to wait for a write of the Lease or for a waiver of tickets (see ticket-list.ts). */
+  isChangeBlocked(change: MemberChange): boolean {
+    return isChangeBlocked(this.#state, change);
   }
 
   /** The expiry of this node's promise to any leader, including itself, and the longest promised lease duration. */
@@ -236,8 +237,7 @@ export class Core {
         return;
       case "message":
         assert(input.from.id !== state.self.id, "a node never receives a message from itself");
-        this.#receive(input.from, input.message, input.isLegacy === true, now, out);
-        return learnPartner(state, input.from, input.message, input.isLegacy === true, now);
+        return this.#receive(input.from, input.message, input.isLegacy === true, now, out);
       case "persisted":
         return onPersisted(state, input.index, input.term, now, out);
       case "resign":
@@ -250,8 +250,10 @@ export class Core {
         return recordJobs(state, input, now, out);
       case "groupLease":
         return state.extendGroupLease(input.end, ceilingOf({ ...input, tokenBase: state.tokenBase }));
-      case "tiebreaker":
-        return setTiebreaker(state.leadership, input.leadership);
+      case "planWritten":
+        return onPlanWritten(state, input.plan);
+      case "setTicketPolicy":
+        return state.tickets.setPolicy(input.policy, now);
       case "setEligible":
         state.eligible = input.eligible;
         return replyToLeader(state, now, out);
@@ -261,6 +263,7 @@ export class Core {
         return;
       case "leave":
         state.leaving = true;
+        discardTicket(state);
         return replyToLeader(state, now, out);
       case "change":
         return changeMembers(state, input.change, now, out);
@@ -271,13 +274,16 @@ export class Core {
 
   #receive(from: Member, message: Message, isLegacy: boolean, now: Now, out: Outbox): void {
     const state = this.#state;
+    const progress = state.leadership?.progress.get(from.id);
+    if (progress !== undefined) progress.isLegacy = isLegacy;
+    if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;
     switch (message.kind) {
       case "preVoteRequest":
-        return mayLead(state, from, isLegacy) ? onPreVoteRequest(state, from, message, now, out) : undefined;
+        return onPreVoteRequest(state, from, message, now, out);
       case "preVoteReply":
         return onPreVoteReply(state, from, message, now, out);
       case "voteRequest":
-        return mayLead(state, from, isLegacy) ? onVoteRequest(state, from, message, now, out) : undefined;
+        return onVoteRequest(state, from, message, now, out);
       case "voteReply":
         return onVoteReply(state, from, message, now, out);
       case "appendRequest":

@@ -11,11 +11,12 @@ import type { Tenure } from "../lease/register.ts";
 import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
 import type { JobOperation, JobResult } from "./job-rules.ts";
 import type { Message } from "./message.ts";
+import type { TicketPlan, TicketPolicy } from "./ticket-state.ts";
 
 export type Input =
   /** The time returned by `wakeAt` has been reached. */
   | { readonly kind: "tick" }
-  /** A message from a peer. The flag marks a sender whose version predates the rules in two-voters.ts. */
+  /** A message from a peer. The flag marks a sender with a version before 0.3.0. */
   | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isLegacy?: boolean }
   /** The log is durable up to this entry. Only then does the leader count itself toward committing it. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
@@ -35,11 +36,9 @@ export type Input =
   | JobBatch
   /** Until `end`, this node's group is the only one that may have a holder (docs/internals/group-lease.md#g4). */
   | { readonly kind: "groupLease"; readonly end: HolderMs; readonly tokenCeiling?: number }
-  /**
-   * A write to the Lease during the given leadership has given this node the tiebreaker. Null means that a write that
-   * gives up the tiebreaker is about to be sent. See two-voters.ts.
-   */
-  | { readonly kind: "tiebreaker"; readonly leadership: number | null }
+  /** A write of the Lease that followed this ticket plan has succeeded (R4). */
+  | { readonly kind: "planWritten"; readonly plan: TicketPlan }
+  | { readonly kind: "setTicketPolicy"; readonly policy: TicketPolicy }
   /** An ineligible node does not campaign or claim the lock, but keeps a lock that it holds until it resigns. */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
   /**
@@ -68,7 +67,7 @@ export interface JobBatch {
 
 /** A single-server membership change (dissertation, 4.1 and 4.2.1). */
 export type MemberChange =
-  | { readonly kind: "addLearner"; readonly member: Member }
+  | { readonly kind: "addLearner"; readonly member: Member; readonly supportsTickets?: boolean }
   | { readonly kind: "promote"; readonly id: MemberId }
   /** A voter becomes a learner. */
   | { readonly kind: "demote"; readonly id: MemberId }

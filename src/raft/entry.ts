@@ -14,6 +14,8 @@ export type { Member } from "../base/types.ts";
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
+  /** The listed recovery tickets (R1). Present, even if empty, only while every member supports tickets. */
+  readonly tickets?: readonly string[];
 }
 
 /** Returns the voters, followed by the learners. */
@@ -23,6 +25,13 @@ export function allMembers({ voters, learners }: Configuration): readonly Member
 
 export function isMemberOf(configuration: Configuration, id: MemberId): boolean {
   return allMembers(configuration).some((member) => member.id === id);
+}
+
+/** Whether two configurations differ at most in their tickets. */
+export function haveSameMembers(one: Configuration, other: Configuration): boolean {
+  const areSame = (a: readonly Member[], b: readonly Member[]): boolean =>
+    a.length === b.length && a.every(({ id }, at) => id === b[at]?.id);
+  return one === other || (areSame(one.voters, other.voters) && areSame(one.learners, other.learners));
 }
 
 interface EntryPosition {

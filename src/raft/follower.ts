@@ -10,11 +10,12 @@ import { MAX_GROUP_LEASE_DURATION_MS } from "../base/limits.ts";
 import { type LogIndex, logIndex, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { commitTo } from "./commit.ts";
-import type { Entry } from "./entry.ts";
+import { type Entry, haveSameMembers } from "./entry.ts";
 import type { AppendRequest } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import type { CoreState } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
+import { onPledgeRequest, pledgeReplyOf } from "./tickets.ts";
 
 /** The fields that appends and snapshots have in common. */
 type LeaderMessage = Pick<AppendRequest, "term" | "round" | "leaseDurationMs" | "longGrantsMs" | "holding">;
@@ -24,10 +25,11 @@ export function onAppendRequest(state: CoreState, from: Member, request: AppendR
   state.ineligible = request.ineligible ?? null;
 
   const entries = entriesAfterSnapshot(state, request);
+  if (entries !== null) storeEntries(state, entries, out);
+  onPledgeRequest(state, request.pledge, now);
   if (entries === null)
     return reply(state, from, request.round, false, conflictHint(state, request.prevIndex), now, out);
 
-  storeEntries(state, entries, out);
   const verifiedIndex = logIndex(request.prevIndex + request.entries.length);
   const commitIndex = logIndex(Math.min(request.commitIndex, verifiedIndex));
   if (commitIndex > state.commitIndex) commitTo(state, commitIndex, out);
@@ -115,7 +117,7 @@ function storeEntries(state: CoreState, entries: readonly Entry[], out: Outbox):
   }
   // Both appending and truncating a configuration take effect immediately (dissertation, 4.1).
   const { configuration } = state.log;
-  if (configuration !== before) out.event({ kind: "configurationChanged", configuration });
+  if (!haveSameMembers(configuration, before)) out.event({ kind: "configurationChanged", configuration });
 }
 
 /** Returns the `prevIndex` that the leader should try next, skipping a whole conflicting term (Raft paper, 5.3). */
@@ -139,5 +141,6 @@ function reply(
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
   const origin = { life: state.bootId, at: now.holderMs };
   const status = { eligible, asking, ...(named ? { named } : {}), priority, leaving, groupLeaseLeftMs, word: origin };
-  out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...status, tokenCeiling });
+  const pledge = state.tickets.isPledgeRequested ? { pledge: pledgeReplyOf(state, now) } : {};
+  out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...status, tokenCeiling, ...pledge });
 }

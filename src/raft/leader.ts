@@ -26,6 +26,7 @@ import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
+import { onPledgeReply } from "./ticket-list.ts";
 
 /**
  * Takes office after winning an election.
@@ -60,7 +61,9 @@ export function initLeadership(
   state.leaderships += 1;
   const leadership: Leadership = {
     number: state.leaderships,
-    holdsTiebreaker: false,
+    revoking: new Set(),
+    revoked: new Set(),
+    hasWrittenLease: false,
     electedAt: now,
     waitUntil,
     issuedDeadline: null,
@@ -109,6 +112,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   }
   renewLease(state, leadership, from, reply.round, out);
   adoptGroupLease(state, leadership, reply);
+  onPledgeReply(state, leadership, progress, reply);
   if (reply.matchIndex > progress.match) {
     assert(reply.matchIndex <= state.log.lastIndex, "a follower's match index is within the leader's log");
     progress.match = reply.matchIndex;

@@ -2,10 +2,19 @@
  * The part of the Raft state that named locks depend on (docs/internals/named-locks.md): the current leader, and the
  * bounds on how long its grants may be valid. The view is computed on each call and must not be retained.
  */
-import type { HolderMs, LogIndex, Member, MemberId, MonotonicMs, Term } from "../base/types.ts";
+import {
+  type HolderMs,
+  holderMs,
+  type LogIndex,
+  type Member,
+  type MemberId,
+  type MonotonicMs,
+  type Term,
+} from "../base/types.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { OriginTimestamp } from "./message.ts";
 import type { CoreState, Leadership } from "./state.ts";
+import { defaultLockCover, namedLockCover } from "./tickets.ts";
 
 export interface LeadershipView {
   readonly term: Term;
@@ -42,8 +51,9 @@ export interface LeadingView {
   readonly waitUntil: MonotonicMs;
   /** The send time of the newest round of this leadership that a quorum acknowledged, or null if none (L1). */
   readonly leaseStart: HolderMs | null;
-  /** The expiry of the leader lease. */
+  /** Until when this node is known to be the only leader: its lease, limited by the pledges that it needs (R2). */
   readonly leaseEnd: HolderMs | null;
+  /** No successor group grants a named lock before this time (G4, R2). */
   readonly groupLeaseEnd: HolderMs | null;
   readonly voters: readonly MemberId[];
   /** Whether a handover is pending, during which no entries can be reserved. */
@@ -83,8 +93,8 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     tookOver,
     waitUntil,
     leaseStart: lease.start(state.voterIds),
-    leaseEnd: leaseEnd(state),
-    groupLeaseEnd: state.groupLeaseEnd,
+    leaseEnd: limit(leaseEnd(state), defaultLockCover(state, leadership)),
+    groupLeaseEnd: limit(state.groupLeaseEnd, namedLockCover(state, leadership)),
     voters: state.voterIds,
     isResigning: resignation !== null,
     hasMember: (member) => state.isMember(member),
@@ -93,4 +103,8 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
       return origin === null || originReceivedAt === undefined ? null : { word: origin, at: originReceivedAt };
     },
   };
+}
+
+function limit(end: HolderMs | null, cover: number): HolderMs | null {
+  return end === null || cover === -Infinity ? null : holderMs(Math.min(end, cover));
 }

@@ -7,6 +7,7 @@
 import { type HolderMs, holderMs, type LogIndex, type Now } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { CoreState } from "./state.ts";
+import { defaultLockCover } from "./tickets.ts";
 
 /** Returns the expiry of the leader lease (L1, L7), or null if this node is not the leader or has no lease yet. */
 export function leaseEnd(state: CoreState): HolderMs | null {
@@ -18,11 +19,16 @@ export function isLeaseValid(state: CoreState, now: Now): boolean {
   return end !== null && now.holderMs < end;
 }
 
-/** Returns the latest deadline that may be issued: the earlier expiry of the leader lease and the group lease. */
+/**
+ * Returns the latest deadline that may be issued: the earliest expiry among the leader lease, the group lease (G4) and
+ * the pledges for the listed tickets (R2).
+ */
 export function lockEnd(state: CoreState): HolderMs | null {
   const end = leaseEnd(state);
-  const { groupLeaseEnd } = state;
-  return end === null || groupLeaseEnd === null ? null : holderMs(Math.min(end, groupLeaseEnd));
+  const { groupLeaseEnd, leadership } = state;
+  if (end === null || groupLeaseEnd === null || leadership === null) return null;
+  const cover = defaultLockCover(state, leadership);
+  return cover === -Infinity ? null : holderMs(Math.min(end, groupLeaseEnd, cover));
 }
 
 export function areLeasesValid(state: CoreState, now: Now): boolean {

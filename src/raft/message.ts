@@ -60,6 +60,27 @@ export interface LeaseTerms {
   readonly longGrantsMs?: number;
 }
 
+/** The leader's part of the exchange that backs recovery tickets (R2, R5). */
+export interface PledgeRequest {
+  /** The duration that the receiver pledges. */
+  readonly forMs: number;
+  /** The receiver should discard its ticket. */
+  readonly waive: boolean;
+  /** The origin timestamp from the receiver's latest reply, or null if there was none. */
+  readonly origin: OriginTimestamp | null;
+  /** The remaining time of each known pledge, measured from `origin`. */
+  readonly known: readonly { readonly ticket: string; readonly leftMs: number }[];
+}
+
+export interface PledgeReply {
+  /** The sender's current ticket. */
+  readonly ticket: string;
+  /** The remaining time of the sender's pledge. */
+  readonly leftMs: number;
+  /** The sender's listed tickets that it no longer owns. */
+  readonly discarded: readonly string[];
+}
+
 /** Replicates entries, and doubles as the heartbeat and the lease renewal (Raft paper, 5.3; L1 and L2). */
 export interface AppendRequest extends LeaseTerms {
   readonly kind: "appendRequest";
@@ -74,6 +95,8 @@ export interface AppendRequest extends LeaseTerms {
   readonly holding: LogIndex | null;
   /** The ineligible members, so that followers can display them. Older versions do not send it. */
   readonly ineligible?: readonly MemberId[];
+  /** Absent if the group uses no tickets. */
+  readonly pledge?: PledgeRequest;
 }
 
 export interface AppendReply {
@@ -101,6 +124,8 @@ export interface AppendReply {
   readonly groupLeaseLeftMs: number;
   /** The token ceiling that the sender knows (G8). Versions before 0.6.0 do not send it. */
   readonly tokenCeiling?: number;
+  /** Present if the last append requested a pledge. Versions before 0.6.0 do not send it. */
+  readonly pledge?: PledgeReply;
   /** The sender's origin timestamp, which the leader echoes in a handover. */
   readonly word: OriginTimestamp;
 }

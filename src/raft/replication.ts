@@ -14,6 +14,7 @@ import { heldClaim } from "./leadership.ts";
 import type { Outbox } from "./outbox.ts";
 import { sendSnapshot } from "./snapshot.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
+import { pledgeAsLeader, pledgeRequestFor } from "./ticket-list.ts";
 
 /** Appends an entry to the leader's own log. The caller opens the round that replicates it. */
 export function appendAsLeader(state: CoreState, entry: Entry, out: Outbox): void {
@@ -26,6 +27,7 @@ export function openRound(state: CoreState, leadership: Leadership, now: Now, ou
   const { timing } = state;
   state.round = leadership.lease.openRound(now.holderMs);
   state.makePromise(now, timing, out);
+  pledgeAsLeader(state, leadership, now);
   leadership.nextRoundAt = monotonicMs(now.monotonicMs + timing.heartbeatIntervalMs);
   for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out);
 }
@@ -48,6 +50,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       priority: 0,
       leaving: false,
       isLegacy: false,
+      ticket: null,
       origin: null,
       originReceivedAt: holderMs(0),
     };
@@ -74,6 +77,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
     ...state.leaseTerms(now),
     holding: heldClaim(state, now),
     ineligible: ineligibleOf(state),
+    ...pledgeRequestFor(state, progress, now),
   });
 }
 

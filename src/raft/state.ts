@@ -28,6 +28,7 @@ import { type LogBase, RaftLog } from "./log.ts";
 import type { LeaseTerms, OriginTimestamp } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { Prng } from "./random.ts";
+import { type TicketPolicy, TicketState } from "./ticket-state.ts";
 
 export interface CoreOptions {
   readonly self: Member;
@@ -51,6 +52,8 @@ export interface CoreOptions {
   readonly tokenCeiling?: number | undefined;
   /** The expiry of this process's promise in its previous group. If null, it is derived from the hard state. */
   readonly promisedUntil?: MonotonicMs | null;
+  /** The initial policy for recovery tickets. Absent if this incarnation does not support them. */
+  readonly ticketPolicy?: TicketPolicy | undefined;
 }
 
 /** The leader's view of another member: its replication progress, and the status from its latest `AppendReply`. */
@@ -67,8 +70,10 @@ export interface Progress {
   named: boolean;
   priority: number;
   leaving: boolean;
-  /** The member runs a version that predates the rules in two-voters.ts. */
+  /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
+  /** The member's latest recovery ticket, or null if it has reported none. */
+  ticket: string | null;
   origin: OriginTimestamp | null;
   /** When `origin` was received. */
   originReceivedAt: HolderMs;
@@ -90,8 +95,12 @@ export interface Resignation {
 export interface Leadership {
   /** Distinguishes this leadership from all others of this process. */
   readonly number: number;
-  /** Whether this leader of two voters holds the tiebreaker (see two-voters.ts). */
-  holdsTiebreaker: boolean;
+  /** The listed tickets that this leader is removing from the Lease (R4). */
+  readonly revoking: Set<string>;
+  /** The listed tickets that can no longer be used, because they were removed from the Lease or discarded. */
+  readonly revoked: Set<string>;
+  /** Whether a write of the Lease that followed a ticket plan of this leadership has succeeded. */
+  hasWrittenLease: boolean;
   readonly electedAt: Now;
   /** The lock is not held before this time (L5). Votes that arrive after the election can make it earlier. */
   waitUntil: MonotonicMs;
@@ -130,6 +139,7 @@ export class CoreState {
   readonly lock: LockRegister;
   readonly jobs: JobTable;
   readonly promise: VoterPromise;
+  readonly tickets: TicketState;
   readonly bootedAt: Now;
   /** Distinguishes this process from previous processes of the same member. */
   readonly bootId: number;
@@ -180,10 +190,6 @@ export class CoreState {
   campaign: Campaign | null = null;
   leadership: Leadership | null = null;
   leaderships = 0;
-  /** The other of two voters, once it is known to follow the rules in two-voters.ts. */
-  partner: MemberId | null = null;
-  /** When the last message from the other of two voters was received. */
-  otherVoterContactAt: MonotonicMs | null = null;
 
   constructor(options: CoreOptions) {
     this.self = options.self;
@@ -196,6 +202,7 @@ export class CoreState {
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;
+    this.tickets = new TicketState(options.ticketPolicy ?? null);
     this.bootedAt = options.bootedAt;
     this.bootId = options.seed;
     this.tokenBase = options.tokenBase;

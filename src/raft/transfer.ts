@@ -9,7 +9,6 @@ import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import { handOver } from "./handover.ts";
 import type { Outbox } from "./outbox.ts";
-import { mayLead } from "./two-voters.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
@@ -104,11 +103,11 @@ export function pendingSuccessor(state: CoreState, to: string | null, now: Now):
 
 /** A member that has never replied passes the recency check. Each caller handles that case itself. */
 function canTakeOver(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
-  const { member, lastContactAt, eligible, leaving, isLegacy } = progress;
+  const { member, lastContactAt, eligible, leaving } = progress;
   const isRecent = lastContactAt === null || lastContactAt >= now.monotonicMs - state.electionTimeoutMs;
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
   const isAcceptable = eligible || (state.leaving && to === null && !leaving);
-  return mayLead(state, member, isLegacy) && isAcceptable && isRecent && (to === null || member.name === to);
+  return isAcceptable && isRecent && (to === null || member.name === to);
 }
 
 function isCaughtUp(state: CoreState, progress: Progress | undefined): boolean {

@@ -18,6 +18,7 @@ import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
 import type { CoreState } from "./state.ts";
+import { defaultLockCover } from "./tickets.ts";
 
 export interface PeerView {
   readonly member: Member;
@@ -35,7 +36,7 @@ export interface PeerView {
   readonly named: boolean;
   readonly priority: number;
   readonly leaving: boolean;
-  /** The member runs a version that predates the rules in two-voters.ts. */
+  /** The member runs a version before 0.3.0, which does not support two voters. */
   readonly isLegacy: boolean;
 }
 
@@ -52,6 +53,8 @@ export interface LockView {
   readonly currentUntil: MonotonicMs | null;
   /** The expiry of the group lease on this node, or null if it has none. */
   readonly groupLeaseEnd: HolderMs | null;
+  /** This leader cannot hold the lock until it has revoked the ticket of an unresponsive voter (R4). */
+  readonly awaitsRevocation?: true;
   /** Whether this node is the leader and its leader lease is valid. */
   readonly isLeaseValid: boolean;
   /** Whether this leader has given up the lock for the rest of its leadership. */
@@ -88,6 +91,7 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
     current: held?.tenure ?? reported,
     currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
+    ...(awaitsRevocation(state, now) && { awaitsRevocation: true }),
     isLeaseValid: isLeaseValid(state, now),
     revoked: state.leadership?.claimState.revoked ?? false,
     leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
@@ -117,6 +121,11 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
     history: state.lock.state,
   };
+}
+
+export function awaitsRevocation(state: CoreState, now: Now): boolean {
+  const { leadership } = state;
+  return leadership !== null && leadership.revoking.size > 0 && now.holderMs >= defaultLockCover(state, leadership);
 }
 
 function heldNow(state: CoreState, now: Now): LockView["held"] {

@@ -77,10 +77,14 @@ export const memberSchema: Schema<Member> = v.object({
   address: v.exactOptional(address),
 });
 
+/** A member ID, a boot ID and a serial number. */
+export const ticket = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}\.\d{1,16}\.\d{1,16}$/, "must be a recovery ticket"));
+
 const configuration: Schema<Configuration> = v.pipe(
   v.object({
     voters: list(memberSchema, 1, MAX_MEMBERS),
     learners: list(memberSchema, 0, MAX_MEMBERS),
+    tickets: v.exactOptional(list(ticket, 0, MAX_MEMBERS)),
   }),
   v.check(
     ({ voters, learners }) => distinct([...voters, ...learners].map((member) => member.id)),

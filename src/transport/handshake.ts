@@ -10,10 +10,11 @@ import {
   MIN_REVISION_JOBS,
   MIN_REVISION_LOCKS,
   MIN_REVISION_SHARES,
+  MIN_REVISION_TICKETS,
   type LocalPeer,
   type PeerMessage,
 } from "../ports/transport.ts";
-import type { Member } from "../raft/entry.ts";
+import type { Configuration, Member } from "../raft/entry.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
 
@@ -56,6 +57,8 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["ineligible", 3],
   ["longGrantsMs", 4],
   ["tokenCeiling", 4],
+  ["pledge", 4],
+  ["withoutTickets", 4],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */
@@ -66,7 +69,8 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   }
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
-  const downgraded = { ...(revision < MIN_REVISION_JOBS ? withoutJobs(message) : message) };
+  const supported = revision < MIN_REVISION_JOBS ? withoutJobs(message) : message;
+  const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;
 }
@@ -78,6 +82,20 @@ function withoutJobs(message: PeerMessage): PeerMessage {
     entry.kind === "noop" ? { kind: entry.kind, index: entry.index, term: entry.term } : entry,
   );
   return { ...message, entries };
+}
+
+/**
+ * A member without support for tickets joins after they have been withdrawn, but the leader may resend entries from
+ * before that. The member skips them, unless it has revision 0 and rejects the unknown field first.
+ */
+function withoutTickets(message: PeerMessage): PeerMessage {
+  const strip = <T extends { readonly configuration: Configuration }>(holder: T): T => {
+    const { voters, learners } = holder.configuration;
+    return { ...holder, configuration: { voters, learners } };
+  };
+  if (message.kind === "installSnapshot") return { ...message, snapshot: strip(message.snapshot) };
+  if (message.kind !== "appendRequest") return message;
+  return { ...message, entries: message.entries.map((entry) => (entry.kind === "config" ? strip(entry) : entry)) };
 }
 
 /** Builds the response to a hello. Omits `waitMs` for revision 0, which rejects unknown fields. */

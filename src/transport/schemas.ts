@@ -14,7 +14,7 @@ import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
-const { liveTerm, memberId, memberSchema, snapshot, term } = state;
+const { liveTerm, memberId, memberSchema, snapshot, term, ticket } = state;
 
 const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
 const flag = v.boolean();
@@ -44,6 +44,14 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     ...leaseTerms,
     holding: v.nullable(entryIndex),
     ineligible: v.exactOptional(list(memberId, 0, MAX_MEMBERS)),
+    pledge: v.exactOptional(
+      v.object({
+        forMs: durationMs,
+        waive: flag,
+        origin: v.nullable(originTimestamp),
+        known: list(v.object({ ticket, leftMs: durationMs }), 0, MAX_MEMBERS),
+      }),
+    ),
   }),
   v.check(isContiguous, "must have entries that follow prevIndex without a gap"),
   v.check(hasMonotonicTerms, "must have entries with non-decreasing terms between prevTerm and the leader's term"),
@@ -62,6 +70,7 @@ const appendReply: Schema<AppendReply> = v.object({
   leaving: flag,
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
+  pledge: v.exactOptional(v.object({ ticket, leftMs: durationMs, discarded: list(ticket, 0, MAX_MEMBERS) })),
   word: originTimestamp,
 });
 
@@ -114,7 +123,7 @@ export const MESSAGE_SCHEMAS: {
   jobReply,
   snapshotPart: snapshotPartOf(v.union([installSnapshot, joinAccepted])),
   snapshotPartAck,
-  joinRequest: v.object({ kind: v.literal("joinRequest") }),
+  joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,
   removed: v.object({ kind: v.literal("removed"), groupId: groupIdSchema, member: memberId }),

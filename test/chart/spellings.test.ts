@@ -25,6 +25,7 @@ describe("--set", () => {
   it.each([
     ["lease.clockDrift=0.2", { TENURE_CLOCK_DRIFT: "0.2" }],
     ["lease.applicationTimeout=0", { TENURE_APPLICATION_TIMEOUT: "0" }],
+    ["lease.fastRecovery=false", { TENURE_FAST_RECOVERY: "false" }],
     ["sidecar.native=False,stopping.drainTimeout=0", { TENURE_DRAIN_TIMEOUT: "0" }],
   ])("passes %s to the sidecar", (values, expected) => {
     expect(environmentOf(render({ args: ["--set", values] }).get("StatefulSet"), "app-0")).toMatchObject(expected);

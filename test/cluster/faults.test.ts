@@ -1,6 +1,6 @@
 /**
  * Node and API server failures, applied simultaneously to a group of three pods and a group of two, which relies on the
- * tiebreaker. An application in each pod polls its sidecar.
+ * Lease for a failover. An application in each pod polls its sidecar.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -51,7 +51,7 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
   });
 
   /**
-   * Waits until all pods are running, and the Lease of the two-pod group lists both voters with no tiebreaker holder.
+   * Waits until all pods are running, and the Lease of the two-pod group has the tickets of both voters.
    */
   async function healthy(): Promise<void> {
     for (const { namespace } of [three, two]) {
@@ -59,9 +59,9 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
     }
     await waitFor(
       async () => {
-        const path = "jsonpath={.metadata.annotations.tenure/pair}|{.metadata.annotations.tenure/only}";
-        const pair = await two.namespace.kubectl("get", "lease", "app-peers", "-o", path);
-        expect(pair).toMatch(/^[0-9a-f]{32} [0-9a-f]{32}\|$/u);
+        const path = "jsonpath={.metadata.annotations.tenure/tickets}";
+        const tickets = await two.namespace.kubectl("get", "lease", "app-peers", "-o", path);
+        expect(tickets).toMatch(/^\S+ \S+$/u);
       },
       120_000,
       500,

@@ -23,6 +23,7 @@ const RECORD: GroupRecord = {
   leader: "10.0.0.7:7400",
   holder: { name: "app-0", token: 2 ** 52 + 5 },
   pair: { voters: ["a".repeat(32), "b".repeat(32)], only: null },
+  tickets: [`${"a".repeat(32)}.7.0`, `${"b".repeat(32)}.8.1`],
 };
 const OTHER: GroupRecord = {
   ...RECORD,

@@ -1,22 +1,21 @@
-/**
- * Either of two voters can continue alone, with the Lease as the tiebreaker (docs/internals/group-lease.md#two-voters).
- */
+/** Either of two voters can continue alone with its ticket (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it, vi } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
+import { lockClient, shareClient } from "./support/lock-clients.ts";
 
 /** Whether there are exactly two voters and the Lease allows either to continue alone. */
 function isPair(world: NodeWorld): boolean {
   const { voters, learners } = world.configuration();
-  const pair = world.groupLease.object?.record?.pair;
-  const isNamed = voters.every(({ id }) => pair?.voters.includes(id) === true);
-  return voters.length === 2 && learners.length === 0 && isNamed && pair?.only === null;
+  const tickets = world.groupLease.object?.record?.tickets ?? [];
+  const isPublished = (pod: number): boolean => tickets.includes(world.core(pod)?.ticket.id ?? "");
+  return voters.length === 2 && learners.length === 0 && world.ordinals().filter(isPublished).length === 2;
 }
 
 async function paired(): Promise<{ world: NodeWorld; holder: number; other: number }> {
   const world = await NodeWorld.formed(2);
-  await world.until("the Lease records both voters", () => isPair(world), 20_000);
+  await world.until("the Lease has both tickets", () => isPair(world), 20_000);
   const [holder = -1] = world.holders();
   return { world, holder, other: 1 - holder };
 }
@@ -138,19 +137,58 @@ describe("two voters", () => {
   });
 });
 
-it("turns three pods into two voters with a tiebreaker a minute after one is lost", async () => {
+describe("the survivor of two voters (N11)", () => {
+  it.each(["dies", "pauses"])("keeps its named locks and its share when the leader %s", async (fault) => {
+    const { world, holder, other } = await paired();
+    world.syncMs = () => 20;
+    const [own, theirs] = [lockClient(world, other, "own"), lockClient(world, holder, "theirs")];
+    const [share, inherited] = [shareClient(world, other, 4), lockClient(world, other, "theirs")];
+    await world.until("both pods hold their locks", () =>
+      [own().isLeader, theirs().isLeader, share().length === 4].every(Boolean),
+    );
+    const [{ token }, { groupId }] = [own(), world.node(other)];
+    const theirDeadlineMs = world.clock.nowMs + theirs().remainingMs;
+    if (fault === "dies") await world.kill(holder, "lost");
+    else world.pause(holder);
+    await world.until("the survivor acquires the leader's lock", () => {
+      expect(own()).toMatchObject({ isLeader: true, token });
+      expect(share()).toHaveLength(4);
+      return inherited().isLeader;
+    });
+    expect(world.clock.nowMs).toBeGreaterThan(theirDeadlineMs);
+    expect(world.node(other).groupId).not.toBe(groupId);
+  });
+
+  it("loses a lock that expires before the bootstrap, and acquires it again under a new token", async () => {
+    const { world, holder, other } = await paired();
+    const own = lockClient(world, other);
+    await world.until("the lock is held", () => own().isLeader);
+    const token = own().token ?? Infinity;
+    world.setApiTiming(other, UNREACHABLE);
+    await world.kill(holder, "lost");
+    await world.until("the lock expires", () => !own().isLeader);
+    world.setApiTiming(other, IMMEDIATE);
+    await world.until("the lock is held again", () => own().isLeader);
+    expect(own().token).toBeGreaterThan(token);
+  });
+});
+
+it("turns three pods into two voters a minute after one is lost", async () => {
   const world = await NodeWorld.formed(3);
   await world.until("there are three voters", () => world.configuration().voters.length === 3, 20_000);
   const lost = world.follower();
   await world.kill(lost, "lost");
-  await world.until("the Lease records both voters", () => isPair(world), 75_000);
+  await world.until("the Lease has both tickets", () => isPair(world), 75_000);
   const [holder = -1] = world.holders();
   const other = 3 - lost - holder;
+  // The pledges that were made as one of three voters have to expire first.
+  await world.run(10_000);
   await world.kill(holder, "lost");
   expect(await msUntilHeld(world, other, 30_000)).toBeLessThanOrEqual(2_100);
 });
 
-it.each([0, 30_000, 58_000, 61_000, 65_000, 90_000])(
+// An outage that begins before the lost pod's ticket is revoked is covered in recovery-tickets.test.ts.
+it.each([1_000, 30_000, 58_000, 61_000, 65_000, 90_000])(
   "keeps the holder during a one-minute API server outage that starts %i ms after one of three pods is lost",
   async (afterMs) => {
     const world = await NodeWorld.formed(3);

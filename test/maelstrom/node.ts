@@ -51,6 +51,7 @@ class Server {
       group: "maelstrom",
       name: self,
       podUid: null,
+      fastRecovery: true,
       timing: { leaseDurationMs: LEASE_MS, clockDrift: 0.1, heartbeatIntervalMs: LEASE_MS / 5 },
       groupLeaseDurationMs: Number(process.env["GROUP_LEASE_MS"] ?? 0) || null,
       priority: 0,

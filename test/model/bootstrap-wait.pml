@@ -15,7 +15,7 @@
  * - A group relies on a write from the moment it is applied. G2 allows less (group-lease.pml).
  * - A holder is the leader or the holder of a named lock. Its deadline is at most GRANT ticks away, and never after the
  *   end of the group lease (G4, N3).
- * - A group that was bootstrapped without a wait waits for the holders of its predecessors (two-voters.pml,
+ * - A group that was bootstrapped without a wait waits for the holders of its predecessors (recovery-tickets.pml,
  *   long-grants.pml). The predecessor of a two-voter failover continues until the writer learns of its success.
  * - Any member may renew, release or fail over at any time, and each write may ask for either duration.
  * - `current` replaces the version number. A write may be applied late or never, and its response may be lost.

@@ -5,7 +5,7 @@ export type Model =
   | "membership"
   | "group-lease"
   | "named-locks"
-  | "two-voters"
+  | "recovery-tickets"
   | "bootstrap-wait"
   | "long-grants"
   | "token-ceiling";
@@ -63,7 +63,7 @@ const casesOf =
     switches: switches.split(" "),
   });
 
-export const twoVoters = casesOf("two-voters", "two voters");
+export const tickets = casesOf("recovery-tickets", "tickets");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
 export const longGrants = casesOf("long-grants", "long grants");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");

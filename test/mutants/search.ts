@@ -29,6 +29,7 @@ const ORDER = [
   "swarm",
   "members",
   "healing",
+  "recovery",
   "disk",
   "network",
   "scale",

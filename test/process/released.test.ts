@@ -6,6 +6,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { FileGroupLease } from "../../src/group-lease-store/file.ts";
 import { openDiskStorage } from "../../src/storage/disk-storage.ts";
 import { VERSIONS } from "../compat/released/support/versions.ts";
 import type { HolderJournal } from "../support/holder-journal.ts";
@@ -137,6 +138,10 @@ it("rolling updates to and from each release since dfe0d0e preserve the group", 
 describe("pods of dfe0d0e", () => {
   it("form a two-pod group with the current version, even after an in-place downgrade", async () => {
     const pods = await Pods.create(false, 2);
+    // Only a member that an older version has created can be resumed by an older version.
+    await pods.start("app-0", SECOND);
+    await pods.token();
+    await pods.group.member("app-0").crash();
     await pods.start("app-0", "current");
     await pods.start("app-1", SECOND);
     await pods.group.untilAgreed();
@@ -169,6 +174,22 @@ describe("pods of dfe0d0e", () => {
     }
     await pods.check();
   });
+});
+
+it("a pod that is rolled back in place to 0.5.0 joins as a new member, because it would ignore tickets", async () => {
+  const pods = await Pods.create();
+  await pods.startAll("current");
+  const lease = new FileGroupLease(join(pods.group.directory, "group"));
+  await pods.group.until("three tickets to be published", async () =>
+    (await lease.read())?.record?.tickets?.length === 3 ? true : null,
+  );
+  const before = await incarnationOf(pods.group.member("app-2"));
+  await pods.group.member("app-2").crash();
+  await pods.start("app-2", "0.5.0");
+  await pods.ready("app-2");
+  await pods.group.untilAgreed();
+  expect(await incarnationOf(pods.group.member("app-2"))).not.toBe(before);
+  await pods.check();
 });
 
 describe.each(LATER)("a pod of %s", (version) => {

@@ -18,6 +18,7 @@ export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyM
     nodes,
     driftBound: Math.min(...timings.map(({ clockDrift }) => clockDrift)),
     rates: "exact",
+    fastRecovery: true,
     every: {},
     link,
     healthyLink: link,

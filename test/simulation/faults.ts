@@ -6,6 +6,7 @@ import { unreachable } from "../../src/base/assert.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
+import { ticketOwners } from "./quorum-loss.ts";
 import type { Environment } from "./environment.ts";
 import { drawTiming, type RiskyMoment, type FaultKind, FAULT_KINDS } from "./swarm.ts";
 
@@ -176,6 +177,8 @@ export class FaultInjector {
         return this.#operators.scale();
       case "isolate":
         return this.#isolate(target);
+      case "quorumLoss":
+        return this.#loseQuorum();
       case "scaleUp":
       case "rollout":
       case "shutdown":
@@ -210,6 +213,36 @@ export class FaultInjector {
     const leaseUnits = target.settings.timing.leaseDurationMs / swarm.unitMs;
     this.#links.cut(this.#links.isolation(target), prng.pick([2, 3 * leaseUnits]));
     return this.cutFromApi(target);
+  }
+
+  /**
+   * One voter with a recovery ticket loses all other pods. They either fail, or keep running behind a partition,
+   * usually without the access to the API server that they need to revoke the ticket.
+   */
+  #loseQuorum(): boolean {
+    const { prng, machines, api, swarm } = this.#env;
+    const owners = ticketOwners(this.#env);
+    const survivor = prng.pickOrUndefined(owners);
+    // A group that is still growing would nearly always be hit while it has two voters.
+    if (survivor === undefined || (owners.length < Math.min(3, swarm.replicas) && prng.happens(0.9))) return false;
+    const others = machines.filter((machine) => machine !== survivor && machine.running);
+    // The fault ends at about the time of the bootstrap, when the old group can still interfere with it.
+    const pledgeMs = owners.length > 2 ? Math.max(swarm.minPledgeMs, 3 * swarm.unitMs) : swarm.unitMs;
+    const durationMs = pledgeMs * prng.between(0.8, 1.3) + prng.exponential(swarm.unitMs / 2);
+    const undoLater = (undo: () => void): true => this.#undoAfter(undo, durationMs + prng.exponential(pledgeMs / 10));
+    if (prng.happens(0.35)) {
+      for (const machine of others) {
+        if (prng.happens(0.5)) machine.crash();
+        else machine.deletePod();
+        undoLater(() => machine.start());
+      }
+      return true;
+    }
+    for (const { position } of others.filter(() => prng.happens(0.95))) {
+      api.cutOff.add(position);
+      undoLater(() => api.cutOff.delete(position));
+    }
+    return new LinkFaults({ ...this.#env, undoLater }).cut(this.#links.isolation(survivor), 0);
   }
 
   /** The duration that the Lease currently specifies, in units. */
@@ -369,7 +402,17 @@ export class FaultInjector {
 
 /** These faults end incarnations, so they are injected only in seeds that have enabled them. */
 function endsIncarnations(fault: FaultKind): boolean {
-  return ["rebirth", "totalLoss", "damage", "scale", "scaleUp", "rollout", "shutdown", "reinstall"].includes(fault);
+  return [
+    "rebirth",
+    "totalLoss",
+    "damage",
+    "scale",
+    "scaleUp",
+    "rollout",
+    "shutdown",
+    "reinstall",
+    "quorumLoss",
+  ].includes(fault);
 }
 
 export function drawRate({ prng, swarm }: Pick<Environment, "prng" | "swarm">): number {

@@ -27,8 +27,10 @@ export function formatInput(input: Input): string {
     case "setAsking":
       if (input.named) return "an identified client is active";
       return input.asking ? "application active" : "application idle";
-    case "tiebreaker":
-      return `tiebreaker: ${input.leadership ?? "none"}`;
+    case "planWritten":
+      return `Lease written, revoking ${input.plan.revoke.length} tickets`;
+    case "setTicketPolicy":
+      return `ticket policy ${JSON.stringify(input.policy)}`;
     case "leave":
       return "leave";
     case "change":

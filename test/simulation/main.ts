@@ -116,12 +116,14 @@ function cpuSeconds(): number {
 
 function reportLine(totals: Totals, startedAtMs: number): string {
   const seconds = (performance.now() - startedAtMs) / 1_000;
+  const recoveries = totals.counters.recoveryOfTwoVoters + totals.counters.recoveryOfLargerGroup;
   return (
     `${totals.seeds} seeds in ${seconds.toFixed(0)} s (${cpuSeconds().toFixed(0)} s of CPU time), ` +
     `${totals.events} events, ` +
     `${(totals.simulatedMs / MS_PER_YEAR).toFixed(4)} cluster-years, ${totals.elections} leadership changes ` +
     `(${(totals.elections / seconds).toFixed(0)}/s, ${(totals.elections / cpuSeconds()).toFixed(0)} per CPU second), ` +
     `${totals.tenures} tenures, ${totals.lockMoves} moves of named locks, ${totals.committed} entries, ` +
+    `${recoveries} recoveries with a ticket (${(recoveries / cpuSeconds()).toFixed(1)} per CPU second), ` +
     `longest wait ${totals.longestWait.toFixed(2)} leases (seed ${totals.longestSeed}), ${totals.failures} violations`
   );
 }

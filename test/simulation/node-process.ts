@@ -81,6 +81,7 @@ export class NodeProcess {
       applicationTimeoutMs: 0,
       groupLease: this.groupLease,
       groupLeaseDurationMs: swarm.groupLeaseMs,
+      fastRecovery: swarm.fastRecovery,
       addresses: () => directory.addresses(),
       version: "0",
       clock: this.clock,
@@ -92,6 +93,7 @@ export class NodeProcess {
       limits: {
         ...(swarm.maxLocks > 0 && { maxLocks: swarm.maxLocks }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
+        ...(swarm.minPledgeMs > 0 && { minPledgeMs: swarm.minPledgeMs }),
       },
       ...settings.overrides,
     });
@@ -172,6 +174,9 @@ export class NodeProcess {
     } catch (error) {
       this.#env.fail(error);
     }
+    const reply = input.kind === "message" && input.message.kind === "appendReply" ? input.message : null;
+    if ((reply?.pledge?.discarded.length ?? 0) > 0 && core.configuration !== before?.configuration)
+      this.#env.counters.ticketWaived += 1;
     const elected = view.role === "leader" && before?.role !== "leader";
     if (elected || (view.held !== null && before?.held === null)) this.#env.onPromotion(machine);
     if (view.role === "leader") this.#noteLapse(view, now);
@@ -185,6 +190,7 @@ export class NodeProcess {
   }
 
   #observe(event: NodeEvent): void {
+    if (event.kind === "founded") this.#env.checks.groups.onFounded(event.groupId, this.lastView);
     // Each of these events is emitted right after a new core is created.
     if (NEW_CORE_EVENTS.has(event.kind)) this.trackCore();
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);

@@ -3,6 +3,7 @@
  * within the faults that the design must survive.
  */
 import { MAX_GROUP_LEASE_DURATION_MS, MAX_VOTERS } from "../../src/base/limits.ts";
+import { usableLeaseMs } from "../../src/lease/timing.ts";
 import { scaledTiming } from "./scenario.ts";
 import { NO_SCENARIO, type FaultKind, type Swarm } from "./swarm.ts";
 
@@ -13,6 +14,11 @@ const intervals = (unitMs: number, every: Partial<Record<FaultKind, number>>): S
 
 const INTENSE_FAULT_PHASE_UNITS = 100;
 
+const NO_CLIENTS = { namedLocks: 0, lockClients: 0, shareClients: 0 };
+const RECOVERY_UNIT_MS = 1_000;
+/** How much rarer all other faults are than usual, so that the group has time to publish its tickets. */
+const RECOVERY_RARITY = 16;
+
 /** The longest lease that the configuration allows: half of the longest group lease. */
 const YEARS_LEASE_MS = MAX_GROUP_LEASE_DURATION_MS / 2;
 /** Faults are undone within minutes; otherwise reconnection attempts would dominate the run time. */
@@ -21,7 +27,14 @@ const YEARS_FAULT_PHASE_LEASES = 2_000;
 /** How much rarer a fault is, in lease durations, than in the other profiles. */
 const YEARS_RARITY = 500;
 /** These leave pods searching for a group, which costs an event every second. */
-const NOT_IN_YEARS: ReadonlySet<string> = new Set(["totalLoss", "isolate", "rollout", "shutdown", "reinstall"]);
+const NOT_IN_YEARS: ReadonlySet<string> = new Set([
+  "totalLoss",
+  "isolate",
+  "rollout",
+  "shutdown",
+  "reinstall",
+  "quorumLoss",
+]);
 
 /**
  * For profiles that inject faults every few lease durations, whether or not the group has recovered. Lock clients stay,
@@ -90,6 +103,43 @@ export const PROFILES = {
       ...intervals(swarm.unitMs, { rebirth: 4, apiAway: 20, apiCut: 10, totalLoss: 100, damage: 200 }),
     },
   })),
+  /** As many recoveries with a ticket as possible, each seed with a few other faults. */
+  recovery: (swarm: Swarm): Swarm => {
+    const { unitMs, driftBound, nodes } = swarm;
+    // The fewest heartbeats for a lease. Pods search for a group once a second, so short leases keep that cheap.
+    const scale = RECOVERY_UNIT_MS / unitMs;
+    const hasClients = swarm.lockClients === 3;
+    const timings = nodes.map(({ timing, ...node }) => {
+      const { leaseDurationMs } = scaledTiming(timing, scale);
+      const heartbeatIntervalMs = usableLeaseMs(leaseDurationMs, Math.min(1 / 3, 1.5 * driftBound)) / 3;
+      return { ...node, timing: { ...timing, leaseDurationMs, heartbeatIntervalMs } };
+    });
+    const others = Object.entries(swarm.every).map(([fault, ms]) => [fault, ms * scale * RECOVERY_RARITY] as const);
+    return {
+      ...withNodes({ ...swarm, nodes: timings }, [2, 3, 3, 3, 3, 5][swarm.replicas % 6] ?? 3),
+      unitMs: RECOVERY_UNIT_MS,
+      paceMs: 3 * RECOVERY_UNIT_MS,
+      repairMs: RECOVERY_UNIT_MS,
+      faultPhaseMs: 400 * RECOVERY_UNIT_MS,
+      every: { ...Object.fromEntries(others), quorumLoss: RECOVERY_UNIT_MS / 3 },
+      minPledgeMs: 3 * RECOVERY_UNIT_MS,
+      groupLeaseMs: 12 * RECOVERY_UNIT_MS,
+      readEveryMs: RECOVERY_UNIT_MS,
+      templates: [],
+      fastRecovery: true,
+      legacyMember: 0,
+      // Waiting for the grace period of named locks costs more than the recovery itself.
+      awaitRecovery: hasClients ? 0.9 : 0,
+      bootstrapFault: swarm.bootstrapFault / 5,
+      followUpFault: swarm.followUpFault / 4,
+      crashInStep: swarm.crashInStep / 4,
+      diskFault: swarm.diskFault / 4,
+      ...(hasClients ? { lockClients: 1, shareClients: Math.min(1, swarm.shareClients) } : NO_CLIENTS),
+      processes: 0,
+      stableLeases: 10,
+      history: 0,
+    };
+  },
   /** All kinds of disk faults. */
   disk: intense((swarm) => ({
     ...swarm,

@@ -19,6 +19,7 @@ const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: numbe
   ["members", 6, 7],
   ["scale", 20, null],
   ["healing", 25, null],
+  ["recovery", 6, null],
   ["disk", 25, null],
   ["network", 25, null],
   ["clocks", 25, null],

@@ -39,7 +39,7 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   sometimes("shutdown", 0.15, 6);
   sometimes("reinstall", 0.2, 25);
   const hasClients = prng.happens(0.85);
-  return {
+  const scenario: Swarm = {
     ...swarm,
     every,
     templates,
@@ -60,6 +60,11 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
     bootstrapFault: prng.happens(0.8) ? prng.between(0.3, 0.8) : 0,
     riskyMoments: RISKY_MOMENTS.filter((moment) => prng.happens(moment === "lockGrant" ? 0.3 : 0.8)),
   };
+  sometimes("quorumLoss", 0.4, 6);
+  // Most group leases here are shorter than the default pledge, and would expire before a ticket could be used.
+  const minPledgeMs = prng.happens(0.85) ? swarm.unitMs * prng.pick([3, 3, 5]) : 0;
+  const [fastRecovery, legacyMember] = [prng.happens(0.9), prng.happens(0.1) ? 0.5 : 0];
+  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss: prng.happens(0.3) };
 }
 
 /** The settings of a pod that is created from `template`. */

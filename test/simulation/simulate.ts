@@ -8,6 +8,7 @@ import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
+import { checkQuorumLoss } from "./quorum-loss.ts";
 import { withScenario } from "./scenario.ts";
 import { ShareUser } from "./share-user.ts";
 import type { Swarm, Counters } from "./swarm.ts";
@@ -80,6 +81,7 @@ function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
+  checkQuorumLoss(world);
   scheduler.after(0, () => injectResidualFaults(env));
   world.runUntil(scheduler.nowMs);
   const result = checkLiveness(world);

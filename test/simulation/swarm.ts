@@ -40,7 +40,15 @@ const BASE_FAULT_KINDS = [
 ] as const;
 
 /** Faults that are injected at random instants. The rates of the additional ones are drawn in scenario.ts. */
-export const FAULT_KINDS = [...BASE_FAULT_KINDS, "isolate", "scaleUp", "rollout", "shutdown", "reinstall"] as const;
+export const FAULT_KINDS = [
+  ...BASE_FAULT_KINDS,
+  "isolate",
+  "scaleUp",
+  "rollout",
+  "shutdown",
+  "reinstall",
+  "quorumLoss",
+] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** Moments after which a seed may inject a burst of faults. */
@@ -115,7 +123,10 @@ export const COVERAGE_COUNTERS = [
   "bootstrapOnInstall",
   "bootstrapAfterRelease",
   "bootstrapAfterExpiry",
-  "bootstrapByTwoVoterFailover",
+  "recoveryOfTwoVoters",
+  "recoveryOfLargerGroup",
+  "recoveryTimed",
+  "ticketWaived",
 ] as const;
 export type CoverageCounter = (typeof COVERAGE_COUNTERS)[number];
 export type Counters = Record<FaultCounter | CoverageCounter, number>;
@@ -132,7 +143,9 @@ export interface NodeSettings {
   readonly timing: LeaseTiming;
   readonly priority: number;
   /** Overrides of the options that all nodes share. */
-  readonly overrides?: Partial<Pick<NodeOptions, "groupLeaseDurationMs" | "drainTimeoutMs" | "applicationTimeoutMs">>;
+  readonly overrides?: Partial<
+    Pick<NodeOptions, "groupLeaseDurationMs" | "fastRecovery" | "drainTimeoutMs" | "applicationTimeoutMs">
+  >;
 }
 
 /** The behavior of each direction of a link. Durations are in true time; the other numbers are probabilities. */
@@ -188,6 +201,13 @@ export interface Swarm {
   /** The limit of locks in a group, and the distance of the token ceiling from the log; 0: the default. */
   readonly maxLocks: number;
   readonly tokenHeadroom: number;
+  /** The shortest pledge for a recovery ticket; 0: the default. */
+  readonly minPledgeMs: number;
+  readonly fastRecovery: boolean;
+  /** The probability that a member of the initial group was created by a version without recovery tickets. */
+  readonly legacyMember: number;
+  /** Whether the liveness phase times the recovery from the loss of all pods but one. */
+  readonly endsWithQuorumLoss: boolean;
   /** Pods start with the first template, and each rollout moves to the next. Empty: `nodes` applies unchanged. */
   readonly templates: readonly PodTemplate[];
   /** The probability that a scheduled fault is skipped while the group has not recovered from earlier ones. */
@@ -248,6 +268,10 @@ export const NO_SCENARIO = {
   paceMs: 0,
   maxLocks: 0,
   tokenHeadroom: 0,
+  minPledgeMs: 0,
+  fastRecovery: true,
+  legacyMember: 0,
+  endsWithQuorumLoss: false,
   templates: [],
   awaitRecovery: 0,
   bootstrapFault: 0,

@@ -5,6 +5,7 @@
 import "./probe.ts";
 import { present } from "../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../src/base/types.ts";
+import { storedPodUid } from "../../src/node/replica-manager.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 import { MemoryGroupLease } from "./ports/memory-group-lease.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -181,7 +182,8 @@ export class World {
     const entries = historyOf(swarm.history);
     for (const machine of initial) {
       const { disk, name, position, settings } = machine;
-      disk.identity = { id: idAt(position), name, podUid: machine.uid };
+      const isLegacy = swarm.legacyMember > 0 && prng.happens(swarm.legacyMember);
+      disk.identity = { id: idAt(position), name, podUid: isLegacy ? machine.uid : storedPodUid(machine.uid) };
       disk.snapshot = snapshot;
       members.register(machine, disk, idAt(position));
       if (swarm.history === 0) continue;

@@ -10,6 +10,7 @@ import type { CoreEvent, Effects, HardState, Input, MemberChange } from "../../s
 import type { Configuration, CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 import type { LogBase } from "../../src/raft/log.ts";
 import type { AppendRequest, Message } from "../../src/raft/message.ts";
+import type { TicketPlan, TicketPolicy } from "../../src/raft/ticket-state.ts";
 import type { CoreView } from "../../src/raft/view.ts";
 import { memberAt, TOKEN_BASE } from "./cluster.ts";
 import { baseOf, hardStateOf, nowOf, votersOf } from "./entries.ts";
@@ -32,6 +33,7 @@ export interface CoreFixtureOptions {
   readonly bootedAtMs?: number;
   readonly groupLeaseEnd?: HolderMs | null;
   readonly tokenCeiling?: number;
+  readonly ticketPolicy?: TicketPolicy;
 }
 
 export class CoreFixture {
@@ -71,6 +73,7 @@ export class CoreFixture {
       bootedAt: nowOf(this.nowMs),
       groupLeaseEnd: options.groupLeaseEnd === undefined ? FOREVER : options.groupLeaseEnd,
       tokenCeiling: options.tokenCeiling,
+      ticketPolicy: options.ticketPolicy,
     });
   }
 
@@ -124,10 +127,18 @@ export class CoreFixture {
     return this.step({ kind: "resign", to: to === null ? null : memberAt(to).name, stopped: true });
   }
 
-  /** Proposes a membership change. In a group of two voters, it first grants this node the tiebreaker. */
+  get ticketPlan(): TicketPlan | null {
+    return this.core.ticketPlan(nowOf(this.nowMs, this.nowMs + this.suspendedMs));
+  }
+
+  /** Reports that a write of the Lease has followed the current ticket plan. */
+  writeLease(): Effects {
+    return this.step({ kind: "planWritten", plan: present(this.ticketPlan, "the leader must have a ticket plan") });
+  }
+
+  /** Proposes a membership change, after the write of the Lease that two voters may need for it. */
   change(change: MemberChange): Effects {
-    const { pair } = this.core;
-    if (pair !== null) this.step({ kind: "tiebreaker", leadership: pair.leadership });
+    if (this.ticketPlan?.mustWrite === true) this.writeLease();
     return this.step({ kind: "change", change });
   }
 

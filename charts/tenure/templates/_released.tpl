@@ -19,6 +19,7 @@ tls.mode: { default: chart, schema: { enum: [chart, cert-manager, secret, none, 
 tls.chart.validityDays: { default: 1095, instead: a CronJob renews the certificates twice a year }
 workload.serviceAccountName: { default: "", instead: use serviceAccount.name instead }
 lease.applicationTimeout: { default: "" }
+lease.fastRecovery: { default: true }
 leaderService.ports: { default: [] }
 leaderService.labelPermission: { default: auto }
 networkPolicy.openOtherPorts: { default: false }

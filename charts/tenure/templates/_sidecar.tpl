@@ -53,6 +53,9 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     {{- with .Values.lease.applicationTimeout | toString }}
     - { name: TENURE_APPLICATION_TIMEOUT, value: {{ . | quote }} }
     {{- end }}
+    {{- if not .Values.lease.fastRecovery }}
+    - { name: TENURE_FAST_RECOVERY, value: "false" }
+    {{- end }}
     - { name: TENURE_CLOCK_DRIFT, value: {{ .Values.lease.clockDrift | quote }} }
     {{- if $native }}
     - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM

@@ -36,7 +36,7 @@ import { LocalShares } from "./local-shares.ts";
 export class LockMember {
   readonly shares = new LocalShares();
   readonly #timing: LockTiming;
-  readonly #priorGrants: PriorGrantBound;
+  #priorGrants: PriorGrantBound;
   readonly #locks = new Map<string, LocalLock>();
   readonly #held = new Set<LocalLock>();
   readonly #tombstones: Tombstones;
@@ -56,6 +56,14 @@ export class LockMember {
     this.#timing = timing;
     this.#tombstones = new Tombstones(timing.ttlMs);
     this.#priorGrants = new PriorGrantBound(startedAt, timing.leaseDurationMs);
+  }
+
+  /**
+   * Continues in a group that this pod has bootstrapped with its recovery ticket (N11). The holds stay valid, and are
+   * reported to the new leader as after a failover. Terms start again, so the bounds of the old group do not apply.
+   */
+  enterRecoveredGroup(startedAt: Now): void {
+    this.#priorGrants = new PriorGrantBound(startedAt, this.#timing.leaseDurationMs);
   }
 
   get holds(): readonly LocalHold[] {

@@ -108,7 +108,7 @@ function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
   if (view.role === "leader") {
     if (view.revoked) return "follower";
     const hasGroupLease = view.groupLeaseEnd !== null && now.holderMs < view.groupLeaseEnd;
-    if (view.isLeaseValid && !hasGroupLease) return "no-group-lease";
+    if (view.isLeaseValid && (!hasGroupLease || view.awaitsRevocation === true)) return "no-group-lease";
     return view.isLeaseValid || hasRecentLeader ? "waiting" : "no-quorum";
   }
   if (!hasRecentLeader) return "no-quorum";

@@ -13,7 +13,7 @@ const LARGE_GROUP_MS = 300_000;
 const VOTER_AND_LEARNER_MS = 15_000;
 /**
  * One or two voters. The lock survives an API server outage of one minute, and a new group forms within two minutes if
- * all pods are lost. The survivor of two voters does not wait for this duration.
+ * all pods are lost. A surviving voter uses its recovery ticket instead of waiting for this duration.
  */
 const SMALL_GROUP_MS = 110_000;
 /** A new group size takes effect after this long, because a rolling update changes the size briefly. */

@@ -12,6 +12,7 @@ import { type ErrorCode, TenureError } from "../../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
+import type { TicketPlan } from "../../raft/ticket-state.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
 import {
   decide,
@@ -40,19 +41,22 @@ const RELEASE_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 3_000;
 const CANCELLED_MESSAGE = "the request was cancelled because the sidecar is shutting down";
 
+export interface Bootstrap {
+  readonly record: GroupRecord;
+  readonly predecessor: GroupRecord | null;
+  readonly validity: Validity | null;
+  /** The recovery ticket that the write used, if any. */
+  readonly ticket: string | null;
+}
+
 /** The results that the manager reports to the node. */
 export type GroupLeaseOutcome =
   /** The Lease shows that this pod's bootstrap write succeeded. */
-  | {
-      readonly kind: "bootstrapped";
-      readonly record: GroupRecord;
-      readonly predecessor: GroupRecord | null;
-      readonly validity: Validity | null;
-    }
+  | ({ readonly kind: "bootstrapped" } & Bootstrap)
   /** This pod's group has ended. */
   | { readonly kind: "groupEnded"; readonly groupId: string }
-  /** A write has given the tiebreaker to this leadership. Null means that the next write gives it up (P3). */
-  | { readonly kind: "tiebreakerChanged"; readonly leadership: number | null }
+  /** A write that followed the ticket plan has succeeded (R4). */
+  | { readonly kind: "planWritten"; readonly plan: TicketPlan }
   /** The latest validity of the group that the Lease names. */
   | { readonly kind: "extended"; readonly groupId: string; readonly validity: Validity }
   /** A request failed. Consecutive failures with the same message are reported once. */
@@ -78,12 +82,13 @@ interface BootstrapAttempt {
   readonly record: GroupRecord;
   readonly predecessor: GroupRecord | null;
   readonly expectedVersion: string | null;
+  readonly ticket: string | null;
 }
 
 export class GroupLeaseManager {
   readonly #options: GroupLeaseManagerOptions;
   readonly #tracker: GroupLeaseTracker;
-  readonly #canceller: RequestCanceller;
+  readonly #requests: RequestMonitor;
   readonly #sleeper: Sleeper;
   readonly #debouncer: Debouncer;
   #attempt: BootstrapAttempt | null = null;
@@ -101,7 +106,7 @@ export class GroupLeaseManager {
   constructor(options: GroupLeaseManagerOptions) {
     this.#options = options;
     this.#tracker = new GroupLeaseTracker(options.clockDrift);
-    this.#canceller = new RequestCanceller(options.clock);
+    this.#requests = new RequestMonitor(options.clock);
     this.#sleeper = new Sleeper(options.clock);
     this.#debouncer = new Debouncer(options.clock, WAKE_DELAY_MS, () => this.wake());
     this.#random = options.random();
@@ -121,6 +126,16 @@ export class GroupLeaseManager {
   /** Why the Lease cannot be read or written, or null if it can. */
   get lastError(): string | null {
     return (this.#errors.read ?? this.#errors.write)?.message ?? null;
+  }
+
+  /** Whether requests fail, or the latest one has taken longer than `slowMs` (R5). */
+  isStoreUnavailable(slowMs: number, now: Now): boolean {
+    return this.lastError !== null || this.#requests.latencyMs(now.monotonicMs) > slowMs;
+  }
+
+  /** Whether a bootstrap write that uses a ticket has been sent, and its result is not known yet. */
+  get isTicketInUse(): boolean {
+    return (this.#attempt?.ticket ?? null) !== null;
   }
 
   /** The expiry and token ceiling that this pod has observed for the group, if any. */
@@ -146,7 +161,7 @@ export class GroupLeaseManager {
   async close(): Promise<void> {
     this.#lastReportedError = CANCELLED_MESSAGE;
     const stopped = this.stop();
-    this.#canceller.cancel();
+    this.#requests.cancel();
     await stopped;
   }
 
@@ -154,7 +169,7 @@ export class GroupLeaseManager {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.wake();
-    await this.#canceller.withTimeout(STOP_TIMEOUT_MS, this.#running);
+    await this.#requests.withTimeout(STOP_TIMEOUT_MS, this.#running);
   }
 
   /**
@@ -165,7 +180,7 @@ export class GroupLeaseManager {
    */
   async release(groupId: string, longestLeaseMs: number): Promise<void> {
     await this.stop();
-    await this.#canceller.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, longestLeaseMs));
+    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, longestLeaseMs));
   }
 
   async #release(groupId: string, longestLeaseMs: number): Promise<void> {
@@ -213,22 +228,25 @@ export class GroupLeaseManager {
       case "groupEnded":
         return onOutcome(action);
       case "renew":
-        if (!(await this.#write(action.record)) || action.tiebreaker === null) return;
-        return onOutcome({ kind: "tiebreakerChanged", leadership: action.tiebreaker });
-      case "releaseTiebreaker":
-        return onOutcome({ kind: "tiebreakerChanged", leadership: null });
+        if (!(await this.#write(action.record)) || action.plan === null) return;
+        return onOutcome({ kind: "planWritten", plan: action.plan });
       case "bootstrap":
-        this.#attempt ??= this.#newAttempt(action.predecessor);
+        this.#attempt ??= this.#newAttempt(action.predecessor, action.ticket);
         await this.#write(this.#attempt.record);
     }
   }
 
-  #newAttempt(predecessor: GroupRecord | null): BootstrapAttempt {
+  #newAttempt(predecessor: GroupRecord | null, ticket: string | null): BootstrapAttempt {
     const { clock, newGroup } = this.#options;
     const observed = present(this.observed, "a pod reads the Lease before it bootstraps a group");
     const record = newGroup(predecessor);
     const durationMs = durationToWrite(observed, record.durationMs, clock.now());
-    return { record: { ...record, durationMs }, predecessor, expectedVersion: observed.object?.version ?? null };
+    return {
+      record: { ...record, durationMs },
+      predecessor,
+      ticket,
+      expectedVersion: observed.object?.version ?? null,
+    };
   }
 
   /** Applies the tracker's expiry, which can be later than the core's while the core waits for a slow disk. */
@@ -243,7 +261,7 @@ export class GroupLeaseManager {
     const { clock, localState, store } = this.#options;
     const sent = clock.now();
     try {
-      const object = await this.#canceller.track(store.read());
+      const object = await this.#requests.track(store.read());
       const now = clock.now();
       const waitMs = object?.record?.durationMs ?? localState(now).durationMs;
       this.#tracker.onRead(object, sent, now, Math.max(waitMs / 5, MIN_GAP_MS));
@@ -260,7 +278,7 @@ export class GroupLeaseManager {
     const { clock, store } = this.#options;
     const sent = clock.now();
     try {
-      const version = await this.#canceller.track(store.write(record, this.observed?.object?.version ?? null));
+      const version = await this.#requests.track(store.write(record, this.observed?.object?.version ?? null));
       if (version === null) {
         // The write conflicted with another. Read the new version immediately.
         this.#retryAt = clock.monotonic();
@@ -286,7 +304,8 @@ export class GroupLeaseManager {
     const { groupId } = attempt.record;
     if (object?.record?.groupId !== groupId) return;
     const [record, validity] = [object.record, this.#tracker.validityOf(groupId)];
-    await this.#options.onOutcome({ kind: "bootstrapped", record, predecessor: attempt.predecessor, validity });
+    const { predecessor, ticket } = attempt;
+    await this.#options.onOutcome({ kind: "bootstrapped", record, predecessor, validity, ticket });
   }
 
   #reportValidity(object: VersionedGroupRecord | null): void {
@@ -320,10 +339,12 @@ export class GroupLeaseManager {
   }
 }
 
-/** Lets a stopping pod abandon a slow request. The request itself continues and may still take effect. */
-class RequestCanceller {
+/** Times each request, and lets a stopping pod abandon a slow one, which continues and may still take effect. */
+class RequestMonitor {
   readonly #clock: Clock;
   #cancel: (() => void) | null = null;
+  #sentAt: MonotonicMs | null = null;
+  #lastLatencyMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -332,9 +353,21 @@ class RequestCanceller {
   /** Tracks one request at a time. The result rejects with `group_lease_unavailable` if the request is cancelled. */
   track<T>(request: Promise<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
+    const sentAt = this.#clock.monotonic();
+    const onSettled = (): void => {
+      this.#lastLatencyMs = this.#clock.monotonic() - sentAt;
+      this.#sentAt = null;
+    };
+    this.#sentAt = sentAt;
+    request.then(onSettled, onSettled);
     request.then(resolve, reject);
     this.#cancel = () => reject(new TenureError("group_lease_unavailable", CANCELLED_MESSAGE));
     return promise;
+  }
+
+  /** The duration of the last request, or the age of the one in flight if that is greater. */
+  latencyMs(now: MonotonicMs): number {
+    return Math.max(this.#lastLatencyMs, now - (this.#sentAt ?? now));
   }
 
   /** Waits for `work`, and cancels the request that is in flight after `durationMs`. */

@@ -2,20 +2,19 @@
  * The group-lease policy: a pure function that decides whether a pod reads the Lease, renews it, bootstraps a group or
  * leaves a group that has ended, and when to decide again. manager.ts executes the decisions.
  *
- * It implements the group-lease rules (G1 to G8) and the rules for two voters, for which the Lease is the tiebreaker
- * (P1 to P6). Both are specified in docs/internals/group-lease.md.
+ * It implements the group-lease rules (G1 to G8) and the Lease's side of recovery tickets (R1 to R5). Both are
+ * specified in docs/internals/group-lease.md.
  *
  * Invariants:
  * - Only a Raft leader with a valid leader lease and its followers renew, so a group without a quorum expires.
  * - No write shortens a bootstrap wait that is already running.
- * - A leader stops relying on the tiebreaker before it sends a write that gives it up.
+ * - Only a write that follows the Raft leader's plan changes the published tickets.
  */
-import { type HolderMs, type Member, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
+import { type HolderMs, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../lease/timing.ts";
 import { ceilingOf } from "../../lease/token.ts";
-import type { GroupRecord, Pair } from "../../ports/group-lease.ts";
-import type { Core } from "../../raft/core.ts";
-import type { PairView } from "../../raft/two-voters.ts";
+import type { GroupRecord } from "../../ports/group-lease.ts";
+import type { TicketPlan } from "../../raft/ticket-state.ts";
 import type { ObservedLease } from "./tracker.ts";
 
 /** The group that this pod is a member of. */
@@ -33,22 +32,15 @@ export interface LocalGroup {
   /** The `host:port` of the Raft leader. */
   readonly leader: string | null;
   readonly holder: GroupRecord["holder"];
-  /** Null unless this node is one of exactly two voters. */
-  readonly pair: LocalPair | null;
+  /** This node's recovery ticket, and the time from which it may use the ticket if that is published (R3). */
+  readonly ticket: string;
+  readonly recoveryAt: MonotonicMs;
+  /** Null unless this node is a Raft leader that may change the published tickets. */
+  readonly ticketPlan: TicketPlan | null;
+  /** How often a Raft leader writes to detect an API server outage in time (R5), or Infinity if it need not. */
+  readonly probeIntervalMs: number;
   /** The default lock has been without a holder for longer than a failover takes. */
   readonly isVacant: boolean;
-}
-
-/** The state of this node as one of two voters. */
-export interface LocalPair extends PairView {
-  readonly self: string;
-  /** This leader is about to change the voters, or will if the other voter stays unresponsive. */
-  readonly wantsTiebreaker: boolean;
-  /**
-   * When the other voter counts as lost unless a message from it arrives. Null while this leader holds its promise, and
-   * before the first contact.
-   */
-  readonly lostAt: MonotonicMs | null;
 }
 
 /** The part of the policy's input that the node supplies. */
@@ -83,12 +75,10 @@ export type GroupLeaseAction =
   | { readonly kind: "read" }
   /** This pod's group has ended. The pod discards its state and joins as a new member. */
   | { readonly kind: "groupEnded"; readonly groupId: string }
-  /** `tiebreaker` is the number of the leadership to which the write gives the tiebreaker, if it does. */
-  | { readonly kind: "renew"; readonly record: GroupRecord; readonly tiebreaker: number | null }
-  /** Stop relying on the tiebreaker, because the next write gives it up. */
-  | { readonly kind: "releaseTiebreaker" }
-  /** `predecessor` is the newest group observed, if any. */
-  | { readonly kind: "bootstrap"; readonly predecessor: GroupRecord | null };
+  /** `plan` is the ticket plan that the record follows, if any. */
+  | { readonly kind: "renew"; readonly record: GroupRecord; readonly plan: TicketPlan | null }
+  /** `predecessor` is the newest group observed, if any. `ticket` is null unless the bootstrap depends on one. */
+  | { readonly kind: "bootstrap"; readonly predecessor: GroupRecord | null; readonly ticket: string | null };
 
 export interface Decision {
   readonly action: GroupLeaseAction;
@@ -101,7 +91,6 @@ type ObservedInput = PolicyInput & { readonly observed: ObservedLease };
 
 const WAIT: GroupLeaseAction = { kind: "wait" };
 const READ: GroupLeaseAction = { kind: "read" };
-const RELEASE_TIEBREAKER: GroupLeaseAction = { kind: "releaseTiebreaker" };
 /** The read interval without a Raft leader, when a group may be released or bootstrapped at any moment. */
 const LEADERLESS_READ_INTERVAL_MS = 1_000;
 /**
@@ -119,40 +108,37 @@ export function decide(input: PolicyInput, now: Now): Decision {
   }
   const observedInput = { ...input, observed };
   const action = nextAction(observedInput, now);
-  const readAt = nextReadAt(observedInput, now);
+  const readAt = nextReadAt(observedInput);
   // A renewal does not wait for a read, which may be slow. The conditional write fails anyway if the Lease has changed.
-  const isWrite = action.kind === "renew" || action.kind === "releaseTiebreaker";
-  if (now.monotonicMs >= readAt && !isWrite) return { action: READ, nextDecisionAt: readAt };
+  if (now.monotonicMs >= readAt && action.kind !== "renew") return { action: READ, nextDecisionAt: readAt };
   return { action, nextDecisionAt: monotonicMs(Math.min(readAt, ...upcomingDeadlines(observedInput, now))) };
 }
 
 /** A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader (G1). */
-function nextReadAt({ group, durationMs, random, observed }: ObservedInput, now: Now): MonotonicMs {
+function nextReadAt({ group, durationMs, random, observed }: ObservedInput): MonotonicMs {
   const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
-  const isLeaderless =
-    group === null || group.role === "leaderless" || (group.pair !== null && isLost(group.pair, now));
+  const isLeaderless = group === null || group.role === "leaderless";
   const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
   return monotonicMs(observed.lastResponseAt + intervalMs * (0.75 + random / 4));
 }
 
-/** The future times at which the leader's renewal becomes due or the other of two voters counts as lost. */
+/** The future times at which a write of the leader may become due, or a ticket becomes usable. */
 function upcomingDeadlines({ group, observed, clockDrift }: ObservedInput, now: Now): readonly number[] {
-  const lostAt = group?.pair?.lostAt ?? now.monotonicMs;
   const record = observed.object?.record;
-  const isLeaderOfRecord = group?.role === "leader" && record?.groupId === group.groupId;
-  const renewMs = isLeaderOfRecord
-    ? usableLeaseMs(record.durationMs, clockDrift) / 4 - (now.holderMs - observed.firstSeenAt)
-    : 0;
-  return [lostAt, now.monotonicMs + renewMs].filter((at) => at > now.monotonicMs);
+  if (group === null || record?.groupId !== group.groupId || group.role === "follower") return [];
+  const firstSeenAt = now.monotonicMs - (now.holderMs - observed.firstSeenAt);
+  const deadlines =
+    group.role === "leader"
+      ? [firstSeenAt + MIN_WRITE_INTERVAL_MS, firstSeenAt + renewalIntervalMs(group, record, clockDrift)]
+      : [group.recoveryAt];
+  return deadlines.filter((at) => at > now.monotonicMs);
+}
+
+function renewalIntervalMs({ probeIntervalMs }: LocalGroup, { durationMs }: GroupRecord, clockDrift: number): number {
+  return Math.min(usableLeaseMs(durationMs, clockDrift) / 4, probeIntervalMs);
 }
 
 function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
-  const action = desiredAction(input, now);
-  const givesUpTiebreaker = action.kind === "bootstrap" || (action.kind === "renew" && action.tiebreaker === null);
-  return givesUpTiebreaker && input.group?.pair?.holdsTiebreaker === true ? RELEASE_TIEBREAKER : action;
-}
-
-function desiredAction(input: ObservedInput, now: Now): GroupLeaseAction {
   const { group, observed, isLeaving, isBusy } = input;
   const record = observed.object?.record ?? null;
   if (isBusy || (isLeaving && (group === null || group.role === "leaderless"))) return WAIT;
@@ -165,7 +151,10 @@ function desiredAction(input: ObservedInput, now: Now): GroupLeaseAction {
     }
     if (group.role === "follower") return WAIT;
   }
-  return mayBootstrap(input, record, now) ? { kind: "bootstrap", predecessor: observed.newest } : WAIT;
+  if (input.incompatiblePeerMayHold) return WAIT;
+  if (mayBootstrap(input, record, now)) return { kind: "bootstrap", predecessor: observed.newest, ticket: null };
+  if (group === null || !mayUseTicket(group, record, now)) return WAIT;
+  return { kind: "bootstrap", predecessor: observed.newest, ticket: group.ticket };
 }
 
 /**
@@ -204,26 +193,23 @@ function isRenewalDue(
   const { holder, isVacant } = group;
   const isNewHolder = holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
   return (
-    isPairDue(group, record) ||
+    needsTicketWrite(group.ticketPlan, record) ||
     leftMs <= usableMs / 2 ||
     group.leader !== record.leader ||
-    ageMs >= usableMs / 4 ||
+    ageMs >= renewalIntervalMs(group, record, clockDrift) ||
     ((isNewHolder || durationMs > record.durationMs) && ageMs >= MIN_WRITE_INTERVAL_MS)
   );
 }
 
 function renewal({ observed, durationMs }: ObservedInput, group: LocalGroup, now: Now): GroupLeaseAction {
-  const { groupId, tokenBase, leader, isVacant } = group;
+  const { groupId, tokenBase, leader, isVacant, ticketPlan: plan } = group;
   const wholeSecondsMs = durationToWrite(observed, durationMs, now);
   const previous = observed.object?.record ?? null;
   const tokenCeiling = Math.max(group.wantedTokenCeiling, previous?.groupId === groupId ? ceilingOf(previous) : 0);
-  const pair = pairFor(group, previous);
+  const recovery = recoveryFields(plan, previous?.groupId === groupId ? previous : null);
   const holder = group.holder ?? (isVacant ? null : (previous?.holder ?? null));
-  return {
-    kind: "renew",
-    record: { groupId, tokenBase, tokenCeiling, isReleased: false, durationMs: wholeSecondsMs, leader, holder, pair },
-    tiebreaker: grantsTiebreaker(group, pair) ? (group.pair?.leadership ?? null) : null,
-  };
+  const record = { groupId, tokenBase, tokenCeiling, isReleased: false, durationMs: wholeSecondsMs, leader, holder };
+  return { kind: "renew", record: { ...record, ...recovery }, plan };
 }
 
 /**
@@ -241,13 +227,12 @@ export function durationToWrite(observed: ObservedLease, wantedMs: number, now: 
 }
 
 /**
- * A pod may bootstrap after a release, as the survivor of two voters, on a first installation, or once the Lease has
- * been unchanged for its full duration (G6). Not called while the pod has a Raft leader that may renew.
+ * A pod may bootstrap without a ticket after a release, on a first installation, or once the Lease has been unchanged
+ * for its full duration (G6). Not called while the pod has a Raft leader that may renew.
  */
 function mayBootstrap(input: ObservedInput, record: GroupRecord | null, now: Now): boolean {
-  const { observed, group, durationMs, foundNoGroup, incompatiblePeerMayHold } = input;
-  if (incompatiblePeerMayHold) return false;
-  if (record?.isReleased === true || mayFailOver(group, record, now)) return true;
+  const { observed, group, durationMs, foundNoGroup } = input;
+  if (record?.isReleased === true) return true;
   if (observed.object === null && observed.newest === null && group === null && foundNoGroup) return true;
   return now.monotonicMs - observed.unchangedSince >= bootstrapWaitMs(observed, durationMs);
 }
@@ -257,63 +242,20 @@ function bootstrapWaitMs({ object, newest }: ObservedLease, fallbackMs: number):
   return (object?.record ?? newest)?.durationMs ?? fallbackMs;
 }
 
-export function localPairOf(
-  core: Core,
-  self: Member,
-  wantsTiebreaker: boolean,
-  clockDrift: number,
-  now: Now,
-): LocalPair | null {
-  const { pair } = core;
-  if (pair === null) return null;
-  const { role, isLeaseValid, leaderLeaseMs } = core.lockView(now);
-  const cannotBeLost = pair.lastContactAt === null || (role === "leader" && isLeaseValid);
-  const lostAt = cannotBeLost ? null : monotonicMs(pair.lastContactAt + usableLeaseMs(leaderLeaseMs, clockDrift));
-  return { ...pair, self: self.id, wantsTiebreaker, lostAt };
+/** Whether this pod's ticket is published and its pledge is about to expire (R3). */
+function mayUseTicket({ groupId, ticket, recoveryAt }: LocalGroup, record: GroupRecord | null, now: Now): boolean {
+  return record?.groupId === groupId && record.tickets?.includes(ticket) === true && now.monotonicMs >= recoveryAt;
 }
 
-/**
- * The voters and tiebreaker to record in the Lease. Only a Raft leader changes them, and it shares the tiebreaker only
- * once the other voter has the committed configuration (P4). Values written by another group are ignored.
- */
-function pairFor(group: LocalGroup, record: GroupRecord | null): Pair | null {
-  const previous = record?.groupId === group.groupId ? (record.pair ?? null) : null;
-  const { pair, role } = group;
-  if (role !== "leader" || pair === null || !pair.isCommitted) return previous;
-  if (pair.wantsTiebreaker) return { voters: pair.voters, only: pair.self };
-  return pair.isMutual ? { voters: pair.voters, only: null } : previous;
+/** Whether the plan revokes a ticket (R4), or publishes one that the record lacks (R1). */
+export function needsTicketWrite(plan: TicketPlan | null, record: GroupRecord | null): boolean {
+  if (plan === null) return false;
+  return plan.mustWrite || plan.publish.some((ticket) => record?.tickets?.includes(ticket) !== true);
 }
 
-/**
- * Whether the recorded pair needs a write. Only a leader's own write gives it the tiebreaker, whatever the Lease shows
- * (P3).
- */
-function isPairDue(group: LocalGroup, record: GroupRecord): boolean {
-  const wanted = pairFor(group, record);
-  const { pair } = record;
-  if (wanted === null) return false;
-  const isRecorded = pair?.only === wanted.only && areSameVoters(pair.voters, wanted.voters);
-  return !isRecorded || (grantsTiebreaker(group, wanted) && group.pair?.holdsTiebreaker === false);
-}
-
-/** Whether `recorded` gives the tiebreaker to this node. */
-function grantsTiebreaker({ pair }: LocalGroup, recorded: Pair | null): boolean {
-  return pair !== null && recorded?.only === pair.self;
-}
-
-/** Whether the other voter is lost and the Lease allows this one to continue alone (P1). */
-function mayFailOver(group: LocalGroup | null, record: GroupRecord | null, now: Now): boolean {
-  const pair = group?.pair ?? null;
-  const recorded = record?.pair ?? null;
-  if (group === null || pair === null || recorded === null || record?.groupId !== group.groupId) return false;
-  if (!pair.isMutual || !isLost(pair, now) || !areSameVoters(recorded.voters, pair.voters)) return false;
-  return recorded.only === null || (recorded.only === pair.self && pair.isCommitted);
-}
-
-function isLost({ lostAt }: LocalPair, now: Now): boolean {
-  return lostAt !== null && now.monotonicMs >= lostAt;
-}
-
-function areSameVoters(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
+/** The fields that allow a bootstrap without the wait. A write without a plan copies them from this group's record. */
+function recoveryFields(plan: TicketPlan | null, previous: GroupRecord | null): Pick<GroupRecord, "pair" | "tickets"> {
+  const published = previous?.tickets ?? [];
+  const tickets = plan?.keep.filter((each) => published.includes(each) || plan.publish.includes(each)) ?? published;
+  return { pair: plan === null ? (previous?.pair ?? null) : null, ...(tickets.length > 0 && { tickets }) };
 }

@@ -28,10 +28,16 @@ export interface JoinRequestsOptions {
   readonly sendTo: (name: string, message: MembershipMessage) => void;
 }
 
+interface JoinRequest {
+  readonly member: Member;
+  readonly supportsTickets: boolean;
+  readonly atMs: number;
+}
+
 export class JoinRequests {
   readonly #options: JoinRequestsOptions;
   /** Keyed by pod name, so the latest request replaces that of another pod with the same name. */
-  readonly #pending = new Map<string, { readonly member: Member; readonly atMs: number }>();
+  readonly #pending = new Map<string, JoinRequest>();
   /** When this leader added each of the last MAX_MEMBERS members. Their eviction timeout cannot start earlier. */
   readonly #addedAt = new Map<MemberId, MonotonicMs>();
   #voterCount = { count: 0, since: monotonicMs(0) };
@@ -41,14 +47,13 @@ export class JoinRequests {
    * The same limit while all members are voters and no request is pending, when only a timeout can require a change.
    */
   #settledUntilMs = 0;
-  #wantsTiebreaker = false;
   #lastProposal: { readonly change: MemberChange; readonly lastIndex: number } | null = null;
 
   constructor(options: JoinRequestsOptions) {
     this.#options = options;
   }
 
-  onRequest(from: Member, now: Now): void {
+  onRequest(from: Member, now: Now, supportsTickets = false): void {
     const { core } = this.#options;
     if (core.isRemoved(from.id)) return this.rejectRemoved(from);
     const { role, leader } = core.lockView(now);
@@ -56,7 +61,8 @@ export class JoinRequests {
     if (this.#isCommitted(from.id)) return this.#accept(from);
     this.#nextCheckAtMs = now.monotonicMs;
     this.#pending.delete(from.name);
-    if (this.#pending.size < MAX_MEMBERS) this.#pending.set(from.name, { member: from, atMs: now.monotonicMs });
+    if (this.#pending.size < MAX_MEMBERS)
+      this.#pending.set(from.name, { member: from, supportsTickets, atMs: now.monotonicMs });
   }
 
   /** Notifies an incarnation that a committed configuration has removed it. */
@@ -83,10 +89,10 @@ export class JoinRequests {
       .filter(({ id }) => !core.isRemoved(id) && members.every((known) => known.id !== id));
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
-    const change = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
-    const isBlocked = change !== null && core.needsTiebreaker(change);
-    this.#wantsTiebreaker = isBlocked || (core.pair !== null && this.#isOtherUnresponsive(view, core.pair.other, now));
-    if (isBlocked) return null;
+    const wanted = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
+    const isCurrent = wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
+    const change = isCurrent ? { ...wanted, supportsTickets: true } : wanted;
+    if (change !== null && core.isChangeBlocked(change)) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex)) {
       if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
       return change;
@@ -97,17 +103,10 @@ export class JoinRequests {
     return null;
   }
 
-  /**
-   * Whether this leader of two voters should take the tiebreaker: either a change of voters is waiting for it (P3), or
-   * the other voter is unresponsive and may soon have to be demoted while the lease is still valid (P6).
-   */
-  get wantsTiebreaker(): boolean {
-    return this.#wantsTiebreaker;
-  }
-
-  #isOtherUnresponsive({ peers, leaderSeenAt }: CoreView, other: MemberId, { monotonicMs: nowMs }: Now): boolean {
-    const lastContactAt = peers.find(({ member }) => member.id === other)?.lastContactAt ?? leaderSeenAt ?? nowMs;
-    return nowMs - lastContactAt >= 2 * this.#options.timing.heartbeatIntervalMs;
+  /** Whether a pod without support for recovery tickets is waiting, for which the leader must withdraw them all. */
+  get hasLegacyJoiner(): boolean {
+    for (const { supportsTickets } of this.#pending.values()) if (!supportsTickets) return true;
+    return false;
   }
 
   /** When the number of voters last changed. A new leader counts from its election. */

@@ -98,7 +98,7 @@ function removeLost({ view, others, voters, timing }: Group): MemberChange | nul
 
 /**
  * Promotes learners toward an odd number of voters, because an even number tolerates no more failures than one voter
- * fewer. Two voters are the exception: with the Lease as tiebreaker either can continue alone (src/raft/two-voters.ts),
+ * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/raft/tickets.ts),
  * but only once both have the configuration, so the second must have acknowledged the latest round.
  */
 function promoteStandby({ voters, standbys }: Group): MemberChange | null {

@@ -38,10 +38,13 @@ export class NamedLockDriver {
   readonly #stateMachine: LockStateMachine;
   readonly #timer: DeadlineTimer;
 
-  constructor(options: NamedLockDriverOptions) {
+  /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
+  constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
     const { core, self, timing, maxLocks, clock } = options;
     this.#options = options;
-    this.#stateMachine = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() });
+    predecessor?.stop();
+    const previous = predecessor === undefined ? undefined : predecessor.#stateMachine;
+    this.#stateMachine = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() }, previous);
     this.#timer = new DeadlineTimer(
       clock,
       (now) => this.#stateMachine.wakeAt(now),

@@ -29,6 +29,7 @@ import type { Network } from "../network.ts";
 import { PromiseChecks } from "./promise-checks.ts";
 import type { Swarm, Counters } from "../swarm.ts";
 import type { Transcript } from "../transcript.ts";
+import { TicketChecks } from "./ticket-checks.ts";
 import { VoteChecks } from "./vote-checks.ts";
 
 /** One completed step of a node's core. */
@@ -66,6 +67,7 @@ export class InvariantChecker {
   readonly #stickiness = new StickinessChecks();
   readonly #disks = new DiskChecks();
   readonly #members: MemberChecks;
+  readonly #tickets: TicketChecks;
   readonly #bounds = new BoundChecks();
   /** Maps each outgoing reply to the append that it acknowledges. */
   readonly #appendOfReply = new WeakMap<PeerMessage, Append>();
@@ -76,6 +78,7 @@ export class InvariantChecker {
     this.history = new LockHistory(context);
     this.namedLocks = new NamedLockChecks(context);
     this.groups = new GroupChecks(context);
+    this.#tickets = new TicketChecks(context);
     this.#members = new MemberChecks(context, this.log);
   }
 
@@ -110,12 +113,14 @@ export class InvariantChecker {
 
   onGrant(sidecar: NodeProcess, application: Application, token: FencingToken, end: HolderMs): void {
     this.lease.onGrant(sidecar, application, token, end);
+    this.#tickets.onGrant(sidecar, end);
     this.history.onGrant(sidecar.machine, application, token);
     application.onGrant(end, token);
   }
 
   onGroupLease(record: GroupRecord | null): void {
     this.groups.onGroupLease(record);
+    this.#tickets.onGroupLease(record);
   }
 
   onPersist(sidecar: NodeProcess): void {

@@ -3,6 +3,7 @@
  * from an older one.
  */
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
+import type { CoreView } from "../../../src/raft/view.ts";
 import type { CheckContext } from "./checks.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
@@ -12,11 +13,8 @@ const HEADROOM_MS = 1_010;
 export class GroupChecks {
   readonly #context: CheckContext;
   #last: GroupRecord | null = null;
-  /**
-   * One of two voters may bootstrap a group while the other still holds the lock. It then waits before it becomes the
-   * holder, which the "exclusion" rule checks.
-   */
-  #hasPair = false;
+  /** The newest group that was bootstrapped before the previous group lease could have expired. */
+  #recoveredGroup: string | null = null;
   #writtenAtMs = 0;
   /** The true time until which some pod may rely on a version of the Lease. */
   #reliedOnUntilMs = 0;
@@ -36,15 +34,20 @@ export class GroupChecks {
   onUninstall(): void {
     this.#last = null;
     this.#reliedOnUntilMs = 0;
-    this.#hasPair = false;
+  }
+
+  /** Counts a recovery once the pod has entered the new group. `previous` is its last view of the old one. */
+  onFounded(groupId: string, previous: CoreView | null): void {
+    if (groupId !== this.#recoveredGroup || previous === null) return;
+    this.#context.counters[
+      previous.configuration.voters.length > 2 ? "recoveryOfLargerGroup" : "recoveryOfTwoVoters"
+    ] += 1;
   }
 
   /** Called after each event with the current record of the Lease. */
   onGroupLease(record: GroupRecord | null): void {
     const before = this.#last;
     if (record === null || record === before) return;
-    const hadPair = this.#hasPair;
-    this.#hasPair = (record.pair ?? null) !== null;
     this.#last = record;
     this.#count(before, record);
     this.#checkWait(record);
@@ -55,7 +58,9 @@ export class GroupChecks {
       "one group",
       () => `a group with token base ${record.tokenBase} follows one with ${before?.tokenBase}`,
     );
-    if (hadPair) return;
+    // The owner of a ticket may bootstrap a group while the old one still holds the lock. It then waits before it
+    // becomes the holder, which the "exclusion" rule checks.
+    if ((before?.tickets ?? before?.pair ?? null) !== null) return;
     for (const machine of this.#context.machines) {
       for (const application of machine.applications) {
         check(
@@ -96,7 +101,7 @@ export class GroupChecks {
       if (isDefault && record.durationMs !== before.durationMs) counters.defaultGroupLeaseResized += 1;
       if (record.isReleased && !before.isReleased) counters.groupReleased += 1;
     } else if (before.isReleased) counters.bootstrapAfterRelease += 1;
-    else if (ageMs < before.durationMs / (1 + driftBound)) counters.bootstrapByTwoVoterFailover += 1;
+    else if (ageMs < before.durationMs / (1 + driftBound)) this.#recoveredGroup = record.groupId;
     else counters.bootstrapAfterExpiry += 1;
   }
 }

@@ -32,14 +32,15 @@ export class PromiseChecks {
 
   /**
    * After a restart, the longest promise that the previous process may have made counts from now (L4). A node that
-   * bootstraps a group without restarting knows its exact promise.
+   * bootstraps a group without restarting knows its exact promise, which a pledge may extend (R3).
    */
   onCoreStart(sidecar: NodeProcess): void {
     const { largestPromiseMs } = sidecar.machine.disk.hardState;
     const before = largestPromiseMs > 0 ? this.#models.get(sidecar) : undefined;
     const isRestart = !sidecar.node.replicas.isInTransition;
     const deadline = before?.deadline ?? sidecar.clock.monotonic() + (isRestart ? largestPromiseMs : 0);
-    this.#models.set(sidecar, { deadline, round: null, campaign: null });
+    const extended = before === undefined ? deadline : Math.max(deadline, sidecar.core?.promise.until ?? 0);
+    this.#models.set(sidecar, { deadline: extended, round: null, campaign: null });
   }
 
   /** A node that was removed, or whose group has ended, carries no promise into a group that it bootstraps later. */

@@ -10,6 +10,7 @@ import type { Effects, Input } from "../../../src/raft/effect.ts";
 import type { Configuration, CoreSnapshot } from "../../../src/raft/entry.ts";
 import type { LogBase } from "../../../src/raft/log.ts";
 import type { CoreOptions } from "../../../src/raft/state.ts";
+import type { TicketPlan } from "../../../src/raft/ticket-state.ts";
 import type { CoreView } from "../../../src/raft/view.ts";
 import { type Disk, applyWrites } from "../../support/disk.ts";
 import { hardStateOf } from "../../support/entries.ts";
@@ -114,9 +115,8 @@ export class Node {
     return { latest: configuration, committed: committedConfiguration, removed };
   }
 
-  /** The number of this node's leadership, or null unless it is the leader of two voters. */
-  get leadership(): number | null {
-    return this.#runningProcess().core.pair?.leadership ?? null;
+  ticketPlan(nowMs: number): TicketPlan {
+    return present(this.#runningProcess().core.ticketPlan(this.at(nowMs)), "only a leader with a lease has a plan");
   }
 
   /** Returns the snapshot that this node would send to a joining pod. */

@@ -119,8 +119,10 @@ export function describeInput(input: Input): string {
       return `job operations from ${input.pod}`;
     case "setAsking":
       return input.named ? "asking by name" : input.asking ? "asking" : "not asking";
-    case "tiebreaker":
-      return `tiebreaker: ${input.leadership ?? "released"}`;
+    case "planWritten":
+      return "Lease written";
+    case "setTicketPolicy":
+      return "ticket policy";
     case "leave":
       return "leave";
     case "change":

@@ -26,7 +26,7 @@ import { show } from "./show.ts";
 import { suspend } from "./suspend.ts";
 import { tick } from "./tick.ts";
 import { tickTo } from "./tick-to.ts";
-import { tiebreaker } from "./tiebreaker.ts";
+import { writeLease } from "./write-lease.ts";
 import { trace } from "./trace.ts";
 import { unhold } from "./unhold.ts";
 import { wake } from "./wake.ts";
@@ -59,7 +59,7 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map(
     suspend,
     tick,
     "tick-to": tickTo,
-    tiebreaker,
+    "write-lease": writeLease,
     trace,
     unhold,
     wake,

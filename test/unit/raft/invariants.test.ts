@@ -45,7 +45,9 @@ function leader(): CoreState {
 function leadershipOf(claimState: ClaimState): Leadership {
   return {
     number: 1,
-    holdsTiebreaker: false,
+    revoking: new Set(),
+    revoked: new Set(),
+    hasWrittenLease: false,
     electedAt: NOW,
     issuedDeadline: null,
     waitUntil: NOW.monotonicMs,

@@ -15,7 +15,10 @@ const GROUP: LocalGroup = {
   expiresAt: null,
   leader: "10.0.0.1:7400",
   holder: null,
-  pair: null,
+  ticket: "own",
+  recoveryAt: monotonicMs(0),
+  ticketPlan: null,
+  probeIntervalMs: Infinity,
   isVacant: false,
 };
 

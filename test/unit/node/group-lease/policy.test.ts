@@ -34,7 +34,10 @@ const LEADER: LocalGroup = {
   expiresAt: holderMs(1_000_000),
   leader: CURRENT.leader,
   holder: CURRENT.holder,
-  pair: null,
+  ticket: "own",
+  recoveryAt: monotonicMs(0),
+  ticketPlan: null,
+  probeIntervalMs: Infinity,
   isVacant: false,
 };
 const FOLLOWER: LocalGroup = { ...LEADER, role: "follower" };
@@ -94,7 +97,7 @@ describe("decide: reading (G1)", () => {
 
   it("reads ten times per duration with jitter, and every second without a group", () => {
     const readAt = (overrides: Partial<PolicyInput>): number =>
-      decide({ ...DEFAULTS, observed, group: LEADER, ...overrides }, at(0)).nextDecisionAt;
+      decide({ ...DEFAULTS, observed, group: FOLLOWER, ...overrides }, at(0)).nextDecisionAt;
     expect(readAt({ random: 0 })).toBe((0.75 * T) / 10);
     expect(readAt({ random: 1 })).toBe(T / 10);
     expect(readAt({ group: null, random: 1 })).toBe(1_000);
@@ -247,7 +250,7 @@ describe("decide: bootstrap (G6)", () => {
       lastRequestAt: holderMs(T),
     };
     const observed = { object: null, newest: CURRENT, ...times };
-    expect(action(null, null, T, { observed })).toEqual({ kind: "bootstrap", predecessor: CURRENT });
+    expect(action(null, null, T, { observed })).toEqual({ kind: "bootstrap", predecessor: CURRENT, ticket: null });
   });
 
   it("bootstraps immediately if there is neither a Lease nor a group, but waits if the Lease is empty", () => {
@@ -256,5 +259,43 @@ describe("decide: bootstrap (G6)", () => {
     expect(kindOf(null, null, T)).toBe("bootstrap");
     expect(kindOf(null, "empty", T - 1, { foundNoGroup: true })).toBe("wait");
     expect(kindOf(LEADERLESS, null, 0, { foundNoGroup: true })).toBe("wait");
+  });
+});
+
+describe("decide: recovery tickets", () => {
+  const PUBLISHED: GroupRecord = { ...CURRENT, tickets: ["own", "other"], pair: { voters: ["a", "b"], only: null } };
+  const PLAN = { leadership: "1", keep: ["own", "other"], publish: [], revoke: [], mustWrite: false };
+
+  it("bootstraps with a ticket that this group has published, once the pledge is about to expire (R3)", () => {
+    const survivor = { ...LEADERLESS, recoveryAt: monotonicMs(500) };
+    expect(action(survivor, PUBLISHED, 500)).toEqual({ kind: "bootstrap", predecessor: PUBLISHED, ticket: "own" });
+    expect(kindOf(survivor, PUBLISHED, 499)).toBe("wait");
+    expect(kindOf(survivor, { ...CURRENT, tickets: ["other"] }, 500)).toBe("wait");
+    expect(kindOf(survivor, { ...EARLIER, tickets: ["own"] }, 500)).toBe("wait");
+    expect(kindOf(survivor, PUBLISHED, 500, { incompatiblePeerMayHold: true })).toBe("wait");
+  });
+
+  it("adds only the tickets that the plan publishes, and clears the pair of an older version (R1)", () => {
+    const ticketPlan = { ...PLAN, keep: ["own", "new", "unacknowledged"], publish: ["new"] };
+    expect(action({ ...LEADER, ticketPlan }, PUBLISHED, 0)).toMatchObject({
+      record: { tickets: ["own", "new"], pair: null },
+      plan: ticketPlan,
+    });
+    expect(kindOf({ ...LEADER, ticketPlan: PLAN }, PUBLISHED, 0)).toBe("wait");
+  });
+
+  it("writes to revoke a ticket even if the Lease does not show it (R4)", () => {
+    const ticketPlan = { ...PLAN, keep: [], revoke: ["other"], mustWrite: true };
+    expect(kindOf({ ...LEADER, ticketPlan }, CURRENT, 0)).toBe("renew");
+  });
+
+  it("copies the tickets and the pair in a write without a plan", () => {
+    const { tickets, pair } = PUBLISHED;
+    expect(action(FOLLOWER, PUBLISHED, U / 2)).toMatchObject({ record: { tickets, pair }, plan: null });
+  });
+
+  it("renews at the probe interval (R5)", () => {
+    expect(kindOf({ ...LEADER, probeIntervalMs: 500 }, CURRENT, 499)).toBe("wait");
+    expect(kindOf({ ...LEADER, probeIntervalMs: 500 }, CURRENT, 500)).toBe("renew");
   });
 });

@@ -251,9 +251,8 @@ describe("JoinRequests.reconcile", () => {
     const fixture = leading({ base: baseOf(configurationOf([0, 1])) });
     advance(fixture, 5 * H);
     expect(fixture.reconcile(fixture.node.nowMs + 3 * H)).toBeNull();
-    expect(fixture.requests.wantsTiebreaker).toBe(true);
-    expect(fixture.reconcile(fixture.node.nowMs + 4 * H), "the leader needs the tiebreaker first").toBeNull();
-    fixture.node.step({ kind: "tiebreaker", leadership: fixture.node.core.pair?.leadership ?? null });
+    expect(fixture.reconcile(fixture.node.nowMs + 4 * H), "the other voter may run an older version").toBeNull();
+    fixture.node.writeLease();
     expect(fixture.reconcile(fixture.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
   });
 

@@ -1,0 +1,171 @@
+/** Recovery from quorum loss with the default settings (docs/internals/group-lease.md#recovery-tickets). */
+import { describe, expect, it, vi } from "vitest";
+import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
+
+const BLACK_HOLE: RequestTiming = { ...UNREACHABLE, timeoutMs: 20_000 };
+const TYPICAL: RequestTiming = { requestMs: 25, responseMs: 25, timeoutMs: 20_000 };
+
+const published = ({ groupLease }: NodeWorld): readonly string[] => groupLease.object?.record?.tickets ?? [];
+
+function setApi(world: NodeWorld, timing: RequestTiming, pods = world.ordinals()): void {
+  for (const pod of pods) world.setApiTiming(pod, timing);
+}
+
+async function settled(size: number, options: PodOptions = {}): Promise<NodeWorld> {
+  const world = await NodeWorld.formed(size, { ...DEFAULTS, ...options });
+  await world.run(15_000);
+  return world;
+}
+
+async function loseAllBut(world: NodeWorld, survivor: number): Promise<void> {
+  for (const pod of world.ordinals()) if (pod !== survivor) await world.kill(pod, "lost");
+}
+
+/** Runs for the duration, and returns for how long of it no pod held the default lock. */
+async function leaderlessMs(world: NodeWorld, durationMs: number): Promise<number> {
+  let totalMs = 0;
+  for (let passedMs = 0; passedMs < durationMs; passedMs += 50) {
+    await world.run(50);
+    if (world.holders().length === 0) totalMs += 50;
+  }
+  return totalMs;
+}
+
+describe.each([3, 5])("a group of %i pods", (size) => {
+  it.each(["leader", "follower"] as const)("recovers if only a %s survives", async (role) => {
+    const world = await settled(size);
+    setApi(world, TYPICAL);
+    const survivor = world[role]();
+    const [lostAtMs, lock] = [world.clock.nowMs, lockClient(world, survivor)];
+    await loseAllBut(world, survivor);
+    await world.run(3_000);
+    await world.until("the survivor holds the default lock", () => world.holders().includes(survivor));
+    expect(world.clock.nowMs - lostAtMs).toBeLessThan(10_500);
+    await world.until("the survivor acquires a named lock", () => lock().isLeader);
+    expect(world.clock.nowMs - lostAtMs).toBeLessThan(15_500);
+  });
+
+  it("names the next holder in the Lease within 2 s of a failover", async () => {
+    const world = await settled(size);
+    await world.kill(world.leader(), "lost");
+    await world.until("another pod holds the lock", () => world.holders().length === 1, 2_100);
+    const isNamed = (): boolean => world.groupLease.object?.record?.holder?.name === `app-${world.holders()[0]}`;
+    await world.until("the Lease names the holder", isNamed, 1_100);
+  });
+
+  it("fails over within one lease after the tickets have been waived in an outage", async () => {
+    const world = await settled(size);
+    setApi(world, BLACK_HOLE);
+    expect(await leaderlessMs(world, 9_000)).toBe(0);
+    await world.kill(world.leader(), "lost");
+    expect(await leaderlessMs(world, 40_000)).toBeLessThanOrEqual(2_000);
+    setApi(world, IMMEDIATE);
+    const listed = (): readonly string[] => world.configuration().tickets ?? [];
+    await world.until("the survivors have tickets again", () => listed().length === size - 1);
+    await world.run(100);
+    expect(published(world)).toEqual(listed());
+  });
+
+  it("hands over if the leader loses a follower and the API server at once", async () => {
+    const world = await settled(size);
+    setApi(world, UNREACHABLE, [world.leader()]);
+    await world.kill(world.follower(), "lost");
+    expect(await leaderlessMs(world, 30_000)).toBeLessThan(2_000);
+  });
+});
+
+it.each([2, 3, 5])("%i pods send less than half of the requests of client-go's leader election", async (size) => {
+  const world = await settled(size);
+  const spies = world.ordinals().flatMap((pod) => {
+    const store = world.node(pod).options.groupLease;
+    return [vi.spyOn(store, "read"), vi.spyOn(store, "write")];
+  });
+  await world.run(120_000);
+  const perMinute = spies.reduce((sum, { mock }) => sum + mock.calls.length, 0) / 2;
+  // With its defaults, client-go's leader sends 30 requests a minute, and each follower 19.
+  expect(perMinute).toBeLessThan((30 + 19 * (size - 1)) / 2);
+});
+
+describe("a voter that is lost as an outage begins", () => {
+  it.each([
+    { fastRecovery: true, isInterrupted: true },
+    { fastRecovery: false, isInterrupted: false },
+  ])("interrupts the lock only with fastRecovery: $fastRecovery", async ({ fastRecovery, isInterrupted }) => {
+    const world = await settled(3, { fastRecovery });
+    expect(published(world).filter((ticket) => world.configuration().tickets?.includes(ticket))).toHaveLength(
+      fastRecovery ? 3 : 0,
+    );
+    setApi(world, UNREACHABLE);
+    await world.kill(world.follower(), "lost");
+    expect(await leaderlessMs(world, 6_000)).toBe(0);
+    expect((await leaderlessMs(world, 24_000)) > 0).toBe(isInterrupted);
+    setApi(world, IMMEDIATE);
+    await world.until("a pod holds the lock", () => world.holders().length === 1, 4_000);
+  });
+});
+
+describe("a partitioned voter", () => {
+  it("does not bootstrap a group once its ticket has been revoked", async () => {
+    const world = await settled(3);
+    const { groupId } = world.node(0);
+    world.isolate(world.follower());
+    expect(await leaderlessMs(world, 30_000)).toBe(0);
+    expect(world.groupLease.object?.record?.groupId).toBe(groupId);
+  });
+
+  /** Returns once the voter's bootstrap write has succeeded. The response arrives 5 s later. */
+  async function bootstrapWithLateResponse(): Promise<{ world: NodeWorld; voter: number }> {
+    const world = await settled(3);
+    const [voter, { groupId }] = [world.follower(), world.node(0)];
+    setApi(world, UNREACHABLE);
+    world.isolate(voter);
+    const store = world.node(voter).options.groupLease;
+    const write = store.write.bind(store);
+    vi.spyOn(store, "write").mockImplementationOnce((...args) => {
+      world.setApiTiming(voter, { requestMs: 0, responseMs: 5_000, timeoutMs: 20_000 });
+      return write(...args).finally(() => world.setApiTiming(voter, IMMEDIATE));
+    });
+    world.setApiTiming(voter, IMMEDIATE);
+    await world.until("the write succeeds", () => world.groupLease.object?.record?.groupId !== groupId);
+    return { world, voter };
+  }
+
+  it("keeps its ticket and waits out a pledge that it made while its write was in flight (R3)", async () => {
+    const { world, voter } = await bootstrapWithLateResponse();
+    await world.run(500);
+    world.heal();
+    await world.until("the old group holds the lock again", () => world.holders().length === 1, 4_000);
+    await world.until("the voter holds the lock", () => world.holders().includes(voter));
+    expect(world.holders()).toEqual([voter]);
+  });
+
+  it("abandons the new group if it has discarded its ticket in the meantime (R3)", async () => {
+    const { world, voter } = await bootstrapWithLateResponse();
+    const { replica } = world.node(voter);
+    // This simulates a waiver that is processed before the core learns of the write.
+    const policy = { pledgeMs: 10_000, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
+    await world.run(1_000);
+    replica?.offer({ kind: "setTicketPolicy", policy });
+    world.heal();
+    await world.run(30_000);
+    expect(world.node(voter).groupId).not.toBe(world.groupLease.object?.record?.groupId);
+    expect(world.holders()).toHaveLength(1);
+  });
+});
+
+it("stores an identity that older versions do not resume", async () => {
+  const world = new NodeWorld();
+  const saved: (string | null)[] = [];
+  await world.add(0, DEFAULTS, ({ options: { storage } }) => {
+    const saveIdentity = storage.saveIdentity.bind(storage);
+    vi.spyOn(storage, "saveIdentity").mockImplementation((identity) => {
+      saved.push(identity.podUid);
+      return saveIdentity(identity);
+    });
+  });
+  await world.run(100);
+  expect(saved).not.toEqual([]);
+  expect(saved).not.toContain(world.node(0).options.podUid);
+});
