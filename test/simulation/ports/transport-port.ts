@@ -18,9 +18,8 @@ import {
   type PeerMessage,
   type Transport,
   type TransportHandlers,
-  MIN_REVISION_TWO_VOTERS,
-  MIN_REVISION_JOBS,
 } from "../../../src/ports/transport.ts";
+import { REVISION } from "../../../src/transport/wire.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
 import type { NodeProcess } from "../node-process.ts";
@@ -235,7 +234,7 @@ export class SimulatedTransport implements Transport {
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
-    handlers.connected(peer, groupId, other.version, MIN_REVISION_JOBS);
+    handlers.connected(peer, groupId, other.version, REVISION);
     to.#afterLatency(() => to.#onInbound(this));
     return true;
   }
@@ -272,9 +271,7 @@ export class SimulatedTransport implements Transport {
     if (isOther && this.#env.network.settings.ordered) return;
     if (groupId !== null && groupId !== this.#local.groupId) return;
     if (isOther) this.#env.counters.acrossRestarts += 1;
-    this.sidecar.machine.whenAwake(this.sidecar, () =>
-      this.#handlers?.message(from, message, groupId, MIN_REVISION_TWO_VOTERS),
-    );
+    this.sidecar.machine.whenAwake(this.sidecar, () => this.#handlers?.message(from, message, groupId, REVISION));
   }
 }
 
