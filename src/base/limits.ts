@@ -277,6 +277,8 @@ export const MAX_JOB_RECORDS = 8_192;
 export const MAX_JOB_OCCURRENCES = 8;
 /** Maximum keep time of a job, and how long its occurrences are retained. It covers a monthly schedule. */
 export const MAX_JOB_KEEP_MS = 31 * 86_400_000;
+/** The latest call time or due time of a job: the end of the year 9999. Adding a keep time to it cannot overflow. */
+export const MAX_JOB_TIME_MS = 253_402_300_799_999;
 /** A record that is dated further ahead than this was written under a wrong clock, and is ignored. */
 export const MAX_JOB_CLOCK_ERROR_MS = 86_400_000;
 /** Maximum operations on job records per message. The resulting entries fit in one append. */

@@ -1,6 +1,8 @@
 /** The session protocol on whole nodes in simulated time. */
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { jobRecord } from "../../src/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -307,6 +309,31 @@ describe("a request is rejected", () => {
     const { a } = await group();
     a.send(acquire(1, name));
     expect(a.all("error")).toMatchObject([{ id: 1, code: "lock_invalid" }]);
+  });
+
+  it.each([
+    { what: "a due time in nanoseconds", fields: { dueAt: 1.8e18 }, code: "message_invalid" },
+    { what: "a due time before 1970", fields: { dueAt: -1 }, code: "message_invalid" },
+    { what: "a negative call time", fields: { calledAt: -1 }, code: "message_invalid" },
+    { what: "a keep time that overflows", fields: { calledAt: Number.MAX_SAFE_INTEGER }, code: "message_invalid" },
+    { what: "an empty name", fields: { name: "" }, code: "lock_invalid" },
+    { what: "an overlong name", fields: { name: "x".repeat(129) }, code: "lock_invalid" },
+  ])("for a job with $what, which never reaches the log", async ({ fields, code }) => {
+    const { pods, world, leader } = await group();
+    const client = new SessionClient(pods, leader, "scheduler");
+    const job = { run: "first", calledAt: Date.UTC(2026, 0, 1), keepMs: 1_000 };
+    client.send({ ...acquire(1), job: { ...job, ...fields } });
+    await world.run(D);
+    // Peers and the write-ahead log reject a record that does not match this schema.
+    expect(
+      world
+        .core(leader)
+        ?.latestJobRecords()
+        .filter((record) => !v.is(jobRecord, record)),
+    ).toEqual([]);
+    expect(client.all("error")).toMatchObject([{ id: 1, code }]);
+    client.send({ ...acquire(2), job: { ...job, run: "second" } });
+    await client.until("granted", 2);
   });
 
   it("when the group's table is full, and succeeds once there is room", async () => {

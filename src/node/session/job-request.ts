@@ -5,8 +5,9 @@
  * The times in a claim derive from the client's `calledAt`, so the sidecar's own wall clock does not affect a record.
  */
 import { TenureError } from "../../base/errors.ts";
-import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
+import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import { isLockName } from "../../lock-protocol/name.ts";
 import type { JobRequestOutcome } from "../../ports/observer.ts";
 import type { JobRun, Obstacle } from "../../ports/session.ts";
 import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../raft/job-rules.ts";
@@ -23,6 +24,7 @@ interface Attempt {
 export class JobRequest {
   readonly #host: SessionHost;
   readonly #claim: JobClaim;
+  readonly #validationError: TenureError | null;
   readonly #receivedAt: MonotonicMs;
   readonly #unwatch: () => void;
   /** Null once the request is no longer waiting. */
@@ -37,6 +39,7 @@ export class JobRequest {
     const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
     this.#host = host;
     this.#claim = { kind: "claim", name: run.name ?? lock, run: hashOf(run.run), ...times };
+    this.#validationError = validate(this.#claim);
     this.#receivedAt = now.monotonicMs;
     this.#onChange = onChange;
     this.#unwatch = host.pod.jobs.watch(this.#claim.name, () => this.#onChange?.());
@@ -61,6 +64,7 @@ export class JobRequest {
 
   /** Returns the reason why the job will not start, whatever the state of its lock, or null if it still may. */
   refusal(): Obstacle | TenureError | null {
+    if (this.#validationError !== null) return this.#validationError;
     const { pod, clock } = this.#host;
     const { name, calledAt, keepMs } = this.#claim;
     const outcome = this.#attempt?.outcome ?? null;
@@ -91,6 +95,7 @@ export class JobRequest {
 
   /** The sidecar has decided the request. A claim that does not lead to a start is withdrawn (J4). */
   finish(outcome: JobRequestOutcome): void {
+    if (this.#validationError !== null) return this.detach();
     this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome });
     if (outcome === "started" || outcome === "duplicate") this.detach();
     else this.cancel();
@@ -155,6 +160,21 @@ function hashOf(run: string): number {
     high = Math.imul(high ^ code, 0x9e_37_79_b1);
   }
   return (high >>> 12) * 2 ** 32 + (low >>> 0);
+}
+
+/** Peers and the write-ahead log reject a record with an invalid name or time, so such a claim must never be made. */
+function validate({ name, calledAt, dueAt }: JobClaim): TenureError | null {
+  if (!isLockName(name)) {
+    const quoted = JSON.stringify(name.slice(0, MAX_LOCK_NAME_BYTES));
+    const expected = `1 to ${MAX_LOCK_NAME_BYTES} bytes without control characters`;
+    return new TenureError("lock_invalid", `invalid job name ${quoted}: expected ${expected}`);
+  }
+  for (const [field, time] of Object.entries({ calledAt, dueAt })) {
+    if (time === null || (time >= 0 && time <= MAX_JOB_TIME_MS)) continue;
+    const expected = "milliseconds since the Unix epoch, between the years 1970 and 9999";
+    return new TenureError("message_invalid", `invalid job.${field} ${time}: expected ${expected}`);
+  }
+  return null;
 }
 
 function tableIsFull(name: string): TenureError {
