@@ -42,6 +42,8 @@ export class SessionRequest implements LockRequest, GrantOwner {
   readonly #listener: RequestListener;
   /** The grants that have not been released, by lock name. */
   readonly #grants = new Map<string | undefined, Grant>();
+  /** The last token that was released for each partition of a share. */
+  readonly #releasedTokens = new Map<string | undefined, number>();
   /** Null while the sidecar has no such request. */
   #id: number | null = null;
   /** Replaces this request once the sidecar has turned out not to support sessions. */
@@ -94,6 +96,7 @@ export class SessionRequest implements LockRequest, GrantOwner {
     const written = this.#spec.of === undefined ? this.#releaseAll() : this.#send({ op: "release", name, token });
     this.#session.stopRenewing(grant);
     this.#grants.delete(name);
+    if (this.#spec.of !== undefined) this.#releasedTokens.set(name, token);
     this.#start();
     await written;
   }
@@ -175,6 +178,8 @@ export class SessionRequest implements LockRequest, GrantOwner {
 
   #receiveGrant({ name = this.#spec.name, token, at, ttlMs }: SessionEvent, known: Grant | undefined): void {
     if (typeof token !== "number" || typeof at !== "number" || typeof ttlMs !== "number") return;
+    // The confirmation of a resumed partition can cross its release, and must not start the work again.
+    if (this.#releasedTokens.get(name) === token) return;
     const isNew = known?.token !== token;
     if (isNew && known !== undefined) this.#lose(known);
     const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs, this.#session.leaseMs) : known;

@@ -16,6 +16,8 @@ type sessionTicket struct {
 	id int64
 	// grants contains the unreleased grants by lock name.
 	grants map[string]*sessionGrant
+	// releasedTokens contains the last token that was released for each partition of a share.
+	releasedTokens map[string]int64
 	// fallback serves the request instead if the sidecar does not support sessions.
 	fallback backend.Ticket
 	// rejection is the last error after which the request was retried.
@@ -78,6 +80,10 @@ func (t *sessionTicket) handle(message sidecarMessage) {
 	grant := t.grants[name]
 	switch message.Event {
 	case "granted":
+		// The confirmation of a resumed partition can cross its release, and must not start the work again.
+		if token, ok := t.releasedTokens[name]; ok && token == message.Token {
+			return
+		}
 		kind := backend.Renewed
 		if grant == nil || grant.Token != message.Token {
 			t.lose(grant, "expired")
@@ -204,6 +210,10 @@ func (t *sessionTicket) Release(grant backend.Grant) {
 			delete(t.grants, grant.Name)
 		}
 		if t.isShare() {
+			if t.releasedTokens == nil {
+				t.releasedTokens = map[string]int64{}
+			}
+			t.releasedTokens[grant.Name] = max(t.releasedTokens[grant.Name], grant.Token)
 			t.session.send(clientMessage{Op: "release", ID: t.id, Name: grant.Name, Token: grant.Token})
 		} else if isCurrent {
 			t.end(false)
