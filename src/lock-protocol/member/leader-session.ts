@@ -74,6 +74,8 @@ export class LeaderSession<Item> {
    * @returns null if no report is due. An empty batch must still be sent: it opens the session or acknowledges updates.
    */
   nextBatch(now: Now, heartbeatMs: number): readonly Item[] | null {
+    // The leader would acknowledge a report with an older timestamp, but discard its rows as overtaken (N7).
+    if (this.#lastSentAt !== null && now.holderMs < this.#lastSentAt) return null;
     const hasIntervalElapsed = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
     if (this.#inFlight !== null) {
       if (!hasIntervalElapsed) return null;

@@ -26,3 +26,15 @@ it("LeaderSession does not duplicate a lock that changes again before its report
   session.enqueueDeferred(lock);
   expect(session.nextBatch(at(HEARTBEAT_MS), HEARTBEAT_MS)).toEqual([lock]);
 });
+
+it("LeaderSession holds a report back rather than date it before the previous one", () => {
+  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1));
+  session.nextBatch(at(10), HEARTBEAT_MS);
+  const update = { kind: "lockTell", term: term(1), firstRound: 1, number: 1, since: 0, rows: [] } as const;
+  const word = { life: 1, at: holderMs(10) };
+  session.onUpdate({ ...update, heard: holderMs(10), word, goodForMs: 100, closedMs: null });
+  const lock = new LocalLock("report");
+  session.enqueue(lock);
+  expect(session.nextBatch(at(9), HEARTBEAT_MS)).toBeNull();
+  expect(session.nextBatch(at(11), HEARTBEAT_MS)).toEqual([lock]);
+});
