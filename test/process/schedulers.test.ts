@@ -1,57 +1,132 @@
-/** Runs the same scheduled job in three pods with each supported scheduler. Each run must happen in only one pod. */
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+/**
+ * Runs the five scheduler examples in three pods, with default sidecar settings and one occurrence per second, while
+ * sidecars and applications are killed, paused and replaced. No occurrence may start twice, and an occurrence that a
+ * scheduler has requested must start unless a process died with that request open.
+ *
+ * A scheduler that waits for one occurrence during a failover does not fire the following ones, just as if its job were
+ * slow. Those occurrences never reach tenure, and are counted separately.
+ *
+ * OCCURRENCES=200 selects a longer run. Every run lasts until each fault has been injected at least once.
+ */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { Singleton } from "../support/singletons.ts";
-import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { INSTALL_TIMEOUT_MS } from "./support/python-packages.ts";
-import { SCHEDULER_EXAMPLES } from "./support/scheduler-examples.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
-import { waitFor } from "../support/timeout.ts";
+import { PERIOD_MS, SCHEDULER_EXAMPLES, type SchedulerExample } from "./support/scheduler-examples.ts";
+import { SchedulerPods } from "./support/scheduler-pods.ts";
+import type { SchedulerProcess } from "./support/scheduler-process.ts";
 
-retryTimeouts();
+const OCCURRENCES = Number(process.env["OCCURRENCES"] ?? 25);
+if (!Number.isInteger(OCCURRENCES) || OCCURRENCES < 1) throw new Error("OCCURRENCES must be a positive integer");
+const DEFAULT_SETTINGS = {
+  leaseDuration: "2s",
+  heartbeatInterval: "400ms",
+  env: { TENURE_APPLICATION_TIMEOUT: "20s" },
+};
+/** Faults are injected within this time after a due time, while the claims are in flight. */
+const CLAIM_WINDOW_MS = 40;
 
-/** The examples schedule their job every 2 s. */
-const INTERVAL_MS = 2_000;
-/** Long enough to start three Spring applications on a busy machine. */
-const START_MS = 90_000;
-/** The tolerance for a timer that fires early. */
-const EARLY_MS = 100;
-const RUN = /(?<at>\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d[.,\d]*Z?).*(?:writes the report|Sending due task report)/gu;
+type Outcome = "startedOnce" | "startedTwice" | "claimantDied" | "dropped" | "notFired";
 
-const runsOf = ({ output }: Singleton): readonly number[] =>
-  [...output.matchAll(RUN)].map(({ groups }) => Date.parse(groups?.["at"]?.replace(",", ".") ?? ""));
+const skipReasons = new Map<SchedulerExample, string>();
+let directory: TemporaryDirectory;
+let group: LocalGroup | undefined;
+let pods: SchedulerPods | undefined;
+/** The due times during which the faults were injected. */
+let dueTimes: readonly number[] = [];
+/** Reported after the starts have been checked, so that a timeout cannot hide a duplicate. */
+let failure: unknown = null;
 
-describe("a job that is scheduled in three pods runs in only one, and continues when that pod is killed", () => {
-  let group: LocalGroup;
-  beforeAll(async () => {
-    group = await LocalGroup.start({ size: 3, leaseDuration: "2s" });
+async function prepare(example: SchedulerExample): Promise<[SchedulerExample, readonly string[]][]> {
+  const path = join(directory.path, String(SCHEDULER_EXAMPLES.indexOf(example)));
+  mkdirSync(path);
+  const missing = missingProgram(example.needs);
+  const reason = missing === null ? await example.install(path) : `needs ${missing}`;
+  if (reason === null) return [[example, example.command(path)]];
+  skipReasons.set(example, reason);
+  return [];
+}
+
+async function injectFaults(sidecars: LocalGroup, targets: SchedulerPods): Promise<void> {
+  const faults: readonly ((leader: string, follower: string) => Promise<void>)[] = [
+    (leader) => targets.killApplications(leader),
+    (leader) => targets.killSidecar(leader),
+    (_, follower) => targets.killSidecar(follower),
+    (leader) => targets.pauseSidecar(leader),
+    (leader) => targets.pauseApplications(leader),
+    () => targets.rollingUpdate(),
+  ];
+  const first = Math.ceil(Date.now() / PERIOD_MS) * PERIOD_MS;
+  for (let step = 0; step < faults.length || dueTimes.length < OCCURRENCES; step++) {
+    const leader = await sidecars.untilFormed();
+    const follower = sidecars.othersThan(leader)[step % 2] ?? leader;
+    await delay(PERIOD_MS - (Date.now() % PERIOD_MS) + ((step * 7) % CLAIM_WINDOW_MS));
+    await faults[step % faults.length]?.(leader.name, follower.name);
+    const length = Math.ceil((Date.now() - first) / PERIOD_MS);
+    dueTimes = Array.from({ length }, (_, index) => first + index * PERIOD_MS);
+    await targets.untilAllRun();
+  }
+  const requests = targets.processes.flatMap((each) => (each.stoppedAt === null ? each.requests : []));
+  await sidecars.until("the open requests to end", () => requests.every(({ endedAt }) => endedAt !== null) || null);
+}
+
+function outcomeOf(due: number, starts: readonly number[], processes: readonly SchedulerProcess[]): Outcome {
+  const count = starts.filter((dueAt) => dueAt === due).length;
+  if (count > 0) return count === 1 ? "startedOnce" : "startedTwice";
+  const requests = processes.flatMap((each) => each.requests.filter(({ dueAt }) => dueAt === due));
+  if (requests.length === 0) return "notFired";
+  const diedWaiting = ({ stoppedAt, requests: own }: SchedulerProcess): boolean =>
+    stoppedAt !== null && own.some(({ dueAt, endedAt }) => dueAt === due && endedAt === null);
+  return processes.some(diedWaiting) ? "claimantDied" : "dropped";
+}
+
+beforeAll(
+  async () => {
+    directory = await createTemporaryDirectory();
+    const commands = new Map((await Promise.all(SCHEDULER_EXAMPLES.map(prepare))).flat());
+    if (commands.size === 0) return;
+    group = await LocalGroup.start({ size: 3, ...DEFAULT_SETTINGS });
+    pods = new SchedulerPods(group, commands);
+    try {
+      await pods.start();
+      await injectFaults(group, pods);
+    } catch (error) {
+      failure = error;
+    }
+  },
+  4 * INSTALL_TIMEOUT_MS + OCCURRENCES * PERIOD_MS,
+);
+
+afterAll(async () => {
+  await pods?.stop();
+  await group?.stop();
+  await directory.remove();
+});
+
+it.for(SCHEDULER_EXAMPLES)("$name starts each occurrence once despite kills, pauses and updates", (example, context) => {
+  context.skip(skipReasons.has(example), skipReasons.get(example));
+  const processes = pods?.processesOf(example) ?? [];
+  const starts = processes.flatMap((each) => each.starts);
+  const outcomes = Object.groupBy(dueTimes, (due) => outcomeOf(due, starts, processes));
+  const counts = Object.entries(outcomes).map(([outcome, { length }]) => `${outcome} ${length}`);
+  console.info(`${example.name}: ${dueTimes.length} occurrences; ${counts.join(", ")}`);
+  context.onTestFailed(() => {
+    for (const { pod, program, requests } of processes) {
+      const affected = requests.filter(({ dueAt }) => outcomes.dropped?.includes(dueAt));
+      console.error(`--- ${pod}, requests for dropped occurrences: ${JSON.stringify(affected)}\n${program.output}`);
+    }
   });
-  afterAll(() => group.stop());
 
-  it.for(SCHEDULER_EXAMPLES)("with $name", { timeout: 2 * INSTALL_TIMEOUT_MS }, async (example, context) => {
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
-    const missing = missingProgram(example.needs);
-    const why = missing === null ? await example.install(directory.path) : `needs ${missing}`;
-    context.skip(why !== null, why ?? "");
-    const command = example.command(directory.path);
-    const schedulers = group.members.map(({ ports }) => new Singleton(command, `http://127.0.0.1:${ports.api}`));
-    onTestFinished(async () => void (await Promise.all(schedulers.map((each) => each.stop()))));
-    onTestFailed(() => console.error(schedulers.map(({ output }) => output).join("\n---\n")));
-
-    checkSafetyAtEnd(() => {
-      const planned = schedulers.flatMap(runsOf).map((at) => Math.floor((at + EARLY_MS) / INTERVAL_MS));
-      const repeated = planned.filter((run, index) => planned.indexOf(run) !== index);
-      return repeated.map((run) => `the job that was due at ${run * INTERVAL_MS} ran more than once`);
-    });
-
-    const running = (): Singleton => schedulers.find((each) => runsOf(each).length > 0) ?? expect.fail("no job runs");
-    const killed = await waitFor(running, START_MS);
-    killed.kill("SIGKILL");
-    await killed.exited;
-    const runsElsewhere = (): number => schedulers.flatMap((each) => (each === killed ? [] : runsOf(each))).length;
-    const before = runsElsewhere();
-    await group.until("the job to run in another pod", () => runsElsewhere() > before + 1 || null);
-  });
+  const requested = processes.flatMap(({ requests }) => requests.map(({ dueAt }) => dueAt));
+  const unscheduled = [...requested, ...starts].filter((dueAt) => dueAt % PERIOD_MS !== 0);
+  expect(unscheduled, "requests or starts without a scheduled due time").toEqual([]);
+  const repeated = starts.filter((dueAt, index) => starts.indexOf(dueAt) !== index);
+  expect(repeated, "occurrences that started more than once").toEqual([]);
+  expect(outcomes.dropped ?? [], "occurrences that were requested but never started").toEqual([]);
+  expect(failure).toBeNull();
+  expect(dueTimes.length).toBeGreaterThanOrEqual(OCCURRENCES);
 });

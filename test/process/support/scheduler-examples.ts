@@ -1,6 +1,9 @@
-/** The scheduler examples. Each installs its scheduler from its language's package registry, as a user would. */
+/**
+ * The scheduler examples. Each installs its scheduler from its language's package registry, as a user would. The tests
+ * run copies that are due every second and have distinct job names, so that all of them can share one group.
+ */
 import { execFile, execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./python-packages.ts";
@@ -9,10 +12,14 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "examples");
 const run = promisify(execFile);
 
+export const PERIOD_MS = 1_000;
+
 export interface SchedulerExample {
   readonly name: string;
   /** The executables that must be installed. */
   readonly needs: readonly string[];
+  /** Whether the job logs its due time instead of the current time. */
+  readonly logsDueTime?: true;
   /** Installs the dependencies. Returns why that failed, or null on success. */
   install(directory: string): Promise<string | null>;
   /** Prepares the example in this directory, and returns the command that starts it. */
@@ -31,20 +38,27 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     install: () => tryInstall(GOCRON, "go", ["mod", "download", GOCRON], join(EXAMPLES, "gocron")),
     command: (directory) => {
       const program = join(directory, "jobs");
-      execFileSync("go", ["build", "-o", program, "."], { cwd: join(EXAMPLES, "gocron") });
+      const source = join(directory, "examples", "gocron");
+      cpSync(join(EXAMPLES, "gocron"), source, { recursive: true });
+      symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
+      edit(join(source, "main.go"), { "*/2": "*", '"report"': '"gocron"' });
+      execFileSync("go", ["build", "-trimpath", "-o", program, "."], { cwd: source });
       return [program];
     },
   },
   {
     name: "node-cron",
     needs: ["npm"],
+    logsDueTime: true,
     install: (directory) => tryInstall(NODE_CRON, "npm", ["install", "--silent", "--prefix=.", NODE_CRON], directory),
     command: (directory) => {
       // Copy the example next to its dependency, and link the client at the path that the example imports.
       mkdirSync(join(directory, "examples"));
       cpSync(join(EXAMPLES, "typescript"), join(directory, "examples", "typescript"), { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
-      return [process.execPath, join(directory, "examples", "typescript", "cron.mjs")];
+      const program = join(directory, "examples", "typescript", "cron.mjs");
+      edit(program, { "*/2": "*", '"report"': '"node-cron"' });
+      return [process.execPath, program];
     },
   },
   {
@@ -55,6 +69,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       for (const part of ["clients", "examples"]) {
         cpSync(join(ROOT, part, "java"), join(directory, part), { recursive: true });
       }
+      edit(join(directory, "examples/src/main/java/jobs/Jobs.java"), { "*/2": "*", '"report"': '"spring"' });
       const modules = ["clients", "examples"].map((path) => `<module>${path}</module>`);
       writeFileSync(
         join(directory, "pom.xml"),
@@ -87,7 +102,9 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       cpSync(join(ROOT, "clients", "python"), client, { recursive: true });
       const pip = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-build-isolation", `--target=${directory}`];
       execFileSync(pythonWith(CELERY), [...pip, client]);
-      const path = `PYTHONPATH=${directory}:${join(EXAMPLES, "python")}`;
+      cpSync(join(EXAMPLES, "python", "beat.py"), join(directory, "beat.py"));
+      edit(join(directory, "beat.py"), { '"schedule": 2': '"schedule": 1' });
+      const path = `PYTHONPATH=${directory}`;
       const beat = ["-m", "celery", "-A", "beat", "beat", "-S", "tenure", "-l", "info", "--pidfile="];
       return ["env", "CELERY_BROKER_URL=memory://", path, pythonWith(CELERY), ...beat];
     },
@@ -96,12 +113,24 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     name: "APScheduler",
     needs: ["python3"],
     install: () => installPython(APSCHEDULER),
-    command: () => {
+    command: (directory) => {
+      const program = join(directory, "scheduler.py");
+      cpSync(join(EXAMPLES, "python", "scheduler.py"), program);
+      edit(program, { "*/2": "*", '"report"': '"apscheduler"' });
       const path = `PYTHONPATH=${join(ROOT, "clients", "python", "src")}`;
-      return ["env", path, pythonWith(APSCHEDULER), join(EXAMPLES, "python", "scheduler.py")];
+      return ["env", path, pythonWith(APSCHEDULER), program];
     },
   },
 ];
+
+function edit(file: string, replacements: Readonly<Record<string, string>>): void {
+  let text = readFileSync(file, "utf8");
+  for (const [from, to] of Object.entries(replacements)) {
+    if (!text.includes(from)) throw new Error(`${file} no longer contains ${from}`);
+    text = text.replace(from, to);
+  }
+  writeFileSync(file, text);
+}
 
 /** Runs an installation command. Returns a skip reason if it fails, or null on success. */
 async function tryInstall(what: string, program: string, args: readonly string[], cwd: string): Promise<string | null> {
