@@ -4,7 +4,8 @@
  * scheduler has requested must start unless a process died with that request open.
  *
  * A scheduler that waits for one occurrence during a failover does not fire the following ones, just as if its job were
- * slow. Those occurrences never reach tenure, and are counted separately.
+ * slow. Those occurrences never reach tenure, and are counted separately. So are those that were overtaken by more
+ * occurrences than a job record lists (J2), which requires an outage of 8 periods and therefore a very busy machine.
  *
  * OCCURRENCES=200 selects a longer run. Every run lasts until each fault has been injected at least once.
  */
@@ -12,13 +13,14 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { MAX_JOB_OCCURRENCES } from "../../src/base/limits.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { INSTALL_TIMEOUT_MS } from "./support/python-packages.ts";
 import { PERIOD_MS, SCHEDULER_EXAMPLES, type SchedulerExample } from "./support/scheduler-examples.ts";
 import { SchedulerPods } from "./support/scheduler-pods.ts";
-import type { SchedulerProcess } from "./support/scheduler-process.ts";
+import type { JobRequest, SchedulerProcess } from "./support/scheduler-process.ts";
 
 const OCCURRENCES = Number(process.env["OCCURRENCES"] ?? 25);
 if (!Number.isInteger(OCCURRENCES) || OCCURRENCES < 1) throw new Error("OCCURRENCES must be a positive integer");
@@ -30,7 +32,7 @@ const DEFAULT_SETTINGS = {
 /** Faults are injected within this time after a due time, while the claims are in flight. */
 const CLAIM_WINDOW_MS = 40;
 
-type Outcome = "startedOnce" | "startedTwice" | "claimantDied" | "dropped" | "notFired";
+type Outcome = "startedOnce" | "startedTwice" | "claimantDied" | "overtaken" | "dropped" | "notFired";
 
 const skipReasons = new Map<SchedulerExample, string>();
 let directory: TemporaryDirectory;
@@ -81,7 +83,10 @@ function outcomeOf(due: number, starts: readonly number[], processes: readonly S
   if (requests.length === 0) return "notFired";
   const diedWaiting = ({ stoppedAt, requests: own }: SchedulerProcess): boolean =>
     stoppedAt !== null && own.some(({ dueAt, endedAt }) => dueAt === due && endedAt === null);
-  return processes.some(diedWaiting) ? "claimantDied" : "dropped";
+  if (processes.some(diedWaiting)) return "claimantDied";
+  const wasOvertaken = ({ denial, endedAt }: JobRequest): boolean =>
+    denial === "already-ran" && (endedAt ?? 0) >= due + MAX_JOB_OCCURRENCES * PERIOD_MS;
+  return requests.every(wasOvertaken) ? "overtaken" : "dropped";
 }
 
 beforeAll(

@@ -19,12 +19,15 @@ export interface JobRequest {
   grantedAt: number | null;
   /** When the request was denied or released, or null if the process never completed it. */
   endedAt: number | null;
+  /** The reason, if the request was denied. */
+  denial?: string | undefined;
 }
 
 interface SessionMessage {
   readonly op?: string;
   readonly event?: string;
   readonly id?: number;
+  readonly reason?: string;
   readonly job?: { readonly dueAt?: number };
 }
 
@@ -98,11 +101,14 @@ export class SchedulerProcess {
   #record(line: string): void {
     // The session starts with an HTTP upgrade, and a killed process can leave an incomplete line.
     if (!/^\{.*\}$/u.test(line)) return;
-    const { op, event, id = 0, job } = JSON.parse(line) as SessionMessage;
+    const { op, event, id = 0, reason, job } = JSON.parse(line) as SessionMessage;
     const request = this.#requests.get(id);
     if (request === undefined) {
       if (job !== undefined) this.#requests.set(id, { dueAt: job.dueAt ?? NaN, grantedAt: null, endedAt: null });
-    } else if (event === "granted") request.grantedAt ??= Date.now();
-    else if (op === "release" || event === "denied" || event === "error") request.endedAt ??= Date.now();
+      return;
+    }
+    if (event === "granted") request.grantedAt ??= Date.now();
+    if (event === "denied") request.denial = reason;
+    if (op === "release" || event === "denied" || event === "error") request.endedAt ??= Date.now();
   }
 }
