@@ -140,6 +140,8 @@ export class JobRequest {
     const committed = jobs.driver?.committed(name);
     if (committed === undefined || outcome?.kind === "recorded") return null;
     if (outcome?.kind === "unsupported") return isDuplicate(committed, this.#claim) ? committed.pod : null;
+    // A pending claim may itself have raised the floor, which does not show whose occurrences it covers.
+    if (this.#attempt?.outcome === null) return null;
     // A keep time is left to the leader, because a release that this replica has not seen may have shortened it.
     if (!hasOccurrenceStarted(committed, this.#claim) || jobs.isAmending(name)) return null;
     const latest = jobs.driver?.latest(name);
