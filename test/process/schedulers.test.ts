@@ -112,26 +112,29 @@ afterAll(async () => {
   await directory.remove();
 });
 
-it.for(SCHEDULER_EXAMPLES)("$name starts each occurrence once despite kills, pauses and updates", (example, context) => {
-  context.skip(skipReasons.has(example), skipReasons.get(example));
-  const processes = pods?.processesOf(example) ?? [];
-  const starts = processes.flatMap((each) => each.starts);
-  const outcomes = Object.groupBy(dueTimes, (due) => outcomeOf(due, starts, processes));
-  const counts = Object.entries(outcomes).map(([outcome, { length }]) => `${outcome} ${length}`);
-  console.info(`${example.name}: ${dueTimes.length} occurrences; ${counts.join(", ")}`);
-  context.onTestFailed(() => {
-    for (const { pod, program, requests } of processes) {
-      const affected = requests.filter(({ dueAt }) => outcomes.dropped?.includes(dueAt));
-      console.error(`--- ${pod}, requests for dropped occurrences: ${JSON.stringify(affected)}\n${program.output}`);
-    }
-  });
+it.for(SCHEDULER_EXAMPLES)(
+  "$name starts each occurrence once despite kills, pauses and updates",
+  (example, context) => {
+    context.skip(skipReasons.has(example), skipReasons.get(example));
+    const processes = pods?.processesOf(example) ?? [];
+    const starts = processes.flatMap((each) => each.starts);
+    const outcomes = Object.groupBy(dueTimes, (due) => outcomeOf(due, starts, processes));
+    const counts = Object.entries(outcomes).map(([outcome, { length }]) => `${outcome} ${length}`);
+    console.info(`${example.name}: ${dueTimes.length} occurrences; ${counts.join(", ")}`);
+    context.onTestFailed(() => {
+      for (const { pod, program, requests } of processes) {
+        const affected = requests.filter(({ dueAt }) => outcomes.dropped?.includes(dueAt));
+        console.error(`--- ${pod}, requests for dropped occurrences: ${JSON.stringify(affected)}\n${program.output}`);
+      }
+    });
 
-  const requested = processes.flatMap(({ requests }) => requests.map(({ dueAt }) => dueAt));
-  const unscheduled = [...requested, ...starts].filter((dueAt) => dueAt % PERIOD_MS !== 0);
-  expect(unscheduled, "requests or starts without a scheduled due time").toEqual([]);
-  const repeated = starts.filter((dueAt, index) => starts.indexOf(dueAt) !== index);
-  expect(repeated, "occurrences that started more than once").toEqual([]);
-  expect(outcomes.dropped ?? [], "occurrences that were requested but never started").toEqual([]);
-  expect(failure).toBeNull();
-  expect(dueTimes.length).toBeGreaterThanOrEqual(OCCURRENCES);
-});
+    const requested = processes.flatMap(({ requests }) => requests.map(({ dueAt }) => dueAt));
+    const unscheduled = [...requested, ...starts].filter((dueAt) => dueAt % PERIOD_MS !== 0);
+    expect(unscheduled, "requests or starts without a scheduled due time").toEqual([]);
+    const repeated = starts.filter((dueAt, index) => starts.indexOf(dueAt) !== index);
+    expect(repeated, "occurrences that started more than once").toEqual([]);
+    expect(outcomes.dropped ?? [], "occurrences that were requested but never started").toEqual([]);
+    expect(failure).toBeNull();
+    expect(dueTimes.length).toBeGreaterThanOrEqual(OCCURRENCES);
+  },
+);

@@ -1,7 +1,7 @@
 /**
- * One process of a scheduler example. Most schedulers do not pass the due time to the job, so the process connects to its
- * sidecar through a relay that records which occurrences it requests. The relay also keeps the address stable while the
- * sidecar restarts.
+ * One process of a scheduler example. Most schedulers do not pass the due time to the job, so the process connects to
+ * its sidecar through a relay that records which occurrences it requests. The relay also keeps the address stable while
+ * the sidecar restarts.
  */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
@@ -79,7 +79,7 @@ export class SchedulerProcess {
     const grants = this.requests
       .flatMap(({ dueAt, grantedAt }) => (grantedAt === null ? [] : [{ dueAt, grantedAt }]))
       .toSorted((a, b) => a.grantedAt - b.grantedAt);
-    return logged.map((at) => grants.findLast(({ grantedAt }) => grantedAt <= at)?.dueAt ?? NaN);
+    return logged.map((at) => grants.findLast(({ grantedAt }) => grantedAt <= at)?.dueAt ?? Number.NaN);
   }
 
   async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
@@ -104,7 +104,8 @@ export class SchedulerProcess {
     const { op, event, id = 0, reason, job } = JSON.parse(line) as SessionMessage;
     const request = this.#requests.get(id);
     if (request === undefined) {
-      if (job !== undefined) this.#requests.set(id, { dueAt: job.dueAt ?? NaN, grantedAt: null, endedAt: null });
+      if (job === undefined) return;
+      this.#requests.set(id, { dueAt: job.dueAt ?? Number.NaN, grantedAt: null, endedAt: null });
       return;
     }
     if (event === "granted") request.grantedAt ??= Date.now();
