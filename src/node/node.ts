@@ -7,7 +7,7 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
-import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/job-limits.ts";
+import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot } from "../ports/storage.ts";
@@ -21,11 +21,13 @@ import {
 } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
+import { unexpired } from "../raft/job-rules.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
+import { unixMs } from "./jobs/wall-clock.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
@@ -177,7 +179,9 @@ export class TenureNode {
     if (!isLast) return;
     // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
     await this.replicas.retire();
-    await this.#leaseManager.release(replica.groupId, Math.ceil(replica.core.promise.largestMs));
+    const jobs = unexpired(replica.core.latestJobRecords(), unixMs(this.options.clock));
+    const longestLeaseMs = Math.ceil(replica.core.promise.largestMs);
+    await this.#leaseManager.release(replica.groupId, { longestLeaseMs, ...(jobs.length > 0 && { jobs }) });
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,5 @@
 /** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
-import { MAX_JOB_RECORDS } from "../base/job-limits.ts";
-import { MAX_LOCKS, TOKEN_HEADROOM } from "../base/limits.ts";
+import { MAX_JOB_RECORDS, MAX_LOCKS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Clock } from "../ports/clock.ts";

@@ -196,9 +196,8 @@ export class ReplicaManager {
       const hardState = { ...INITIAL_HARD_STATE, largestPromiseMs };
       if (largestPromiseMs > 0) await storage.append({ hardState, entries: [] });
       const configuration = { voters: [{ ...this.requireSelf(), address: transport.address }], learners: [] };
-      const jobs = this.#carriedJobs;
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
-      const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...(jobs.length > 0 && { jobs }) };
+      const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
       this.#enterGroup(snapshot, validity, { hardState, entries: [] }, { promisedUntil: waitUntil, previousLocks });
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
@@ -264,6 +263,12 @@ export class ReplicaManager {
     if (stored === null) await storage.saveIdentity(identity);
     this.#identity = identity;
     this.#options.observe({ kind: "started", member: name, incarnation: identity.id, version });
+  }
+
+  /** A released Lease has the records of the latest group. `#enterGroup` merges this pod's own into them (J5). */
+  #initialJobs(predecessor: GroupRecord | null): Pick<Snapshot, "jobs"> {
+    const jobs = predecessor?.jobs ?? this.#carriedJobs;
+    return jobs.length > 0 ? { jobs } : {};
   }
 
   #enterGroup(snapshot: Snapshot, validity: Validity | null, state = EMPTY_LOG, inherited = NOTHING_INHERITED): void {

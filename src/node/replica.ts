@@ -354,6 +354,7 @@ export class Replica {
         self,
         timing,
         maxLocks: capacityLimits(node).maxLocks,
+        recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {
           transport.send(to, message);

@@ -7,8 +7,15 @@
 import { isIP } from "node:net";
 import * as v from "valibot";
 import { parseHostPort } from "../base/host-port.ts";
-import { MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS } from "../base/job-limits.ts";
-import { MAX_HISTORY, MAX_MEMBERS, MAX_NAME_LENGTH, MAX_REMOVED, MAX_TOKEN_BASE } from "../base/limits.ts";
+import {
+  MAX_HISTORY,
+  MAX_JOB_OCCURRENCES,
+  MAX_JOB_RECORDS,
+  MAX_MEMBERS,
+  MAX_NAME_LENGTH,
+  MAX_REMOVED,
+  MAX_TOKEN_BASE,
+} from "../base/limits.ts";
 import { isMemberId } from "../base/types.ts";
 import type { FencingToken, LogIndex, MemberId, Term } from "../base/types.ts";
 import type { TenureHistory } from "../lease/register.ts";

@@ -7,6 +7,7 @@ export type Model =
   | "named-locks"
   | "recovery-tickets"
   | "bootstrap-wait"
+  | "jobs"
   | "long-grants"
   | "token-ceiling";
 
@@ -65,6 +66,7 @@ const casesOf =
 
 export const tickets = casesOf("recovery-tickets", "tickets");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
+export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");
 

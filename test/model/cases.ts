@@ -6,6 +6,7 @@ import {
   bootstrapWait,
   type Case,
   groupLease,
+  jobs,
   lease,
   locks,
   long,
@@ -76,6 +77,7 @@ const RULES: readonly Case[] = [
   tokenCeiling("upgrade and rollback", "holds", "VERSIONS BOOTS=2 ENTRIES=2"),
   tokenCeiling("a reinstall after a failover", "holds", "REINSTALL ENTRIES=2 GROUPS=4"),
   tokenCeiling("two quick failovers, a longer pause", "holds", "REINSTALL ENTRIES=1 GROUPS=4 QUICK=2 PAUSE=3"),
+  sampled(jobs("an occurrence starts at most once", "holds", "CHANGES=2")),
 ];
 
 const MUTANTS: readonly Case[] = [
@@ -195,6 +197,12 @@ const MUTANTS: readonly Case[] = [
   tokenCeiling("a base without the clock", "refuted", "REINSTALL ENTRIES=2 MUTANT_IGNORES_CLOCK"),
   tokenCeiling("an old follower lifts the ceiling", "refuted", "VERSIONS BOOTS=1 MUTANT_OLD_REPLY_IS_LEGACY"),
   sampled(tokenCeiling("0.5.0, a reinstall after a failover", "refuted", "REINSTALL ENTRIES=2 VERSION_0_5")),
+  jobs("J1, uncommitted records are ignored", "refuted", "MUTANT_IGNORES_UNCOMMITTED"),
+  jobs("J1, a reply before the commit", "refuted", "MUTANT_REPLIES_EARLY"),
+  jobs("J2, a run is a duplicate of itself", "refuted", "MUTANT_OWN_CLAIM_IS_DUPLICATE"),
+  jobs("J4, a batch for another leadership", "refuted", "MUTANT_ANY_LEADERSHIP"),
+  jobs("J4, an overtaken batch", "refuted", "MUTANT_ANY_ORDER"),
+  jobs("J5, only committed records are carried", "refuted", "MUTANT_CARRIES_COMMITTED_ONLY"),
 ];
 
 /** The rules as implemented, without one of the conditions that the model's header states. */
@@ -240,6 +248,7 @@ const POSSIBLE: readonly Case[] = [
   longGrants("N5, the initial voters never report", "refuted", SILENT_VOTERS),
   longGrants("N5, never, by initial voters only", "holds", `${SILENT_VOTERS} MUTANT_INITIAL_VOTERS_ONLY`),
   tokenCeiling("a successor of a raised ceiling", "refuted", "REACH_RAISED_CEILING"),
+  jobs("a start after a withdrawal and two failovers", "refuted", "REACH_START_AFTER_FAILOVERS"),
 ];
 
 export const GROUPS: readonly { readonly title: string; readonly cases: readonly Case[] }[] = [

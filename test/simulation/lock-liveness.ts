@@ -42,7 +42,7 @@ export function checkLockLiveness(world: World, clients: Clients, stableSinceMs:
  * up to one more lease, then a keep time and the timeout of a waiter that has stopped polling. All on the slowest
  * clock.
  */
-function recoveryMs(world: World): number {
+export function recoveryMs(world: World): number {
   const { paceMs, driftBound } = world.swarm;
   const leaseMs = longestLeaseMs(world);
   return (namedLockTtlMs(leaseMs) + leaseMs + KEEP_PACES * paceMs + WAITER_TIMEOUT_MS) / (1 - driftBound);
@@ -52,14 +52,14 @@ function recoveryMs(world: World): number {
  * How long the group may take to grant a free lock or to refuse a request. A member may defer a report until its next
  * heartbeat, and so may the leader with its update. A group that has reached its token ceiling first writes the Lease.
  */
-function responseMs({ machines, swarm }: World): number {
+export function responseMs({ machines, swarm }: World): number {
   const heartbeatMs = Math.max(...machines.map(({ settings }) => settings.timing.heartbeatIntervalMs));
   const leaseWriteMs = swarm.tokenHeadroom === 0 ? 0 : LEASE_WRITE_PAUSE_MS + swarm.groupLeaseMs / 10;
   return (2 * heartbeatMs) / (1 - swarm.driftBound) + leaseWriteMs + ROUND_TRIPS_MS;
 }
 
 /** Whether the clients of this pod can be served. A minority may remain broken after the fault phase. */
-function isServed({ machines, network }: World, { sidecar, position }: Machine): boolean {
+export function isServed({ machines, network }: World, { sidecar, position }: Machine): boolean {
   if (sidecar?.core?.isMember !== true || !sidecar.application.eligible()) return false;
   return machines.some(({ leads, position: leader }) => {
     return leads && (leader === position || (network.isOpen(position, leader) && network.isOpen(leader, position)));

@@ -92,6 +92,7 @@ export class NodeProcess {
       fatal: (error) => this.fatal(error),
       limits: {
         ...(swarm.maxLocks > 0 && { maxLocks: swarm.maxLocks }),
+        ...(swarm.maxJobs > 0 && { maxJobs: swarm.maxJobs }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
         ...(swarm.minPledgeMs > 0 && { minPledgeMs: swarm.minPledgeMs }),
       },

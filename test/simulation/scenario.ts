@@ -64,7 +64,10 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   // Most group leases here are shorter than the default pledge, and would expire before a ticket could be used.
   const minPledgeMs = prng.happens(0.85) ? swarm.unitMs * prng.pick([3, 3, 5]) : 0;
   const [fastRecovery, legacyMember] = [prng.happens(0.9), prng.happens(0.1) ? 0.5 : 0];
-  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss: prng.happens(0.3) };
+  const endsWithQuorumLoss = prng.happens(0.3);
+  // Jobs need free locks. A small table is transferred in parts, and still has room for the keep times of other locks.
+  const maxJobs = scenario.maxLocks === 0 && prng.happens(0.4) ? prng.pick([32, 128, 8_192]) : 0;
+  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss, maxJobs };
 }
 
 /** The settings of a pod that is created from `template`. */

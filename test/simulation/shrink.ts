@@ -43,6 +43,7 @@ const STEPS: readonly ShrinkStep[] = [
       "lockClients",
       "shareClients",
       "maxLocks",
+      "maxJobs",
       "tokenHeadroom",
     ] as const
   ).map(

@@ -4,6 +4,7 @@ import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts
 import { injectResidualFaults } from "./residual-faults.ts";
 import { Prng } from "./prng.ts";
 import { FaultInjector } from "./faults.ts";
+import { JobSchedule } from "./job-schedule.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
@@ -48,6 +49,7 @@ export function play(world: World): LivenessResult {
     );
   const lockUsers = inEachPod(swarm.lockClients, (machine, id) => new LockUser(machine, env, `lock-client-${id}`));
   const shareUsers = inEachPod(swarm.shareClients, (machine, id) => new ShareUser(machine, env, `share-client-${id}`));
+  const jobs = swarm.maxJobs > 0 ? new JobSchedule(world) : null;
   const faults = new FaultInjector(env);
   world.faults = faults;
   const clients = [...lockUsers, ...shareUsers];
@@ -55,11 +57,13 @@ export function play(world: World): LivenessResult {
     return withSimulatedTimers(env, () => {
       for (const client of clients) client.start();
       world.begin();
+      jobs?.start();
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
       for (const client of clients) scheduler.after(0, () => client.finish());
       const liveness = runLivenessPhase(world, faults);
       checkLockLiveness(world, { lockUsers, shareUsers }, liveness.stableSinceMs);
+      jobs?.checkLiveness();
       return liveness;
     });
   } catch (error) {

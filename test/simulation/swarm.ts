@@ -102,6 +102,7 @@ export type FaultCounter = (typeof FAULT_COUNTERS)[number];
 export const COVERAGE_COUNTERS = [
   "lockGranted",
   "lockKept",
+  "jobStarted",
   "lockRefused",
   "tryLockGranted",
   "tryLockFailed",
@@ -144,7 +145,7 @@ export interface NodeSettings {
   readonly priority: number;
   /** Overrides of the options that all nodes share. */
   readonly overrides?: Partial<
-    Pick<NodeOptions, "groupLeaseDurationMs" | "fastRecovery" | "drainTimeoutMs" | "applicationTimeoutMs">
+    Pick<NodeOptions, "groupLeaseDurationMs" | "fastRecovery" | "drainTimeoutMs" | "applicationTimeoutMs" | "limits">
   >;
 }
 
@@ -200,6 +201,8 @@ export interface Swarm {
   readonly paceMs: number;
   /** The limit of locks in a group, and the distance of the token ceiling from the log; 0: the default. */
   readonly maxLocks: number;
+  /** The capacity of the job table, or 0 if no jobs are scheduled. */
+  readonly maxJobs: number;
   readonly tokenHeadroom: number;
   /** The shortest pledge for a recovery ticket; 0: the default. */
   readonly minPledgeMs: number;
@@ -267,6 +270,7 @@ export const NO_SCENARIO = {
   shareClients: 0,
   paceMs: 0,
   maxLocks: 0,
+  maxJobs: 0,
   tokenHeadroom: 0,
   minPledgeMs: 0,
   fastRecovery: true,

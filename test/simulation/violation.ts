@@ -50,6 +50,8 @@ export const RULES = [
   "keep time",
   "lock limit",
   "even shares",
+  "job once",
+  "job liveness",
   "assertion",
 ] as const;
 export type Rule = (typeof RULES)[number];

@@ -85,6 +85,8 @@ interface BootstrapAttempt {
   readonly ticket: string | null;
 }
 
+type Inheritance = Pick<GroupRecord, "longestLeaseMs" | "jobs">;
+
 export class GroupLeaseManager {
   readonly #options: GroupLeaseManagerOptions;
   readonly #tracker: GroupLeaseTracker;
@@ -176,21 +178,21 @@ export class GroupLeaseManager {
    * Marks the group as released, so that the next one need not wait (G7). The caller guarantees that the group will
    * never have a holder again. Retries until the Lease no longer names the group as active, or until the timeout.
    *
-   * @param longestLeaseMs See `GroupRecord`.
+   * @param inheritance What the next group takes over.
    */
-  async release(groupId: string, longestLeaseMs: number): Promise<void> {
+  async release(groupId: string, inheritance: Inheritance): Promise<void> {
     await this.stop();
-    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, longestLeaseMs));
+    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, inheritance));
   }
 
-  async #release(groupId: string, longestLeaseMs: number): Promise<void> {
+  async #release(groupId: string, inheritance: Inheritance): Promise<void> {
     const untilMs = this.#options.clock.monotonic() + RELEASE_TIMEOUT_MS;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
     let hasFreshRead = false;
     while (this.#options.clock.monotonic() < untilMs) {
       const record = this.observed?.object?.record ?? null;
       const needsRelease = record?.groupId === groupId && !record.isReleased;
-      if (needsRelease) await this.#write({ ...record, isReleased: true, longestLeaseMs, leader: null, holder: null });
+      if (needsRelease) await this.#write({ ...record, ...inheritance, isReleased: true, leader: null, holder: null });
       else if (hasFreshRead) return;
       if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
       await this.#read();

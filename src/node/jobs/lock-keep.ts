@@ -12,9 +12,14 @@ import { unixMs } from "./wall-clock.ts";
 export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, hold: LocalHold, keepMs: number): void {
   lockRequests.release(hold, keepMs);
   if (keepMs <= 0) return;
-  const { name } = hold;
+  const { name, token } = hold;
   const startedAt = clock.monotonic();
-  jobs.submit(() => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }));
+  jobs.submit(
+    () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
+    ({ kind, isMixed }) => {
+      if (kind === "recorded" && !isMixed) lockRequests.driver?.step({ kind: "endKeep", name, token });
+    },
+  );
 }
 
 /** Returns the reason to deny a try for this lock, if a job of the same name is within its keep time. */

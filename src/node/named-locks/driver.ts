@@ -6,6 +6,7 @@ import type { FencingToken, Member, MonotonicMs, Now } from "../../base/types.ts
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { LocalHold, LockInput, LockStatus, ShareStatus, LockListing } from "../../lock-protocol/effect.ts";
 import type { Interest, LockInterest, ShareId, Topic } from "../../lock-protocol/interest.ts";
+import type { RecordedKeeps } from "../../lock-protocol/leader/keep.ts";
 import { LockStateMachine } from "../../lock-protocol/state-machine.ts";
 import type { LockMessage } from "../../lock-protocol/message.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -22,6 +23,7 @@ export interface NamedLockDriverOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly maxLocks: number;
+  readonly recordedKeeps: RecordedKeeps;
   readonly clock: Clock;
   readonly send: (to: Member, message: LockMessage) => void;
   /** Submits an input to the Raft core. */
@@ -40,11 +42,14 @@ export class NamedLockDriver {
 
   /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
   constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
-    const { core, self, timing, maxLocks, clock } = options;
+    const { core, self, timing, maxLocks, recordedKeeps, clock } = options;
     this.#options = options;
     predecessor?.stop();
     const previous = predecessor === undefined ? undefined : predecessor.#stateMachine;
-    this.#stateMachine = new LockStateMachine({ core, self, timing, maxLocks, startedAt: clock.now() }, previous);
+    this.#stateMachine = new LockStateMachine(
+      { core, self, timing, maxLocks, recordedKeeps, startedAt: clock.now() },
+      previous,
+    );
     this.#timer = new DeadlineTimer(
       clock,
       (now) => this.#stateMachine.wakeAt(now),

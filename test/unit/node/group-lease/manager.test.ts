@@ -57,6 +57,6 @@ it("renews only once, even if the core has not yet processed the new expiry", as
 
 it("releases its group even if it has not read the Lease yet", async () => {
   const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
-  await managerFor(store).release(GROUP.groupId, 2_000);
+  await managerFor(store).release(GROUP.groupId, { longestLeaseMs: 2_000 });
   expect(store.object?.record?.isReleased).toBe(true);
 });

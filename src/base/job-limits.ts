@@ -1,1 +1,0 @@
-export { MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "./limits.ts";

@@ -1,0 +1,303 @@
+/** Scheduled jobs in simulated groups: the rules J1 to J9 of docs/internals/jobs.md. */
+import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { COMPACT_AFTER_ENTRIES } from "../../src/base/limits.ts";
+import type { LockResponse } from "../../src/ports/named-locks.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
+import { D } from "../support/timing.ts";
+import { JobPods } from "./support/job-pods.ts";
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Sends a try through the port of the HTTP API, as a client library without sessions does. */
+async function tryLock(pods: JobPods, pod: number, name: string): Promise<LockResponse> {
+  const request = { name, client: "legacy", wants: "lock", isTry: true } as const;
+  const locks = pods.locks(pod);
+  await pods.world.until("the try has a result", () => locks.requestLock(request).isAnswered);
+  const { response } = locks.requestLock(request);
+  if (!response.isLeader) locks.cancel(request);
+  return response;
+}
+
+async function runWithoutSession(pods: JobPods, pod: number, name: string, keepMs: number): Promise<void> {
+  expect(await tryLock(pods, pod, name)).toMatchObject({ isLeader: true });
+  pods.locks(pod).resign(name, "legacy", null, keepMs);
+  await pods.world.run(20);
+}
+
+/** Makes all other pods treat this one as a version without job records. */
+function pretendOld({ world }: JobPods, old: number): void {
+  for (const pod of world.ordinals()) {
+    const { peers } = world.node(pod);
+    vi.spyOn(peers, "supportsRevision").mockImplementation(
+      (revision, { name }) => revision < 4 || name !== `app-${old}`,
+    );
+  }
+}
+
+describe("occurrences", () => {
+  it("start once however late a pod calls, and do not suppress the next one", async () => {
+    const pods = await JobPods.start(3);
+    const dueAt = pods.now();
+    const results = await pods.results([0, 1, 2].map((pod) => pods.call(pod, { dueAt, keepMs: HOUR_MS })));
+    expect(results.toSorted((a, b) => String(a).localeCompare(String(b)))).toEqual([
+      "already-ran",
+      "already-ran",
+      "started",
+    ]);
+    expect(await pods.run(1, { dueAt: dueAt + 1_000, keepMs: HOUR_MS })).toBe("started");
+    expect(await pods.run(2, { dueAt, calledAt: dueAt + 20 * DAY_MS })).toBe("already-ran");
+  });
+
+  it("do not start before their claim is on disk", async () => {
+    const pods = await JobPods.start(3);
+    pods.world.syncMs = () => 50;
+    const dueAt = pods.now();
+    const first = pods.call(1, { dueAt });
+    await pods.world.run(10);
+    // Another request for the lock makes the session examine the first one again.
+    const second = pods.call(1, { dueAt: dueAt + 1 });
+    expect(first.result).toBeNull();
+    expect(await pods.results([first, second])).toEqual(["started", "started"]);
+  });
+
+  it("are denied while the run is still in progress, without waiting for its lock", async () => {
+    const pods = await JobPods.start(3);
+    const dueAt = pods.now();
+    const calls = [0, 1, 2].map((pod) => pods.call(pod, { dueAt, workMs: 3 * D }));
+    await pods.world.run(D / 2);
+    expect(calls.filter(({ result }) => result === "already-ran")).toHaveLength(2);
+  });
+
+  it("wait for the previous run only as long as a crashed holder would need", async () => {
+    const pods = await JobPods.start(3);
+    const dueAt = pods.now();
+    expect(await pods.run(0, { dueAt, workMs: 20 * D })).toBe("started");
+    const next = pods.call(1, { dueAt: dueAt + 1 });
+    await pods.world.run(3 * D);
+    expect(next.result).toBeNull();
+    expect(await pods.results([next])).toEqual(["follower"]);
+    expect(await pods.run(2, { keepMs: 1_000 })).toBe("follower");
+  });
+
+  it("can be started by another pod after the client has withdrawn", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, follower = 1] = pods.byRole;
+    const dueAt = pods.now();
+    expect(await pods.run(follower, { dueAt, keepAfterMs: 0 })).toBe("started");
+    pods.world.syncMs = () => 20;
+    // The client gives up while its claim is being written.
+    expect(await pods.run(follower, { dueAt, timeoutMs: 10 })).toBe("cancelled");
+    await pods.world.run(D);
+    expect(pods.records(leader)).toMatchObject([{ occurrences: [] }]);
+    expect(await pods.run(leader, { dueAt })).toBe("started");
+  });
+
+  it.each([true, false])("survive a connection that breaks during the claim (dueAt: %s)", async (hasDueAt) => {
+    const pods = await JobPods.start(3);
+    pods.world.syncMs = () => 20;
+    const call = pods.call(1, { keepMs: HOUR_MS, ...(hasDueAt && { dueAt: pods.now() }) });
+    await pods.world.run(10);
+    pods.client(1).disconnect();
+    expect(await pods.results([call])).toEqual(["started"]);
+  });
+});
+
+describe("keep times", () => {
+  it("are replaced by the release", async () => {
+    const pods = await JobPods.start(3);
+    expect(await pods.run(1, { keepMs: HOUR_MS, keepAfterMs: 0 })).toBe("started");
+    expect(await pods.run(1, { keepMs: 1, keepAfterMs: MINUTE_MS })).toBe("started");
+    expect(await pods.run(2, { calledAt: pods.now() + MINUTE_MS - 1_000 })).toBe("already-ran");
+    expect(await pods.run(2, { calledAt: pods.now() + MINUTE_MS })).toBe("started");
+  });
+
+  it("of 1 ms still let a job run exactly once when a failover delays it", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, ...others] = pods.byRole;
+    await pods.world.kill(leader, "lost");
+    const results = await pods.results(others.map((pod) => pods.call(pod, { keepMs: 1 })));
+    expect(results.filter((result) => result === "started")).toHaveLength(1);
+  });
+
+  it("of 23 hours never skip a daily job, even on slow clocks", { timeout: 600_000 }, async () => {
+    // Infrequent heartbeats make the days affordable.
+    const timing = { leaseDurationMs: 10 * MINUTE_MS, heartbeatIntervalMs: 2 * MINUTE_MS, clockDrift: 0.1 };
+    const pods = new JobPods(new NodeWorld());
+    const { world } = pods;
+    for (const pod of [0, 1]) {
+      world.machine(pod).clock.setRate(0.901, world.clock.nowMs);
+      await world.add(pod, { timing, groupLeaseDurationMs: HOUR_MS });
+    }
+    await world.run(HOUR_MS, MINUTE_MS);
+    const daily = { keepMs: 23 * HOUR_MS };
+    expect(await pods.run(0, daily)).toBe("started");
+    await world.run(23 * HOUR_MS - MINUTE_MS, HOUR_MS);
+    expect(await pods.run(1, daily)).toBe("already-ran");
+    await world.run(HOUR_MS + MINUTE_MS, HOUR_MS);
+    expect(await pods.run(1, daily)).toBe("started");
+  });
+});
+
+describe("a record", () => {
+  const survives = async (size: number, fault: (pods: JobPods) => Promise<number>, options = {}): Promise<void> => {
+    const pods = await JobPods.start(size, options);
+    const dueAt = pods.now();
+    expect(await pods.run(pods.byRole[0] ?? 0, { dueAt })).toBe("started");
+    expect(await pods.run(await fault(pods), { dueAt })).toBe("already-ran");
+  };
+
+  it.each([1, 2, 3])("survives a rolling update of %i pods", async (size) => {
+    await survives(size, async (pods) => {
+      for (const pod of pods.world.ordinals()) await pods.replace(pod);
+      return 0;
+    });
+  });
+
+  it.each([1, 3])("survives a restart of all %i sidecars", async (size) => {
+    await survives(size, async ({ world }) => {
+      const all = world.ordinals();
+      for (const pod of all) await world.kill(pod);
+      for (const pod of all) await world.start(pod);
+      return 0;
+    });
+  });
+
+  it("survives the replacement of the only pod with a surge", async () => {
+    await survives(1, async ({ world }) => {
+      await world.add(1);
+      await world.until("the new pod has joined", () => world.core(1)?.isMember === true);
+      await world.stop(0);
+      return 1;
+    });
+  });
+
+  it("is carried by the survivor of two voters, which restarts before it has learned of the commit", async () => {
+    await survives(2, async (pods) => {
+      const [leader = 0, survivor = 1] = pods.byRole;
+      await pods.world.kill(leader, "lost");
+      await pods.world.kill(survivor);
+      await pods.world.start(survivor);
+      expect(pods.records(survivor)).toEqual([]);
+      await pods.world.until("a new group", () => pods.world.holders().length === 1, 300_000);
+      return survivor;
+    });
+  });
+
+  it("is restored by a survivor that joins a group which a new pod has bootstrapped", async () => {
+    const fault = async (pods: JobPods): Promise<number> => {
+      const { world } = pods;
+      const [first = 0, second = 1, survivor = 2] = pods.byRole;
+      await world.run(D);
+      world.pause(survivor);
+      for (const pod of [first, second]) await world.kill(pod, "lost");
+      await world.start(first);
+      await world.until("a new group", () => world.core(first) !== null);
+      expect(pods.records(first)).toEqual([]);
+      world.resume(survivor);
+      return first;
+    };
+    await survives(3, fault, { groupLeaseDurationMs: 5_000 });
+  });
+});
+
+describe("the table", () => {
+  // With this capacity, a snapshot is sent in parts of one record.
+  const limits = { maxJobs: 4 };
+
+  it("rejects a new job when it is full, evicts expired records, and never blocks a lock", async () => {
+    const pods = await JobPods.start(3, { limits });
+    expect(await pods.run(0, { lock: "nightly", dueAt: pods.now() })).toBe("started");
+    for (const lock of ["a", "b", "c"]) expect(await pods.run(1, { lock, keepMs: 2 * D })).toBe("started");
+    expect(await pods.run(2, { lock: "d", calledAt: pods.now() + HOUR_MS })).toBe("too_many_jobs");
+    await runWithoutSession(pods, 2, "mutex", 0);
+    await runWithoutSession(pods, 2, "unrecorded", HOUR_MS);
+    expect(await tryLock(pods, 0, "unrecorded")).toMatchObject({ isLeader: false, name: "app-2" });
+    await pods.world.run(2 * D);
+    expect(await pods.run(2, { lock: "d" })).toBe("started");
+    expect(pods.records(pods.world.leader()).map(({ name }) => name)).toEqual(["nightly", "b", "c", "d"]);
+  });
+
+  it("reaches a new pod and a lagging one in parts", async () => {
+    const pods = await JobPods.start(3, { limits });
+    const { world } = pods;
+    const [leader = 0, lagging = 1] = pods.byRole;
+    world.pause(lagging);
+    world.isolate(lagging);
+    for (let count = 0; count < COMPACT_AFTER_ENTRIES + 20; count += 1) {
+      await pods.run(leader, { lock: `job-${count % 4}`, dueAt: pods.now() });
+    }
+    world.heal();
+    world.resume(lagging);
+    await world.add(3, { limits });
+    await world.run(4 * D);
+    expect(world.events.some(({ event }) => event.kind === "snapshotTaken" && event.from === "leader")).toBe(true);
+    expect(pods.records(leader)).toHaveLength(4);
+    for (const pod of [lagging, 3]) expect(pods.records(pod)).toEqual(pods.records(leader));
+  });
+});
+
+describe("clients without sessions", () => {
+  it("write no record for a lock without a keep time", async () => {
+    const pods = await JobPods.start(3);
+    await runWithoutSession(pods, 1, "mutex", 0);
+    expect(pods.records(pods.world.leader())).toEqual([]);
+  });
+
+  it("hold back tries and waiters for the keep time, across a restart of their sidecar and a failover", async () => {
+    const pods = await JobPods.start(3);
+    const { world } = pods;
+    const [leader = 0, runner = 1, other = 2] = pods.byRole;
+    const releasedAt = world.clock.nowMs;
+    await runWithoutSession(pods, runner, "report", 20 * D);
+    expect(await tryLock(pods, runner, "report")).toMatchObject({ name: `app-${runner}`, reason: "kept" });
+    for (const pod of [runner, leader]) {
+      await world.kill(pod);
+      await world.start(pod);
+      await world.run(5 * D);
+    }
+    expect(await tryLock(pods, other, "report")).toMatchObject({ name: `app-${runner}`, reason: "follower" });
+    expect(await pods.run(other, { keepMs: 1 })).toBe("follower");
+    const waiter = { name: "report", client: "waiter", wants: "lock" } as const;
+    await world.until("the waiter holds the lock", () => pods.locks(other).requestLock(waiter).response.isLeader);
+    expect(world.clock.nowMs - releasedAt).toBeGreaterThanOrEqual(20 * D);
+    expect(world.clock.nowMs - releasedAt).toBeLessThan(21 * D);
+  });
+
+  it("do not fill the lock table with kept locks, which are still listed", async () => {
+    const pods = await JobPods.start(3, { limits: { maxLocks: 2 } });
+    for (const name of ["a", "b", "c", "d"]) await runWithoutSession(pods, pods.world.follower(), name, HOUR_MS);
+    await pods.world.run(5 * D);
+    const { locks } = pods.locks(pods.world.leader()).list();
+    expect(present(locks, "the leader must list the locks").filter(({ keptMs }) => keptMs > 0)).toHaveLength(4);
+    expect(await tryLock(pods, 0, "a")).toMatchObject({ isLeader: false });
+  });
+
+  it("are denied within the keep time of a job", async () => {
+    const pods = await JobPods.start(3);
+    expect(await pods.run(1, { keepMs: 2 * D })).toBe("started");
+    expect(await tryLock(pods, 2, "report")).toMatchObject({ isLeader: false, name: "app-1" });
+    await pods.world.run(2 * D);
+    expect(await tryLock(pods, 2, "report")).toMatchObject({ isLeader: true });
+  });
+});
+
+describe.each(["leader", "follower"])("with an older %s", (role) => {
+  it("the lock stays taken for the keep time, and a late call fails", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, follower = 1, runner = 2] = pods.byRole;
+    const old = role === "leader" ? leader : follower;
+    pretendOld(pods, old);
+    expect(await pods.run(runner, { dueAt: pods.now(), keepMs: 4 * D })).toBe("started");
+    expect(pods.records(leader)).toHaveLength(role === "leader" ? 0 : 1);
+    const waiter = { name: "report", client: "waiter", wants: "lock" } as const;
+    pods.locks(old).requestLock(waiter);
+    await pods.world.run(D);
+    expect(pods.locks(old).requestLock(waiter).response).toMatchObject({ isLeader: false, name: `app-${runner}` });
+    expect(await pods.run(runner, { dueAt: pods.now(), keepMs: 4 * D })).toBe("kept");
+    const late = { lock: "cleanup", calledAt: pods.now() - 3 * D, keepMs: 4 * D };
+    expect(await pods.run(runner, late)).toBe("job_unrecorded");
+  });
+});

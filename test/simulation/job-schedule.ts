@@ -1,0 +1,108 @@
+/**
+ * Schedules the same jobs in every pod, and checks that each occurrence starts once (docs/internals/jobs.md).
+ *
+ * At most once holds within a group under any faults. A later group may lack the record, so the integration tests
+ * cover the failovers that must preserve it. Exactly once is checked when the faults have ended.
+ */
+import { unixMs } from "../../src/node/jobs/wall-clock.ts";
+import { type JobCall, JobClient } from "./job-client.ts";
+import { describeNodes, longestLeaseMs } from "./liveness.ts";
+import { isServed, recoveryMs, responseMs } from "./lock-liveness.ts";
+import { check } from "./violation.ts";
+import type { World } from "./world.ts";
+
+/** "due" names its occurrences, "overlap" does too but has a lock for each, and "keep" relies on its keep time. */
+const JOBS = ["due", "overlap", "keep"] as const;
+type JobName = (typeof JOBS)[number];
+
+const PERIOD_PACES = 2;
+
+export class JobSchedule {
+  readonly #world: World;
+  readonly #clients: readonly JobClient[];
+  readonly #periodMs: number;
+  /** The pod that started each occurrence, by group, job and occurrence. */
+  readonly #starts = new Map<string, string>();
+  #occurrence = 0;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#clients = world.machines.map((machine) => new JobClient(machine, world.env));
+    this.#periodMs = Math.ceil(PERIOD_PACES * world.swarm.paceMs);
+  }
+
+  /** Runs the schedule until the end of the fault phase. Pods call late, give up early and lose their connections. */
+  start(): void {
+    const { env } = this.#world;
+    const { scheduler, prng } = env;
+    if (!env.isFaultPhase) return;
+    const occurrence = (this.#occurrence += 1);
+    const periodMs = this.#periodMs;
+    for (const client of this.#clients) {
+      const job = prng.pick(JOBS);
+      const lateMs = prng.happens(0.6) ? 0 : prng.between(0, (job === "keep" ? 0.4 : 12) * periodMs);
+      const timeoutMs = periodMs * (prng.happens(0.2) ? prng.logUniform(0.000_5, 0.5) : 3);
+      scheduler.after(lateMs, () => {
+        if (!env.isFaultPhase || !client.machine.present) return;
+        this.#call(client, job, occurrence, lateMs, timeoutMs);
+        if (!prng.happens(0.1)) return;
+        scheduler.after(prng.logUniform(0.1, 50), () => client.machine.paused || client.disconnect());
+      });
+    }
+    scheduler.after(periodMs, () => this.start());
+  }
+
+  /** Once the group is stable, every pod calls each job twice, and each occurrence must start exactly once. */
+  checkLiveness(): void {
+    const world = this.#world;
+    const { scheduler } = world;
+    world.runUntil(scheduler.nowMs + 4 * this.#periodMs + recoveryMs(world));
+    const clients = this.#clients.filter(({ machine }) => isServed(world, machine));
+    // The pods get the lock one after another, and each has a claim decided.
+    const boundMs = 2 * (clients.length + 1) * responseMs(world) + longestLeaseMs(world);
+    for (let round = 0; round < 2 && clients.length > 0; round += 1) {
+      const occurrence = (this.#occurrence += 1);
+      const calls = new Map<JobName, readonly JobCall[]>();
+      scheduler.after(0, () => {
+        for (const job of JOBS)
+          calls.set(
+            job,
+            clients.map((client) => this.#call(client, job, occurrence, 0, boundMs)),
+          );
+      });
+      world.runUntil(scheduler.nowMs + boundMs + this.#periodMs);
+      for (const [job, each] of calls) {
+        const results = each.map(({ result }) => result);
+        check(
+          results.filter((result) => result === "started").length === 1 && !results.includes("cancelled"),
+          "job liveness",
+          () => `occurrence ${occurrence} of "${job}" has the results ${results.join(", ")}; ${describeNodes(world)}`,
+        );
+      }
+    }
+  }
+
+  #call(client: JobClient, job: JobName, occurrence: number, lateMs: number, timeoutMs: number): JobCall {
+    const { prng, counters } = this.#world.env;
+    // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
+    const dueAt = unixMs({ wallSeconds: () => 0 }) + occurrence * this.#periodMs;
+    const onStart = (groupId: string | null): void => {
+      const key = `${groupId} ${job} ${occurrence}`;
+      const [earlier, pod] = [this.#starts.get(key), client.machine.name];
+      const detail = (): string => `occurrence ${occurrence} of "${job}" starts in ${pod} after it did in ${earlier}`;
+      check(earlier === undefined, "job once", detail);
+      this.#starts.set(key, pod);
+      counters.jobStarted += 1;
+    };
+    return client.call({
+      lock: job === "overlap" ? `overlap/${occurrence}` : job,
+      name: job,
+      calledAt: dueAt + Math.floor(lateMs),
+      keepMs: job === "keep" ? Math.floor(this.#periodMs / 2) : 0,
+      ...(job !== "keep" && { dueAt }),
+      workMs: this.#periodMs * prng.logUniform(0.000_5, 0.2),
+      timeoutMs,
+      onStart,
+    });
+  }
+}
