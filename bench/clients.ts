@@ -16,9 +16,9 @@ export async function measureClients(): Promise<readonly Row[]> {
     const sidecar = await FakeSidecar.start(() => {});
     const driver = new Driver(command(directory), sidecar.url);
     sidecar.play("holds", 7);
-    driver.order("runs");
+    driver.send("runs");
     await driver.next();
-    driver.order("measures");
+    driver.send("measures");
     const { looksNs = [], stepsNs = [] } = (await driver.next()) ?? {};
     driver.kill("SIGKILL");
     await sidecar.close();

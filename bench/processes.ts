@@ -16,7 +16,7 @@ export async function measureKilledProcesses(group: LocalGroup, runs: number): P
   const [typescript] = LANGUAGES;
   const startWorker = (member: Sidecar): Worker => {
     const driver = new Driver(typescript?.command("") ?? [], `http://127.0.0.1:${member.ports.api}`);
-    driver.order("runs");
+    driver.send("runs");
     return { driver, member, held: holds(driver) };
   };
   let workers = group.members.flatMap((member) => Array.from({ length: PROCESSES }, () => startWorker(member)));

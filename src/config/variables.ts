@@ -35,7 +35,7 @@ export interface Default<T> {
   /** A literal default, parsed as if the user had set it. */
   readonly text?: string;
   /** A computed default. Returns undefined if a setting that it depends on is invalid. */
-  readonly derive?: (draft: Sources) => T | undefined;
+  readonly derive?: (sources: Sources) => T | undefined;
 }
 
 export interface Variable<T> {
@@ -46,6 +46,7 @@ export interface Variable<T> {
   readonly description: string;
 }
 
+/** Returns its argument. It exists so that TypeScript infers and checks the value type of each row separately. */
 function setting<T>(row: Variable<T>): Variable<T> {
   return row;
 }
@@ -56,7 +57,7 @@ function text(value: string): Default<never> {
   return { display: value, text: value };
 }
 
-function derived<T>(display: string, derive: (draft: Sources) => T | undefined): Default<T> {
+function derived<T>(display: string, derive: (sources: Sources) => T | undefined): Default<T> {
   return { display, derive };
 }
 

@@ -44,7 +44,9 @@ export class PriorGrantBound {
     this.#announced = { term, until };
   }
 
+  /** Returns the bound: the time by which all those grants have expired. Members send it in every report. */
   end({ term, earlierPromiseEnd, largestPromiseMs, longGrantsEnd }: LeadershipView): MonotonicMs {
+    // A grant and the promise that backs it count from the same round, so the grant lasts longer by their difference.
     const promised = earlierPromiseEnd + namedLockTtlMs(largestPromiseMs) - largestPromiseMs;
     const announced = this.#announced !== null && this.#announced.term < term ? this.#announced.until : promised;
     return monotonicMs(
@@ -60,6 +62,7 @@ export class GracePeriod {
   readonly #latestEnd: MonotonicMs;
   readonly #reports = new Map<MemberId, MonotonicMs>();
   #voters: readonly MemberId[];
+  /** After a handover: the predecessor's end, or `latestEnd` until its table arrives. Null after an election. */
   #transferredEnd: MonotonicMs | null;
 
   /** @param latestEnd when, judging by this node's own promises, every grant of an earlier leader has expired. */
@@ -84,6 +87,7 @@ export class GracePeriod {
     return until !== null && now.monotonicMs >= until && this.#reportedEnd !== null;
   }
 
+  /** Records a member's PriorGrantBound, which the report states as the remaining time `promisedMs`. */
   report(from: MemberId, promisedMs: number, now: Now): void {
     this.#reports.set(from, monotonicMs(now.monotonicMs + promisedMs));
   }
@@ -92,7 +96,7 @@ export class GracePeriod {
     this.#voters = voters;
   }
 
-  /** The previous leader sent the end of its own grace period with its table. */
+  /** Adopts the end of the previous leader's grace period, which that leader sends with its table in a handover. */
   endAt(until: MonotonicMs): void {
     this.#transferredEnd = until;
   }

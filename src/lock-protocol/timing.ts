@@ -36,7 +36,7 @@ export function mayGrant(leading: LeadingView, now: Now): boolean {
 /**
  * Returns the TTL of an update, counted from the origin timestamp that the update echoes (N3). A grant outlasts neither
  * the usable TTL after the newest round that a quorum has acknowledged, because the next leader derives its grace
- * period from that round (N5), nor the group lease.
+ * period from that round (N5), nor `groupLeaseEnd`, after which a successor group may grant the lock.
  *
  * The TTL is computed from the arrival of the timestamp. The member counts from its earlier send time, which is safe.
  *

@@ -2,7 +2,8 @@
  * The node's source of time.
  *
  * `now` never goes backwards: if the underlying clock does, it throws `clock_backwards` and the process exits. No lease
- * or timeout uses the wall clock; `wallSeconds` exists only to derive the token base of a new group.
+ * or timeout uses the wall clock; `wallSeconds` seeds the token base of a new group and the change index, and
+ * supplies the timestamps of job records.
  */
 import type { MonotonicMs, Now } from "../base/types.ts";
 

@@ -67,7 +67,7 @@ export function isRefused(record: JobRecord, operation: JobOperation, wallMs: nu
   return operation.kind === "claim" && isDuplicate(record, operation);
 }
 
-/** Whether the record may be evicted to make room for another (J7). */
+/** Whether the record may be evicted from a full table (J7). */
 export function hasExpired(record: JobRecord, wallMs: number): boolean {
   const occurrencesEnd = record.occurrences.length > 0 ? record.startedAt + MAX_JOB_KEEP_MS : 0;
   return wallMs >= Math.max(record.keepUntil, occurrencesEnd);

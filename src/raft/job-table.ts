@@ -29,7 +29,7 @@ export interface JobRecord {
 /** The payload of a log entry. */
 export interface JobChange {
   readonly record: JobRecord;
-  /** The name of the record that is removed to make room. */
+  /** The name of the record that is evicted because the table is full. */
   readonly evicts?: string;
 }
 

@@ -53,7 +53,10 @@ export interface LeadingView {
   readonly leaseStart: HolderMs | null;
   /** Until when this node is known to be the only leader: its lease, limited by the pledges that it needs (R2). */
   readonly leaseEnd: HolderMs | null;
-  /** No successor group grants a named lock before this time (G4, R2). */
+  /**
+   * No successor group grants a named lock before this time. It is the expiry of the group lease (G4), or earlier if
+   * the owner of a recovery ticket could bootstrap a group and grant locks sooner (R2).
+   */
   readonly groupLeaseEnd: HolderMs | null;
   readonly voters: readonly MemberId[];
   /** Whether a handover is pending, during which no entries can be reserved. */
@@ -67,7 +70,7 @@ export interface LeadingView {
 export function leadershipViewOf(state: CoreState): LeadershipView {
   const { term, round, bootId, earlierPromiseEnd, largestPromiseMs, handedOverTo, leadership, log } = state;
   const leader = log.members.find(({ id }) => id === state.leader) ?? null;
-  const leads = leadership === null ? null : leadingViewOf(state, leadership);
+  const leading = leadership === null ? null : leadingViewOf(state, leadership);
   const { longGrantsEnd } = state.promise;
   return {
     term,
@@ -78,7 +81,7 @@ export function leadershipViewOf(state: CoreState): LeadershipView {
     largestPromiseMs,
     longGrantsEnd,
     handedOverTo,
-    leading: leads,
+    leading,
   };
 }
 

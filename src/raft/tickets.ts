@@ -5,6 +5,10 @@
  * instead of waiting for the group lease. In return, a leader issues no deadline beyond the pledge of any listed ticket
  * (R2). This file has the owner's side and that limit; ticket-list.ts has the leader's management of the list.
  *
+ * A pledge is a period, extended by every append, during which the voter will hold no lock in a group that it
+ * bootstraps. A ticket is listed while the Raft configuration contains it, and published while the Lease does. The
+ * cover is the time until which all the pledges that a leader depends on are known to last.
+ *
  * Invariant: a ticket that is published and still owned by a process is listed in the configuration of every leader
  * that can issue a deadline, and that leader does not regard it as revoked.
  */
@@ -57,7 +61,7 @@ export function discardedTickets(state: CoreState): readonly string[] {
   return listedTickets(state).filter((ticket) => ticket.startsWith(state.self.id) && ticket !== ownTicket(state));
 }
 
-/** Gives up this node's ticket for good, if it is listed (R5). */
+/** Permanently discards this node's ticket, if it is listed and no bootstrap write is using it (R5). */
 export function discardTicket(state: CoreState): void {
   const { tickets } = state;
   if (tickets.policy?.isTicketInUse !== true && listedTickets(state).includes(ownTicket(state))) tickets.serial += 1;
@@ -125,7 +129,7 @@ export function namedLockCover(state: CoreState, leadership: Leadership): number
   return coverOf(state, leadership, namedLockTtlMs(state.timing.leaseDurationMs));
 }
 
-/** @param waitMs how long after it has accepted an append an owner waits in any case */
+/** @param waitMs the minimum time that an owner waits after it has accepted an append, even without a pledge */
 function coverOf(state: CoreState, { lease, revoked }: Leadership, waitMs: number): number {
   let cover = Infinity;
   for (const { ticket, owner } of ownedTickets(state)) {

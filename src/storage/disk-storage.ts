@@ -18,7 +18,7 @@ import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState 
 import { lockDirectory } from "./directory-lock.ts";
 import { migrateFromV1 } from "./migrate-v1.ts";
 import { corrupt, unreadable } from "./failures.ts";
-import { type Files, type OpenFile, replaceFile, TEMPORARY } from "./files.ts";
+import { type Files, type OpenFile, replaceFile, TEMPORARY_SUFFIX } from "./files.ts";
 import { StoredLog } from "./log.ts";
 import { createDirectory, createNodeFiles } from "./node-files.ts";
 import { INITIAL_HARD_STATE, logStartSchema, assertStorable } from "./schemas.ts";
@@ -181,7 +181,7 @@ export class DiskStorage implements Storage {
    */
   async #rejectForeignFiles(): Promise<void> {
     const names = await this.#files.list();
-    const foreign = names.find((name) => !name.startsWith(".") && !name.endsWith(TEMPORARY));
+    const foreign = names.find((name) => !name.startsWith(".") && !name.endsWith(TEMPORARY_SUFFIX));
     if (foreign === undefined) return;
     throw corrupt(this.#files.pathOf(foreign), null, `unexpected file in a data directory that has no ${WAL_FILE}`);
   }

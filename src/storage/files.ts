@@ -31,14 +31,14 @@ export interface Files {
 }
 
 /** The suffix of a file that is still being written. The contents of such a file have never been acknowledged. */
-export const TEMPORARY = ".tmp";
+export const TEMPORARY_SUFFIX = ".tmp";
 
 /**
  * Atomically replaces `name`: writes a temporary file, syncs it, renames it and syncs the directory. A crash leaves
  * either the complete old file or the complete new one. Returns the open file, which the caller must close.
  */
 export async function replaceFile(files: Files, name: string, bytes: Uint8Array): Promise<OpenFile> {
-  const temporary = `${name}${TEMPORARY}`;
+  const temporary = `${name}${TEMPORARY_SUFFIX}`;
   const file = await files.create(temporary);
   try {
     file.write(bytes);

@@ -75,7 +75,11 @@ export function versionOf(bytes: Buffer): number | null {
   return bytes.readUInt32BE(VERSION_OFFSET);
 }
 
-/** Validates the file header and returns the sealed length. Throws `storage_corrupt` or `storage_version`. */
+/**
+ * Validates the file header and returns the sealed length. Throws `storage_corrupt` or `storage_version`.
+ *
+ * @param expected the format version that the file must have, which is an older one during a migration.
+ */
 export function decodeFileHeader(bytes: Buffer, path: string, expected: number): number {
   if (bytes.length < FILE_HEADER_BYTES) throw corrupt(path, bytes.length, "the file ends inside its header");
   if (!bytes.subarray(0, VERSION_OFFSET).equals(MAGIC)) throw corrupt(path, 0, "not a tenure WAL file");

@@ -9,7 +9,10 @@ import type { Connection } from "./connection.ts";
 
 const PING = encode({ kind: "ping" });
 const EMPTY = Buffer.alloc(0);
-/** The timeout must also elapse in ticks, so that a pause of this process is not mistaken for an unresponsive peer. */
+/**
+ * A ping times out only after this many ticks as well as PEER_PING_TIMEOUT_MS. No ticks occur while this process is
+ * paused, so a pause is not mistaken for an unresponsive peer.
+ */
 const MAX_MISSED_TICKS = Math.ceil(PEER_PING_TIMEOUT_MS / PEER_PING_INTERVAL_MS);
 
 type Writer = Pick<Connection<object>, "write" | "endWith" | "fail">;

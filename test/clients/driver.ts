@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { createInterface } from "node:readline";
 
 /** The default timeout for an expected event. */
-export const PATIENCE_MS = 20_000;
+export const EVENT_TIMEOUT_MS = 20_000;
 
 export interface DriverEvent {
   /** The kind of event. */
@@ -47,7 +47,7 @@ export class Driver {
   }
 
   /** Sends a command. */
-  order(program: string, fields: object = {}): void {
+  send(program: string, fields: object = {}): void {
     this.#process.stdin?.write(`${JSON.stringify({ ...fields, program })}\n`);
   }
 
@@ -61,7 +61,7 @@ export class Driver {
   }
 
   /** Waits for the next event without consuming it. Returns null after the timeout. */
-  async peek(timeoutMs = PATIENCE_MS): Promise<DriverEvent | null> {
+  async peek(timeoutMs = EVENT_TIMEOUT_MS): Promise<DriverEvent | null> {
     if (!this.hasEvent) {
       await once(this.#arrivals, "event", { signal: AbortSignal.timeout(timeoutMs) }).catch(() => null);
     }
@@ -69,7 +69,7 @@ export class Driver {
   }
 
   /** Waits for the next event and consumes it. Returns null after the timeout. */
-  async next(timeoutMs = PATIENCE_MS): Promise<DriverEvent | null> {
+  async next(timeoutMs = EVENT_TIMEOUT_MS): Promise<DriverEvent | null> {
     await this.peek(timeoutMs);
     return this.#events.shift() ?? null;
   }

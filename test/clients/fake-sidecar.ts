@@ -7,10 +7,10 @@ import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { FakePolling } from "./fake-polling.ts";
 import { FakeSessions } from "./fake-session.ts";
-import { type ErrorCode, FakeState, type Health, type Resignation } from "./fake-state.ts";
+import { type ErrorCode, FakeState, type Health, type ReleaseRecord } from "./fake-state.ts";
 import type { Job } from "./session-messages.ts";
 
-export type { Resignation } from "./fake-state.ts";
+export type { ReleaseRecord } from "./fake-state.ts";
 
 const HOST = "127.0.0.1";
 const OTHER_PROCESS = "other-17-9f86d081884c7d65";
@@ -64,7 +64,7 @@ export interface Counts {
 export class FakeSidecar {
   /** The lock to which `play` applies by default; null is the default lock. */
   lock: string | null = null;
-  /** The set to which `shareOut` applies. */
+  /** The set to which `assignShare` applies. */
   set: string | null = null;
   readonly #state: FakeState;
   readonly #polling: FakePolling;
@@ -72,7 +72,7 @@ export class FakeSidecar {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  private constructor(onRelease: (release: Resignation) => void, transport: Transport) {
+  private constructor(onRelease: (release: ReleaseRecord) => void, transport: Transport) {
     this.#state = new FakeState(onRelease);
     this.#polling = new FakePolling(this.#state, transport === "session");
     this.#sessions = new FakeSessions(this.#state);
@@ -93,7 +93,7 @@ export class FakeSidecar {
 
   /** @param onRelease called when a client releases a lock that it was granted */
   static async start(
-    onRelease: (release: Resignation) => void,
+    onRelease: (release: ReleaseRecord) => void,
     transport: Transport = "session",
   ): Promise<FakeSidecar> {
     const sidecar = new FakeSidecar(onRelease, transport);
@@ -184,7 +184,7 @@ export class FakeSidecar {
   }
 
   /** Assigns exactly these partitions of the set to the client. */
-  shareOut(share: Share, wanted: readonly string[]): void {
+  assignShare(share: Share, wanted: readonly string[]): void {
     for (const name of Object.keys(share)) this.#state.lock(name);
     for (const lock of this.#state.partitions(this.set ?? "")) {
       const token = share[lock.name ?? ""] ?? 0;

@@ -20,7 +20,7 @@ export type ErrorCode = keyof typeof ERRORS;
 export type Health = "healthy" | "hanging" | "unreachable" | "failing";
 
 /** A release by the client: `POST /resign`, or `release` in a session. */
-export interface Resignation {
+export interface ReleaseRecord {
   readonly token: number;
   /** Absent for the default lock. */
   readonly lock?: string;
@@ -81,7 +81,7 @@ export class FakeState {
   readonly events = new EventEmitter().setMaxListeners(0);
   /** Protocol violations by the client. */
   readonly violations: string[] = [];
-  readonly onRelease: (release: Resignation) => void;
+  readonly onRelease: (release: ReleaseRecord) => void;
   health: Health = "healthy";
   /** Counts new requests for locks, so that a scenario can wait until a call has reached the sidecar. */
   requests = 0;
@@ -97,7 +97,7 @@ export class FakeState {
   /** The next token, if all locks are granted without a line in the scenario. */
   #nextToken: number | null = null;
 
-  constructor(onRelease: (release: Resignation) => void) {
+  constructor(onRelease: (release: ReleaseRecord) => void) {
     this.onRelease = onRelease;
   }
 

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { FakeSidecar, type Resignation, type Transport } from "./fake-sidecar.ts";
+import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
 import { compileJava } from "./languages.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
@@ -31,9 +31,9 @@ async function createDirectory(): Promise<string> {
 }
 
 /** Starts a sidecar that grants the lock "job" with a new token after each release. */
-async function startSidecar(resigned: Resignation[], transport: Transport): Promise<FakeSidecar> {
-  const sidecar = await FakeSidecar.start((resignation) => {
-    resigned.push(resignation);
+async function startSidecar(resigned: ReleaseRecord[], transport: Transport): Promise<FakeSidecar> {
+  const sidecar = await FakeSidecar.start((release) => {
+    resigned.push(release);
     sidecar.play("holds", 7 + resigned.length);
   }, transport);
   onTestFinished(() => sidecar.close());
@@ -58,7 +58,7 @@ const describeWithJava = describe.skipIf(missingProgram(["javac"]) !== null);
 
 describeWithJava.each(["session", "polling"] as const)("the client for Java, over %s (needs javac)", (transport) => {
   it("holds, extends and releases job locks", { timeout: TIMEOUT_MS }, async () => {
-    const resigned: Resignation[] = [];
+    const resigned: ReleaseRecord[] = [];
     const sidecar = await startSidecar(resigned, transport);
     const program = compileJava(await createDirectory(), "Jobs");
     const addresses = ["https://127.0.0.1:PORT", "127.0.0.1:PORTS", "127.0.0.1:9PORT"];
@@ -93,7 +93,7 @@ still interrupted: true
       const copy = ["--batch-mode", "--quiet", COPY, "-DoutputDirectory=lib"];
       const copied = await promisify(execFile)("mvn", copy, { cwd: directory }).catch(() => null);
       context.skip(copied === null, "needs ShedLock, which Maven could not download");
-      const resigned: Resignation[] = [];
+      const resigned: ReleaseRecord[] = [];
       const sidecar = await startSidecar(resigned, transport);
       const { out, status } = await run(compileJava(directory, "Sheds", join(directory, "lib", "*")), sidecar.url);
       expect(out).toBe(`token 7

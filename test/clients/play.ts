@@ -1,7 +1,7 @@
 /** Executes a scenario against a fake sidecar and a driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Timeout } from "../support/timeout.ts";
-import { Driver, type DriverEvent, PATIENCE_MS } from "./driver.ts";
+import { Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "./driver.ts";
 import { type Counts, FakeSidecar, type Transport } from "./fake-sidecar.ts";
 import { type Condition, headerOf, type Line } from "./scenario.ts";
 
@@ -80,7 +80,7 @@ class Player {
     }
     if (!STARTING_COMMANDS.has(template.program ?? "")) return;
     // The next line starts once the call has reached the sidecar, however long the driver takes to start.
-    const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : PATIENCE_MS;
+    const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : EVENT_TIMEOUT_MS;
     await this.#poll(() => this.#sidecar.requests > requests || this.#driver.hasEvent, timeoutMs);
     this.#hasStarted = true;
   }
@@ -88,7 +88,7 @@ class Player {
   async #executeOnce(line: Line): Promise<void> {
     const sidecar = this.#sidecar;
     if (line.sidecar !== undefined) sidecar.play(line.sidecar, line.token, line.lock);
-    else if (line.assigns !== undefined) sidecar.shareOut(line.assigns, line.wanted ?? []);
+    else if (line.assigns !== undefined) sidecar.assignShare(line.assigns, line.wanted ?? []);
     else if (line.rejects !== undefined) sidecar.reject(line.rejects, line.once ?? false);
     else if (line.clockOffsetMs !== undefined) sidecar.shiftClock(line.clockOffsetMs);
     else if (line.program !== undefined) this.#sendCommand(line.program, line);
@@ -106,11 +106,11 @@ class Player {
     const { lock, set } = this.#sidecar;
     // A command for a mutex call that has started identifies the call by its label alone.
     const needsLock = lock !== null && (line.call === undefined || program === "locks");
-    this.#driver.order(program, { ...(needsLock && { lock }), ...(set !== null && { share: set }), ...line });
+    this.#driver.send(program, { ...(needsLock && { lock }), ...(set !== null && { share: set }), ...line });
   }
 
   async #expectCondition(condition: Condition, lock: string | null): Promise<void> {
-    if (await this.#poll(() => this.#isMet(condition, lock), PATIENCE_MS)) return;
+    if (await this.#poll(() => this.#isMet(condition, lock), EVENT_TIMEOUT_MS)) return;
     throw new Timeout(`the condition was not met; the sidecar has ${JSON.stringify(this.#sidecar.counts)}`);
   }
 
@@ -162,7 +162,7 @@ class Player {
     let event = await this.#driver.next(line.within);
     while (event !== null && event.seen === line.ignoring) event = await this.#driver.next(line.within);
     if (event === null) {
-      const message = `no event for ${line.within ?? PATIENCE_MS} ms; expected ${kinds.join(", ")}`;
+      const message = `no event for ${line.within ?? EVENT_TIMEOUT_MS} ms; expected ${kinds.join(", ")}`;
       throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Timeout(message);
     }
     const mismatch = kinds.includes(event.seen) ? this.#findMismatch(event, line) : "unexpected event";

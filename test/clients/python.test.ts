@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { Driver, PATIENCE_MS } from "./driver.ts";
+import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
 import { FakeSidecar, type Transport } from "./fake-sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -30,11 +30,11 @@ async function startCancelling(
   point: string,
   transport: Transport,
 ): Promise<{ readonly sidecar: FakeSidecar; readonly driver: Driver }> {
-  const sidecar = await FakeSidecar.start((resignation) => driver.add({ seen: "resign", ...resignation }), transport);
+  const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "resign", ...release }), transport);
   onTestFinished(() => sidecar.close());
   if (point === "share") {
     sidecar.set = "orders";
-    sidecar.shareOut({ "orders/2": 7 }, []);
+    sidecar.assignShare({ "orders/2": 7 }, []);
   } else {
     sidecar.lock = "mails";
     sidecar.play("holds", 7);
@@ -55,7 +55,7 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     const driver = new Driver(["python3", join(import.meta.dirname, "drivers", "forks.py")], sidecar.url);
     onTestFinished(() => driver.kill("SIGKILL"));
     const connections = (count: number): Promise<void> =>
-      waitFor(() => expect(sidecar.connections).toBe(count), PATIENCE_MS);
+      waitFor(() => expect(sidecar.connections).toBe(count), EVENT_TIMEOUT_MS);
 
     expect(await driver.next()).toEqual({ seen: "held", token: 7 });
     expect(await driver.next()).toEqual({ seen: "lost" });
@@ -79,11 +79,11 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     expect(await driver.next()).toEqual({ seen: "lock lost" });
     expect(await driver.next()).toEqual({ seen: "held", lock: "child" });
     expect(sidecar.counts).toMatchObject({ sessionRequests: 2, holds: 2 });
-    driver.order("returns");
+    driver.send("returns");
     const events = [await driver.next(), await driver.next()];
     expect(events).toContainEqual(expect.objectContaining({ seen: "release", lock: "child" }));
     expect(events).toContainEqual({ seen: "child exited", isLost: false });
-    driver.order("returns");
+    driver.send("returns");
     expect(await driver.next()).toMatchObject({ seen: "release", lock: "parent" });
     expect(await driver.next()).toEqual({ seen: "exit", status: 0 });
     expect(sidecar.violations).toEqual([]);
@@ -109,14 +109,14 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
       const { driver } = await startCancelling(point, transport);
       expect(await driver.next()).toEqual({ seen: "cleaning up" });
       expect(await driver.next(1_000)).toBeNull();
-      driver.order("returns");
+      driver.send("returns");
       expect(await driver.next()).toMatchObject({ seen: "resign", token: 7 });
     });
 
     it("releases the lock without a keep time when try_run is cancelled during its request", async () => {
       const { sidecar, driver } = await startCancelling("request", transport);
-      await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true), PATIENCE_MS);
-      driver.order("cancels");
+      await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true), EVENT_TIMEOUT_MS);
+      driver.send("cancels");
       expect(await driver.next()).toMatchObject({ seen: "resign", token: 7, kept: false });
     });
   });

@@ -23,12 +23,12 @@ const CALLS_PER_CALLER = 8;
 async function expectJobRunsOnce(members: readonly Sidecar[], program: readonly string[]): Promise<void> {
   const drivers = members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
   onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
-  for (const driver of drivers) driver.order("tries", { lock: "nightly-report" });
+  for (const driver of drivers) driver.send("tries", { lock: "nightly-report" });
   const events = await Promise.all(drivers.map((driver) => driver.next()));
   const outcomes = events.map((event) => event?.seen ?? "no event");
   expect(outcomes.toSorted((a, b) => (a < b ? -1 : 1))).toEqual(["held", "skipped", "skipped"]);
   const winner = drivers[outcomes.indexOf("held")];
-  winner?.order("returns", { lock: "nightly-report" });
+  winner?.send("returns", { lock: "nightly-report" });
   expect(await winner?.next()).toEqual({ seen: "ran" });
 }
 
@@ -39,10 +39,10 @@ function startShare(driver: Driver): ReadonlySet<string> {
     for (let event = await driver.next(); event !== null && event.seen !== "exit"; event = await driver.next()) {
       const { lock = "" } = event;
       if (event.seen === "held") locks.add(lock);
-      else if (locks.delete(lock)) driver.order("returns", { lock });
+      else if (locks.delete(lock)) driver.send("returns", { lock });
     }
   };
-  driver.order("runs", { share: "orders" });
+  driver.send("runs", { share: "orders" });
   void follow();
   return locks;
 }
@@ -59,13 +59,13 @@ interface Section {
 async function contend(language: string, driver: Driver, sections: Section[]): Promise<void> {
   const total = CALLERS_PER_PROCESS * CALLS_PER_CALLER;
   let started = 0;
-  const startCall = (): void => driver.order("locks", { lock: "orders/7", call: `c${started++}` });
+  const startCall = (): void => driver.send("locks", { lock: "orders/7", call: `c${started++}` });
   const runBody = async (call: string, token: number): Promise<void> => {
     const section = { caller: `${language} ${call}`, token, startMs: monotonicMs(), endMs: Infinity };
     sections.push(section);
     await delay(10);
     section.endMs = monotonicMs();
-    driver.order("returns", { call });
+    driver.send("returns", { call });
   };
   for (let caller = 0; caller < CALLERS_PER_PROCESS; caller += 1) startCall();
   for (let returned = 0; returned < total;) {
@@ -131,7 +131,7 @@ describe("with real sidecars", () => {
     for (const sidecar of group.members) {
       const driver = new Driver(program, `http://127.0.0.1:${sidecar.ports.api}`);
       onTestFinished(() => driver.kill("SIGKILL"));
-      driver.order("runs");
+      driver.send("runs");
       drivers.set(sidecar, driver);
     }
     const driverOf = (sidecar: Sidecar): Driver => drivers.get(sidecar) ?? expect.fail("the sidecar has no driver");
@@ -158,7 +158,7 @@ describe("with real sidecars", () => {
     const released = first.sidecar.request("POST", "/transfer");
     expect(await driverOf(first.sidecar).next()).toMatchObject({ seen: "lost" });
     const returnedMs = monotonicMs();
-    driverOf(first.sidecar).order("returns");
+    driverOf(first.sidecar).send("returns");
     const second = await nextHolder(first.sidecar.name);
     expect(second.token).toBeGreaterThan(first.token);
     expectWithin("the handover", monotonicMs() - returnedMs, HANDOVER_MS);
@@ -168,7 +168,7 @@ describe("with real sidecars", () => {
     await second.sidecar.crash();
     expect(await driverOf(second.sidecar).next()).toMatchObject({ seen: "lost" });
     expect(monotonicMs()).toBeLessThan(deadlineMs(last));
-    driverOf(second.sidecar).order("returns");
+    driverOf(second.sidecar).send("returns");
     expect((await nextHolder(second.sidecar.name)).token).toBeGreaterThan(second.token);
   });
 

@@ -5,20 +5,20 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { FakeSidecar, type Resignation, type Transport } from "./fake-sidecar.ts";
+import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
 
 const CLIENT = new URL("../../clients/typescript/src/index.ts", import.meta.url).href;
 
 interface Execution {
   readonly stdout: string;
   readonly stderr: string;
-  readonly releases: readonly Resignation[];
+  readonly releases: readonly ReleaseRecord[];
   readonly sidecar: FakeSidecar;
 }
 
 /** Runs a program against a sidecar that grants every lock. Rejects unless it exits by itself with status 0. */
 async function execute(transport: Transport, source: string): Promise<Execution> {
-  const releases: Resignation[] = [];
+  const releases: ReleaseRecord[] = [];
   const sidecar = await FakeSidecar.start((release) => releases.push(release), transport);
   onTestFinished(() => sidecar.close());
   sidecar.play("grants all", 7);

@@ -110,7 +110,7 @@ describe("a session's locks", () => {
 });
 
 describe("a waiting request", () => {
-  it("is told which pod holds the lock", async () => {
+  it("is notified which pod holds the lock", async () => {
     const { b, world, first } = await contended();
     expect(b.all("waiting", 1)).toMatchObject([{ holder: world.self(first).name, reason: "follower" }]);
   });
@@ -185,7 +185,7 @@ describe.each([
   { how: "is revoked", reason: "revoked" },
   { how: "belongs to a closed connection", reason: null },
 ] as const)("a hold that $how", ({ reason }) => {
-  it("moves at its last deadline, although the client goes on renewing", async () => {
+  it("moves at its last deadline, although the client keeps renewing", async () => {
     const { a, b, world, first, connect, now } = await contended();
     if (reason === "abandoned") a.send({ op: "abandon", id: 1 });
     else if (reason === "revoked") world.node(first).pod.lockRequests.revoke(NAME);
@@ -336,7 +336,7 @@ describe("a request is rejected", () => {
     await client.until("granted", 2);
   });
 
-  it("when the group's table is full, and succeeds once there is room", async () => {
+  it("when the group's table is full, and succeeds once the table has capacity", async () => {
     const { a } = await group({ limits: { maxLocks: 2 } });
     a.send(acquire(1, "x"), acquire(2, "y"), acquire(3, "z"));
     expect(await a.until("error")).toMatchObject({ id: 3, code: "too_many_locks" });

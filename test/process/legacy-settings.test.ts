@@ -25,8 +25,8 @@ it("three local sidecars form a group once all have started, and log the ignored
     expect(log.filter(({ event }) => event === "settingIgnored")).toMatchObject([{ setting: "TENURE_REPLICAS" }]);
   }
   // The bootstrap event is also logged under its legacy name.
-  const founded = group.members.flatMap(({ log }) =>
+  const bootstraps = group.members.flatMap(({ log }) =>
     log.filter(({ event }) => event === "founded" || event === "formed"),
   );
-  expect(founded.map(({ event }) => event)).toEqual(["founded", "formed"]);
+  expect(bootstraps.map(({ event }) => event)).toEqual(["founded", "formed"]);
 });

@@ -116,7 +116,8 @@ export class LockTable {
       if (keepMs > 0) this.keep(lock, session.member.name, monotonicMs(now.monotonicMs + keepMs));
       hasChanged = true;
     }
-    // The member holds a grant of an earlier leader (N5). A token that the table has already seen was released since.
+    // Rebuild the table after a failover: the member holds a grant of an earlier leader (N5). If the table has already
+    // seen the token, that grant has ended and the row is stale.
     if (lock.holder === null && held && token !== null && token > (lock.token ?? 0)) {
       this.setHolder(lock, { session, recipient: decodeRowRecipient(row) }, token, null);
       hasChanged = true;
@@ -321,7 +322,7 @@ export class LockTable {
     else this.#awaited.delete(lock);
     // A recorded keep time is loaded again if the lock is requested after its entry has been evicted.
     const needsEntry = kept?.isRecorded === false;
-    // A set keeps all its locks while it is shared out, because a client that joins it is not admitted again.
+    // A sharded set keeps all its partitions in the table, because capacity is not checked again when a client joins.
     const isIdle = holder === null && !needsEntry && interests.size === 0 && !set.includes(lock);
     if (!isIdle) this.#idle.delete(lock);
     else if (!this.#idle.has(lock)) this.#idle.set(lock, now.monotonicMs);

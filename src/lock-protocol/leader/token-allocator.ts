@@ -16,7 +16,8 @@ const RESERVE_RETRY_MS = 1_000;
 
 export class TokenAllocator {
   /**
-   * The highest index used by any lock that the table has evicted. A new entry may be such a lock, so it starts above.
+   * The highest index used by any lock that the table has evicted. A lock that enters the table may have been evicted
+   * before, so its first token must have a higher index.
    */
   #highestEvicted: LogIndex;
   #highestUsed: LogIndex;
@@ -49,8 +50,8 @@ export class TokenAllocator {
    */
   entriesToAppend({ lastIndex, firstIndex, isResigning }: LeadingView, now: Now): number {
     const unused = lastIndex - this.#highestUsed;
-    const isUsed = this.#highestUsed >= firstIndex;
-    if (!isUsed || isResigning || unused > LOCK_TOKEN_RESERVE / 2) return 0;
+    const hasAllocated = this.#highestUsed >= firstIndex;
+    if (!hasAllocated || isResigning || unused > LOCK_TOKEN_RESERVE / 2) return 0;
     if (this.#pendingReserve?.lastIndex === lastIndex && now.monotonicMs < this.#pendingReserve.at + RESERVE_RETRY_MS)
       return 0;
     this.#pendingReserve = { lastIndex, at: now.monotonicMs };

@@ -3,7 +3,7 @@ import { MAX_LEASE_DURATION_MS } from "../../base/limits.ts";
 import { capacityLimits, type NodeOptions } from "../options.ts";
 
 export interface RecoveryTiming {
-  /** How long a voter pledges (W), or null if three or more voters do not use tickets. */
+  /** The duration of a pledge (W; see src/raft/tickets.ts), or null if fast recovery is disabled. */
   readonly pledgeMs: number | null;
   /** How often the Raft leader writes the Lease in order to detect an outage. */
   readonly probeIntervalMs: number;
@@ -14,7 +14,10 @@ export interface RecoveryTiming {
 /** A pledge must outlast a failover and the revocation that follows it. */
 const MIN_PLEDGE_LEASES = 3;
 
-/** An outage is detected within 70% of a pledge, which leaves time for the waiver before the usable part ends. */
+/**
+ * The leader detects an API server outage within 70% of a pledge: one probe interval plus one slow request. That leaves
+ * time to have the voters discard their tickets (R5) before the usable part of their pledges ends.
+ */
 export function recoveryTimingOf(options: Pick<NodeOptions, "fastRecovery" | "limits" | "timing">): RecoveryTiming {
   const { minPledgeMs } = capacityLimits(options);
   const pledgeMs = Math.max(minPledgeMs, MIN_PLEDGE_LEASES * options.timing.leaseDurationMs);

@@ -15,7 +15,7 @@ import { nextChange } from "./policy.ts";
 
 /** A join request expires after this long. A joining pod repeats its request more often than that. */
 const JOIN_REQUEST_TTL_MS = 1_500;
-/** The leader of a larger group processes hundreds of inputs per second, so it rate-limits the membership policy. */
+/** Above this many members, the leader processes hundreds of inputs per second and rate-limits the policy. */
 const SMALL_GROUP_SIZE = 10;
 
 export interface JoinRequestsOptions {
@@ -44,7 +44,8 @@ export class JoinRequests {
   /** The policy is not evaluated before this time. */
   #nextCheckAtMs = 0;
   /**
-   * The same limit while all members are voters and no request is pending, when only a timeout can require a change.
+   * While all members are voters and no request is pending, the policy is not evaluated before this time either. In
+   * that state, only a timeout can require a change.
    */
   #settledUntilMs = 0;
   #lastProposal: { readonly change: MemberChange; readonly lastIndex: number } | null = null;
@@ -65,7 +66,7 @@ export class JoinRequests {
       this.#pending.set(from.name, { member: from, supportsTickets, atMs: now.monotonicMs });
   }
 
-  /** Notifies an incarnation that a committed configuration has removed it. */
+  /** Notifies the sender that a committed configuration has removed its member ID. */
   rejectRemoved(from: Member): void {
     const { groupId, sendTo } = this.#options;
     sendTo(from.name, { kind: "removed", groupId, member: from.id });
@@ -90,8 +91,9 @@ export class JoinRequests {
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
     const wanted = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
-    const isCurrent = wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
-    const change = isCurrent ? { ...wanted, supportsTickets: true } : wanted;
+    const supportsTickets =
+      wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
+    const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;
     if (change !== null && core.isChangeBlocked(change)) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex)) {
       if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
@@ -103,7 +105,7 @@ export class JoinRequests {
     return null;
   }
 
-  /** Whether a pod without support for recovery tickets is waiting, for which the leader must withdraw them all. */
+  /** Whether a pod without support for recovery tickets is waiting. The leader must withdraw all tickets first. */
   get hasLegacyJoiner(): boolean {
     for (const { supportsTickets } of this.#pending.values()) if (!supportsTickets) return true;
     return false;

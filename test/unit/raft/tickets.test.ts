@@ -146,13 +146,13 @@ describe("pledges (R2)", () => {
   });
 
   it.each([
-    { life: 1, isHeld: true },
-    { life: 2, isHeld: false },
-  ])("are relayed from the origin timestamp of boot ID $life: $isHeld", ({ life, isHeld }) => {
+    { bootId: 1, isHeld: true },
+    { bootId: 2, isHeld: false },
+  ])("are relayed from the origin timestamp of boot ID $bootId: $isHeld", ({ bootId, isHeld }) => {
     const node = member();
     const leftMs = 1.5 * D + U;
     receivePledgeRequest(node.at(500), {
-      origin: { life, at: holderMs(100) },
+      origin: { life: bootId, at: holderMs(100) },
       known: [{ ticket: ticketOf(2), leftMs }],
     });
     node.campaign();

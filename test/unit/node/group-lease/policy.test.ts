@@ -134,7 +134,7 @@ describe("decide: renewal (G3)", () => {
     expect(kindOf(LEADER, CURRENT, at, { observed })).toBe("renew");
   });
 
-  it("also renews by the remaining time, because a restarted pod cannot tell the age of a version", () => {
+  it("also renews by the remaining time, because a restarted pod does not know the age of a version", () => {
     expect(kindOf({ ...LEADER, expiresAt: holderMs(U / 2 + 1) }, CURRENT, 0)).toBe("wait");
     expect(kindOf({ ...LEADER, expiresAt: holderMs(U / 2) }, CURRENT, 0)).toBe("renew");
     expect(kindOf({ ...FOLLOWER, expiresAt: holderMs(U / 4 + 1) }, CURRENT, 0)).toBe("wait");
