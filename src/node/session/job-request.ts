@@ -78,7 +78,7 @@ export class JobRequest {
   }
 
   /**
-   * Whether the request goes on waiting although the lock is taken. It outwaits a holder that may have crashed before
+   * Whether the request keeps waiting although the lock is taken. It outwaits a holder that may have crashed before
    * it claimed the occurrence, and it does not give up a claim of its own just because a duplicate has the lock.
    *
    * @param obstacle null if the lock is not known to be taken.
