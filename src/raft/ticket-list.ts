@@ -99,7 +99,8 @@ export function pledgeRequestFor(state: CoreState, progress: Progress, now: Now)
     const leftMs = (tickets.knownPledges.get(ticket) ?? originReceivedAt) - originReceivedAt;
     return leftMs > 0 ? [{ ticket, leftMs: Math.min(leftMs, MAX_LEASE_DURATION_MS) }] : [];
   });
-  const waive = !state.isVoter(member.id) || wantsWaiver(state, leadership, now);
+  // A leaving voter still has its ticket if the listing, or a bootstrap write, was in flight when it began to leave.
+  const waive = !state.isVoter(member.id) || progress.leaving || wantsWaiver(state, leadership, now);
   return { pledge: { forMs: pledgeMs(state, leadership, now), waive, origin, known } };
 }
 

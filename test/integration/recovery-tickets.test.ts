@@ -1,5 +1,6 @@
 /** Recovery from quorum loss with the default settings (docs/internals/group-lease.md#recovery-tickets). */
 import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
@@ -153,6 +154,28 @@ describe("a partitioned voter", () => {
     expect(world.node(voter).groupId).not.toBe(world.groupLease.object?.record?.groupId);
     expect(world.holders()).toHaveLength(1);
   });
+});
+
+it("removes a voter that begins to shut down while the listing of its ticket is in flight (R5)", async () => {
+  const world = await settled(3);
+  const voter = world.follower();
+  const [{ id }, replica] = [world.self(voter), present(world.node(voter).replica, "the voter is a member")];
+  const isListed = (): boolean => world.configuration().tickets?.includes(replica.core.ticket.id) === true;
+  world.isolate(voter);
+  await world.until("the leader unlists the ticket", () => !isListed());
+  // The voter receives the entry that unlists its ticket, but not yet the one that lists it again.
+  const offer = replica.offer.bind(replica);
+  const spy = vi.spyOn(replica, "offer").mockImplementation((input) => {
+    return (input.kind === "message" && isListed()) || offer(input);
+  });
+  world.heal();
+  await world.until("the leader lists the ticket again", isListed);
+  expect(replica.core.configuration.tickets).not.toContain(replica.core.ticket.id);
+  void world.leave(voter);
+  await world.run(50);
+  spy.mockRestore();
+  await world.run(3_000);
+  expect(world.members().map((member) => member.id)).not.toContain(id);
 });
 
 it("stores an identity that older versions do not resume", async () => {
