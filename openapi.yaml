@@ -425,6 +425,109 @@ paths:
         "200": { $ref: "#/components/responses/NoBody" }
         "403": { $ref: "#/components/responses/NoBody" }
         "500": { $ref: "#/components/responses/NoBody" }
+  /cluster/locks:
+    get:
+      operationId: getClusterLocks
+      tags: [group]
+      summary: List the named locks of the whole group
+      description: Works in any pod. The sidecar queries every member, and waits up to 3 s for one that does not respond.
+      parameters:
+        - name: prefix
+          in: query
+          description: Lists only the locks whose names start with this text, of at most 128 bytes.
+          schema: { type: string }
+      responses:
+        "200":
+          description: The locks that are held, kept or awaited.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/ClusterLocks" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/OperatorUnavailable" }
+    head:
+      operationId: headClusterLocks
+      tags: [group]
+      summary: Same as GET, without the response body
+      parameters:
+        - name: prefix
+          in: query
+          description: Lists only the locks whose names start with this text, of at most 128 bytes.
+          schema: { type: string }
+      responses:
+        "200": { $ref: "#/components/responses/NoBody" }
+        "400": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
+        "503": { $ref: "#/components/responses/NoBody" }
+  /cluster/revoke:
+    post:
+      operationId: revoke
+      tags: [group]
+      summary: Take a named lock from its holder
+      description: |
+        Works in any pod. The holder receives `draining` and no further deadline. The lock is released when the holder
+        resigns or its last deadline has passed, and the sidecar responds after that.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/RevokeRequest" }
+            example: { name: orders/4711 }
+      responses:
+        "200":
+          description: The hold has ended.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Revoked" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "409":
+          description: No process holds the lock, or its token differs from the one in the request (`not_holder`).
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Error" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/OperatorUnavailable" }
+  /cluster/transfer:
+    post:
+      operationId: clusterTransfer
+      tags: [group]
+      summary: Same as /transfer, in whichever pod is the leader
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/TransferRequest" }
+            example: { to: app-2 }
+      responses:
+        "200":
+          description: Leadership was released.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Transferred" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "409":
+          description: No leader is known (`not_holder`), or the target cannot take over (`unknown_target`).
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Error" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/OperatorUnavailable" }
   /history:
     get:
       operationId: getHistory
@@ -756,6 +859,16 @@ components:
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
           example: { error: { code: shutting_down, message: the sidecar is stopping } }
+    OperatorUnavailable:
+      description: |
+        A pod does not respond, is not in a group or runs a version older than 0.6.0 (`pod_unavailable`), or too many
+        operator requests are in progress (`too_many_waiters`).
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+      content:
+        application/json:
+          schema: { $ref: "#/components/schemas/Error" }
+          example: { error: { code: pod_unavailable, message: app-2 did not respond } }
     Internal:
       description: An internal error occurred (`internal`). See the sidecar's log.
       headers:
@@ -1078,6 +1191,68 @@ components:
             keptMs: 0
             waiting:
               - { name: app-0, waitedMs: 240000 }
+    ClusterLocks:
+      type: object
+      additionalProperties: false
+      required: [group, self, locks, unavailable]
+      properties:
+        group: { type: string }
+        self: { type: string }
+        locks:
+          type: array
+          description: Sorted by name.
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, pod, client, token, heldMs, draining, keptMs, waiters, longestWaitMs]
+            properties:
+              name: { type: string }
+              pod: { type: [string, "null"], description: The pod that holds the lock. }
+              client: { type: [string, "null"], description: "The holder's client ID, if it is known." }
+              token: { type: [integer, "null"], format: int64, minimum: 1 }
+              heldMs: { type: [integer, "null"], format: int64, description: "The age of the hold, if it is known." }
+              draining: { type: boolean, description: "The hold has been revoked, or its pod is draining." }
+              keptMs: { type: integer, format: int64, description: The remaining keep time. }
+              waiters: { type: integer, format: int64, description: The number of waiting processes. }
+              longestWaitMs: { type: [integer, "null"], format: int64 }
+        unavailable:
+          type: array
+          description: The pods whose processes are missing from the list.
+          items:
+            type: object
+            additionalProperties: false
+            required: [pod, message]
+            properties:
+              pod: { type: string }
+              message: { type: string }
+    RevokeRequest:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: { type: string, minLength: 1 }
+        token:
+          type: [integer, "null"]
+          format: int64
+          minimum: 1
+          description: Revokes the lock only if it is held with this token. By default, revokes the current hold.
+    Revoked:
+      type: object
+      additionalProperties: false
+      required: [revoked, name, pod, client, token]
+      properties:
+        revoked: { type: boolean, const: true }
+        name: { type: string }
+        pod: { type: string }
+        client: { type: [string, "null"] }
+        token: { type: integer, format: int64, minimum: 1 }
+    Transferred:
+      type: object
+      additionalProperties: false
+      required: [released, from]
+      properties:
+        released: { type: boolean, const: true }
+        from: { type: string, description: The pod that was the leader. }
     ResignRequest:
       type: object
       additionalProperties: false
@@ -1370,6 +1545,11 @@ components:
                 - too_many_locks
                 - not_holder
                 - unknown_target
+                - pod_unavailable
+                - upgrade_required
+                - message_invalid
+                - too_many_jobs
+                - job_unrecorded
                 - init_refused
                 - rescue_refused
                 - shutting_down

@@ -14,6 +14,7 @@ import { fileURLToPath } from "node:url";
 import { startLockApi } from "../src/api/server.ts";
 import { createFakeApplication, type FakeApplication } from "../test/support/fake-application.ts";
 import { createFakeLocks } from "../test/support/fake-locks.ts";
+import { createFakeOperator } from "../test/support/fake-operator.ts";
 import { median } from "./statistics.ts";
 
 const CONNECTIONS = 16;
@@ -111,7 +112,8 @@ async function serve(kind: string): Promise<void> {
 async function serveTenure(application: FakeApplication): Promise<number> {
   const locks = createFakeLocks();
   const where = { host: "127.0.0.1", port: 0, socketPath: null };
-  const api = await startLockApi({ application, overview: application, locks, ...where, onFault: () => {} });
+  const operator = createFakeOperator(application, locks);
+  const api = await startLockApi({ application, overview: application, operator, locks, ...where, onFault: () => {} });
   return api.port;
 }
 

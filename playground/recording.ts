@@ -227,6 +227,8 @@ function categoryOf({ kind }: PeerMessage): MessageCategory | null {
     case "jobReply":
     case "snapshotPart":
     case "snapshotPartAck":
+    case "operatorRequest":
+    case "operatorResponse":
       return null;
   }
 }

@@ -27,6 +27,10 @@ const TASKS = {
   demo: [["scripts/build.ts", "--if-stale"], ["demo/main.ts"]],
   playground: [["playground/build.ts"]],
   bench: [["scripts/build.ts", "--if-stale"], ["bench/main.ts"]],
+  dev: [
+    ["scripts/build.ts", "--if-stale"],
+    ["dist/main.js", "dev"],
+  ],
   docs: [["scripts/docs.ts"]],
   tools: [["scripts/tools.ts"]],
 };
@@ -39,6 +43,9 @@ const VERIFY_TASKS = {
   model: [["test/model/main.ts"]],
   mutants: [["test/mutants/main.ts"]],
 };
+
+/** These tasks start sidecars, which run only on Linux. */
+const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos"]);
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
@@ -110,6 +117,13 @@ async function runTask(tasks, usage, [task = "", ...args]) {
   if (!Object.hasOwn(tasks, task)) {
     console.error(`usage: ${usage} <${Object.keys(tasks).join("|")}> [arguments]`);
     return 2;
+  }
+  if (process.platform !== "linux" && LINUX_TASKS.has(task)) {
+    console.error(
+      `${task} requires Linux, but this is ${process.platform}. Use Docker Compose (examples/compose), WSL 2 or a ` +
+        "Linux virtual machine; see docs/getting-started/local-development.md.",
+    );
+    return 1;
   }
   const steps = tasks[task];
   const hash = lockHash();

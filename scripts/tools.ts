@@ -3,7 +3,7 @@
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, kube-apiserver and etcd.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver and etcd.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
@@ -47,6 +47,12 @@ const TABLE = {
   actionlint: { path: "github.com/rhysd/actionlint/cmd/actionlint", version: "v1.7.12", conda: "actionlint" },
   kubeconform: { path: "github.com/yannh/kubeconform/cmd/kubeconform", version: "v0.8.0" },
   kustomize: { path: "sigs.k8s.io/kustomize/kustomize/v5", version: "v5.8.1", conda: "kustomize" },
+  "docker-compose": {
+    path: "github.com/docker/compose/v5/cmd",
+    version: "v5.5.1",
+    conda: "docker-compose",
+    slow: true,
+  },
   etcd: {
     path: "go.etcd.io/etcd/server/v3",
     version: "v3.6.11",

@@ -6,9 +6,10 @@
  */
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import { type LockApi, startLockApi } from "./api/server.ts";
+import { type LockApi, type LockApiOptions, startLockApi } from "./api/server.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
+import { platformProblem } from "./cli/platform.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { readSettings } from "./config/read-settings.ts";
 import type { Settings } from "./config/variables.ts";
@@ -22,6 +23,7 @@ import { NodeApplication } from "./node/services/application.ts";
 import { NodeLocks } from "./node/services/named-locks.ts";
 import { TenureNode } from "./node/node.ts";
 import type { Entropy } from "./node/options.ts";
+import { NodeOperator } from "./node/services/operator.ts";
 import { NodeOverview } from "./node/services/overview.ts";
 import { combineObservers } from "./ops/combine.ts";
 import { createLogObserver } from "./ops/log-observer.ts";
@@ -42,6 +44,8 @@ const EXIT_CONFIGURATION = 2;
 
 async function main(): Promise<void> {
   const argv = process.argv.slice(2);
+  if (argv.length === 0 || argv[0] === "dev" || argv[0] === "run") requireSupportedPlatform();
+  if (argv[0] === "dev") return runDevGroup(argv.slice(1));
   const result = argv.length === 0 ? readSettings(process.env, hostname()) : null;
   if (result?.kind === "settings") return run(result.settings);
   // This is a command, an invalid configuration or a legacy invocation. The modules for those are loaded lazily, so
@@ -53,6 +57,22 @@ async function main(): Promise<void> {
   const { renderConfigErrors: renderFaults } = await import("./cli/config-errors.ts");
   process.stderr.write(`${renderFaults(invocation.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
+}
+
+function requireSupportedPlatform(): void {
+  const problem = platformProblem(process.platform);
+  if (problem === null) return;
+  process.stderr.write(`tenure: ${problem}\n`);
+  process.exit(EXIT_FAILURE);
+}
+
+async function runDevGroup(args: readonly string[]): Promise<void> {
+  const { runDev } = await import("./cli/dev.ts");
+  const status = await runDev(args, (settings) =>
+    startSidecar(settings, createLogObserver({ level: settings.logLevel }), { isThrowaway: true }),
+  );
+  // Replicas that have already started would keep the process alive.
+  if (status !== 0) process.exit(status);
 }
 
 async function runCli(argv: readonly string[]): Promise<void> {
@@ -99,6 +119,31 @@ async function run(settings: Settings, legacy?: LegacyOptions): Promise<void> {
 
 async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Promise<void> {
   const signalReceived = stopSignal();
+  const sidecar = await startSidecar(settings, log, { legacy });
+  await sidecar.stop(await signalReceived);
+  await log.end();
+  // No explicit status: an error during the shutdown may have set `process.exitCode`.
+  process.exit();
+}
+
+interface StartOptions {
+  readonly legacy?: LegacyOptions | undefined;
+  /** Set only by `tenure dev`; see `NodeOptions.isThrowaway`. */
+  readonly isThrowaway?: boolean;
+}
+
+interface Sidecar {
+  readonly ports: { readonly api: number; readonly ops: number };
+  readonly ready: () => boolean;
+  /** Shuts down gracefully. */
+  readonly stop: (signal: string) => Promise<void>;
+}
+
+async function startSidecar(
+  settings: Settings,
+  log: Log,
+  { legacy, isThrowaway = false }: StartOptions,
+): Promise<Sidecar> {
   const clock = new SystemClock();
   // The metrics sample the node and the node reports to the metrics, so these callbacks refer to later declarations.
   const metrics = createMetrics({
@@ -121,13 +166,7 @@ async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Prom
     defaultPort: settings.peerPort,
     server: settings.dnsServer,
   });
-  const transport = new PeerTransport({
-    host: settings.peerHost,
-    port: settings.peerPort,
-    service: settings.service,
-    tlsDir: settings.tlsDir,
-    random: Math.random,
-  });
+  const transport = createTransport(settings);
   const node = new TenureNode({
     ...settings,
     timing: settings,
@@ -136,7 +175,10 @@ async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Prom
     storage: await openStorage(settings.dataDir, observer),
     transport,
     groupLease: await openGroupLease(settings.groupLease, settings.group).then(legacy?.guard),
-    addresses: () => discovery.addresses().catch((error: unknown) => tolerateDnsFailure(settings, error)),
+    isThrowaway,
+    // A throwaway group must not contact sidecars outside its own process.
+    addresses: async () =>
+      isThrowaway ? [] : discovery.addresses().catch((error: unknown) => tolerateDnsFailure(settings, error)),
     entropy: SYSTEM_ENTROPY,
     observer,
     // The node has already stopped sending messages.
@@ -145,24 +187,28 @@ async function serve(settings: Settings, log: Log, legacy?: LegacyOptions): Prom
   let announcer: Announcer | null = null;
   const application = new NodeApplication(node);
   const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
-  const services = { application, overview, locks: new NodeLocks(node, application) };
+  const services = { application, overview, operator: new NodeOperator(node), locks: new NodeLocks(node, application) };
   announcer = await announceHolder(settings, application, observer);
   const { api, ops } = await startServers(settings, services, metrics, observer);
   await node.start();
   observer.observe({ kind: "listening", api: api.port, ops: ops.port, peers: transport.port });
 
-  observer.observe({ kind: "stopping", signal: await signalReceived });
-  await node.leave(settings.sigterm === "handover" ? 0 : settings.drainTimeoutMs);
-  const announcerStopped = announcer?.stop();
-  await api.close();
-  await node.close();
-  await ops.close();
-  discovery.close();
-  await announcerStopped;
-  observer.observe({ kind: "stopped" });
-  await log.end();
-  // No explicit status: an error during the shutdown may have set `process.exitCode`.
-  process.exit();
+  const stop = async (signal: string): Promise<void> => {
+    observer.observe({ kind: "stopping", signal });
+    await node.leave(settings.sigterm === "handover" ? 0 : settings.drainTimeoutMs);
+    const announcerStopped = announcer?.stop();
+    await api.close();
+    await node.close();
+    await ops.close();
+    discovery.close();
+    await announcerStopped;
+    observer.observe({ kind: "stopped" });
+  };
+  return { ports: { api: api.port, ops: ops.port }, ready: () => application.ready(), stop };
+}
+
+function createTransport({ peerHost, peerPort, service, tlsDir }: Settings): PeerTransport {
+  return new PeerTransport({ host: peerHost, port: peerPort, service, tlsDir, random: Math.random });
 }
 
 /** Ignores a DNS failure for a group on one machine, whose members find the leader through the group lease file. */
@@ -209,7 +255,10 @@ function openStorage(directory: string, observer: Observer): Promise<Storage> {
 
 async function startServers(
   settings: Settings,
-  { application, overview, locks }: { application: NodeApplication; overview: NodeOverview; locks: NodeLocks },
+  {
+    application,
+    ...services
+  }: { application: NodeApplication } & Pick<LockApiOptions, "overview" | "operator" | "locks">,
   metrics: Metrics,
   observer: Observer,
 ): Promise<{ readonly api: LockApi; readonly ops: OpsServer }> {
@@ -224,8 +273,7 @@ async function startServers(
   });
   const api = await startLockApi({
     application,
-    overview,
-    locks,
+    ...services,
     host: settings.httpHost,
     port: settings.httpPort,
     socketPath: settings.httpSocket,

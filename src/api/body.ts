@@ -12,6 +12,7 @@ import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
+import { isLockName } from "../lock-protocol/name.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
@@ -23,6 +24,10 @@ const ShareRequest = v.strictObject({
   more: v.optional(v.boolean(), true),
 });
 const Transfer = v.strictObject({ to: Target });
+const Revocation = v.strictObject({
+  name: v.pipe(v.string(), v.check(isLockName)),
+  token: v.optional(v.nullable(Token), null),
+});
 const Eligibility = v.strictObject({ eligible: v.boolean() });
 
 /** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
@@ -51,6 +56,11 @@ export function parseShare(body: unknown): { readonly of: number; readonly more:
 /** Returns the target of a transfer, or null for any pod. Throws `body_invalid`. */
 export function parseTarget(body: unknown): string | null {
   return parse(Transfer, body, 'an object with the optional field "to" (pod name)').to;
+}
+
+/** A null `token` means the current hold. Throws `body_invalid`. */
+export function parseRevocation(body: unknown): { readonly name: string; readonly token: FencingToken | null } {
+  return parse(Revocation, body, 'an object with "name" (a lock name) and optionally "token" (positive integer)');
 }
 
 /** Throws `body_invalid`. */

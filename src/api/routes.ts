@@ -4,9 +4,11 @@
  */
 import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../base/errors.ts";
+import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import { parseEligibility, parseResignation, parseTarget, readJson } from "./body.ts";
+import type { Operator } from "../ports/operator.ts";
+import { parseEligibility, parseResignation, parseRevocation, parseTarget, readJson } from "./body.ts";
 import { createClientTracker, hasDisconnected, parseLongPoll, queryOf } from "./request.ts";
 import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
@@ -17,12 +19,13 @@ import { watch, type WatchLimits } from "./watch.ts";
 export interface RouteContext {
   readonly application: Application;
   readonly overview: Overview;
+  readonly operator: Operator;
   readonly waiters: Waiters;
   readonly limits: WatchLimits;
   readonly onFault: OnFault;
 }
 
-export function createRoutes({ application, overview, waiters, limits, onFault }: RouteContext): Express {
+export function createRoutes({ application, overview, operator, waiters, limits, onFault }: RouteContext): Express {
   const app = express();
   const callers = createClientTracker(application);
   // If the error handler below fails, express's default handler responds. In production mode it hides the stack.
@@ -57,6 +60,7 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
     watch(res, callers.clientIdOf(req, queryOf(req)), application, waiters, limits),
   );
   route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
+  addOperatorRoutes(app, operator);
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
   route(app, "/jobs", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.jobs()));
   route(app, "/transfer", "POST").post(async (req, res) => {
@@ -87,6 +91,23 @@ export function createRoutes({ application, overview, waiters, limits, onFault }
     sendFailure(error, req.path, res, onFault);
   });
   return app;
+}
+
+function addOperatorRoutes(app: Express, operator: Operator): void {
+  route(app, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
+    const prefix = queryOf(req).get("prefix") ?? "";
+    if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
+      throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
+    }
+    sendJson(res, 200, await operator.locks(prefix));
+  });
+  route(app, "/cluster/revoke", "POST").post(async (req, res) => {
+    const { name, token } = parseRevocation(await readJson(req));
+    sendJson(res, 200, await operator.revoke(name, token));
+  });
+  route(app, "/cluster/transfer", "POST").post(async (req, res) => {
+    sendJson(res, 200, await operator.transfer(parseTarget(await readJson(req))));
+  });
 }
 
 /** Declares a route that responds with 405 to any method not in `allowed`. */

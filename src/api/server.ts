@@ -22,6 +22,7 @@ import {
 import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
+import type { Operator } from "../ports/operator.ts";
 import type { Sessions } from "../ports/session.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLockRoutes } from "./named-lock-routes.ts";
@@ -54,6 +55,7 @@ const DEFAULT_LIMITS: LockApiLimits = {
 export interface LockApiOptions {
   readonly application: Application;
   readonly overview: Overview;
+  readonly operator: Operator;
   readonly locks: NamedLocks & Sessions;
   /** A local address, normally 127.0.0.1. */
   readonly host: string;
@@ -77,10 +79,10 @@ export interface LockApi {
 
 /** Throws `listen_failed` if the address, port or socket path is unavailable, in which case nothing stays open. */
 export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
-  const { application, overview, locks, host, port, socketPath, onFault } = options;
+  const { application, overview, operator, locks, host, port, socketPath, onFault } = options;
   const limits = { ...DEFAULT_LIMITS, ...options.limits };
   const waiters = createWaiters(application, limits.maxWaiters);
-  const routes = createRoutes({ application, overview, waiters, limits, onFault });
+  const routes = createRoutes({ application, overview, operator, waiters, limits, onFault });
   const lockWaiters = createWaiters(application, limits.maxLockWaiters);
   const sessions = new SessionServer(locks, limits.maxSessions);
   const lockRoutes = createLockRoutes(locks, sessions, lockWaiters, onFault);

@@ -11,9 +11,13 @@ import { VARIABLES } from "../config/variables.ts";
 import { exchange } from "../net/exchange.ts";
 import type { ClusterResponse, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
+import type { ClusterLocksResponse, RevokeResponse, TransferResponse } from "../ports/operator.ts";
 
 interface Responses {
   readonly "/cluster": ClusterResponse;
+  readonly "/cluster/locks": ClusterLocksResponse;
+  readonly "/cluster/revoke": RevokeResponse;
+  readonly "/cluster/transfer": TransferResponse;
   readonly "/history": HistoryResponse;
   readonly "/jobs": JobListResponse;
   readonly "/locks": LockListResponse;
@@ -26,6 +30,9 @@ interface Responses {
 /** A required field of each response, which distinguishes the sidecar from another server on the same port. */
 const MARKER_FIELDS = {
   "/cluster": "members",
+  "/cluster/locks": "unavailable",
+  "/cluster/revoke": "revoked",
+  "/cluster/transfer": "released",
   "/history": "tenures",
   "/jobs": "jobs",
   "/locks": "held",
@@ -47,6 +54,7 @@ export async function callSidecar<Path extends keyof Responses>(
   env: Environment,
   path: Path,
   body?: object,
+  query?: URLSearchParams,
 ): Promise<Responses[Path]> {
   if (!("withResolvers" in Promise)) {
     throw new TenureError(
@@ -68,7 +76,8 @@ export async function callSidecar<Path extends keyof Responses>(
     const headers = { "Content-Type": "application/json" };
     const address = socketPath === undefined ? { host, port } : { socketPath };
     const method = body === undefined ? "GET" : "POST";
-    const options = { ...address, path, method, headers, agent: false, ...signal };
+    const target = query === undefined ? path : `${path}?${query.toString()}`;
+    const options = { ...address, path: target, method, headers, agent: false, ...signal };
     value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_RESPONSE_BYTES)).text);
   } catch (error) {
     const reason = error instanceof Error && error.name === "AbortError" ? "the request timed out" : messageOf(error);

@@ -41,21 +41,21 @@ function checkPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
   return { kind: "trouble", text: `${first.peer}: ${first.message}${others}`, hints };
 }
 
-/** The group has a Raft leader and reports no problem, but no pod holds the default lock. */
+/** No pod holds the default lock, and eligibility is or may be the cause. */
 function checkVacancy({ holder, leader, trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
-  if (holder !== null || leader === null || trouble !== null || standing.reason === "waiting") return null;
-  const ineligible = members.filter(({ eligible }) => eligible === false).map(({ name }) => name);
+  if (holder !== null || members.length === 0) return null;
+  // No other problem hides this one, because the lock stays vacant after that problem has been fixed.
+  if (members.every(({ eligible }) => eligible === false)) {
+    const text = `no pod holds the lock: all pods are ineligible (${members.map(({ name }) => name).join(", ")})`;
+    return { kind: "trouble", text, hints: [] };
+  }
+  if (leader === null || trouble !== null || standing.reason === "waiting") return null;
   // A Raft leader of version 0.3.0 or older does not share the members' eligibility.
   if (leader !== self && members.some(({ eligible }) => eligible === null)) {
     const text = `no pod holds the lock. Only ${leader} knows which pods are eligible:`;
     return { kind: "trouble", text, hints: [`kubectl exec ${leader} -c tenure -- ${PROGRAM} status`] };
   }
-  if (ineligible.length < members.length) return null;
-  return {
-    kind: "trouble",
-    text: `no pod holds the lock: all pods are ineligible (${ineligible.join(", ")})`,
-    hints: [],
-  };
+  return null;
 }
 
 function checkConnectivity({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {

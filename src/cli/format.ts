@@ -46,7 +46,18 @@ export function wrapText(text: string, indent: string, width: number): readonly 
   return [...lines, line];
 }
 
+const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
 /** Replaces control and format characters, so that text from other processes cannot control the terminal. */
 export function printable(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\uFFFD");
+  return text.replaceAll(UNPRINTABLE, "\uFFFD");
+}
+
+/** Formats JSON for a terminal. The characters that `printable` replaces are escaped, so no information is lost. */
+export function formatJson(value: unknown): string {
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  // A line feed can only be indentation, because `stringify` escapes those in strings.
+  return JSON.stringify(value, null, 2).replaceAll(UNPRINTABLE, (found) =>
+    found === "\n" ? found : found.split("").map(escape).join(""),
+  );
 }

@@ -10,9 +10,14 @@ uses it through an HTTP API on localhost.
 
 usage: ${PROGRAM}            run the sidecar with the settings below
        ${PROGRAM} <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- …
+       ${PROGRAM} dev [--replicas N] [--port PORT]
+                                    run a throwaway group for local development
 
   status [--json]      show the leader, the members and any problems
   jobs [PREFIX]        show when and where each scheduled job last started; accepts --json
+  locks [PREFIX]       list the group's named locks with their holders and waiters; accepts --json
+  revoke NAME          take a named lock from its holder, after the holder's last deadline;
+                       accepts --token TOKEN and --json
   transfer [--to POD]  drain the application, then hand leadership over to another pod
   resign [--to POD]    release leadership immediately. WARNING: this declares that the application
                        has stopped. If it is still working, two pods are active at the same time.

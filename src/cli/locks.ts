@@ -1,13 +1,13 @@
 /**
- * The table of named locks: one row per lock, or one row for all locks with a common prefix such as `orders/`. Locks
- * that have waiters but no holder come first.
+ * The summary of named locks in `status`. Locks that have waiters but no holder come first, then contended locks. All
+ * others with a common prefix such as `orders/` share one row.
  */
 import type { GroupLock, LockListResponse } from "../ports/named-locks.ts";
 import { formatElapsed } from "./format.ts";
 
 export const LOCK_HEADERS = ["LOCK", "HELD BY", "WAITING"];
 
-/** `--json` shows all locks. */
+/** `tenure locks` and `--json` show all locks. */
 const SHOWN_ROWS = 20;
 /** The number of waiting pods shown per row. */
 const SHOWN_PODS = 3;
@@ -16,21 +16,27 @@ const SHOWN_PODS = 3;
 export function lockRows({ locks, held, self }: LockListResponse): readonly (readonly string[])[] {
   const all =
     locks ?? held.map(({ name, token }) => ({ name, holder: self, token, keptMs: 0, waiting: [] }) satisfies GroupLock);
-  const sets = Map.groupBy(all, ({ name }) => name.slice(0, name.lastIndexOf("/") + 1) || name);
+  const sets = Map.groupBy(all, (lock) =>
+    isContended(lock) ? lock.name : lock.name.slice(0, lock.name.lastIndexOf("/") + 1) || lock.name,
+  );
   const rows = [...sets].map(([name, members]) => {
     const [first] = members;
     const isSingle = members.length === 1 && first !== undefined;
     return {
-      isUnserved: members.some(isUnserved),
+      urgency: members.some(isUnserved) ? 2 : Number(members.some(isContended)),
       cells: isSingle ? rowOf(first) : [`${name} (${members.length})`, holdersOf(members), waitersOf(members)],
     };
   });
-  const sorted = rows.toSorted((a, b) => Number(b.isUnserved) - Number(a.isUnserved));
+  const sorted = rows.toSorted((a, b) => b.urgency - a.urgency);
   const more = sorted.length - SHOWN_ROWS;
   return [
     ...sorted.slice(0, SHOWN_ROWS).map(({ cells }) => cells),
     ...(more > 0 ? [[`and ${more} more`, "", ""]] : []),
   ];
+}
+
+function isContended({ holder, waiting }: GroupLock): boolean {
+  return holder !== null && waiting.length > 0;
 }
 
 /** Whether the lock has waiters, but neither a holder nor a lock-delay. */

@@ -10,18 +10,22 @@ import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { renderJobs } from "./jobs.ts";
+import { lockWarnings, renderLocks } from "./lock-list.ts";
 import { renderStatus } from "./status.ts";
 import { PROGRAM } from "./diagnose.ts";
-import { printable } from "./format.ts";
+import { formatJson, printable } from "./format.ts";
 
 export const EXIT = { ok: 0, failure: 1, usage: 2, noHolder: 3 } as const;
 
 const OPTIONS = {
   to: { type: "string" },
+  token: { type: "string" },
   json: { type: "boolean" },
   help: { type: "boolean", short: "h" },
   version: { type: "boolean", short: "v" },
 } as const;
+
+const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "locks", "revoke"]);
 
 /** The delay before a progress message. A rejected request returns sooner than this. */
 const PROGRESS_DELAY_MS = 500;
@@ -32,8 +36,9 @@ export function runCommand(args: readonly string[], env: Environment, version: s
   return reportErrors(() => {
     const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
     const [command = "help", ...operands] = positionals;
-    const extra = command === "copy-run" || command === "jobs" ? operands[1] : operands[0];
+    const extra = COMMANDS_WITH_OPERAND.has(command) ? operands[1] : operands[0];
     if (extra !== undefined) return usageError(`unexpected argument "${extra}" for ${command}`);
+    if (values.token !== undefined && command !== "revoke") return usageError("--token applies only to revoke");
     if (values.version === true) return print(`tenure ${version}`);
     return dispatch(values.help === true ? "help" : command, operands[0], values, env);
   });
@@ -54,7 +59,7 @@ export async function reportErrors(work: () => number | Promise<number>): Promis
 async function dispatch(
   command: string,
   operand: string | undefined,
-  { to, json = false }: { readonly to?: string; readonly json?: boolean },
+  { to, token, json = false }: { readonly to?: string; readonly token?: string; readonly json?: boolean },
   env: Environment,
 ): Promise<number> {
   switch (command) {
@@ -64,6 +69,12 @@ async function dispatch(
       return showStatus(env, json);
     case "jobs":
       return showJobs(env, operand ?? "", json);
+    case "locks":
+      return showLocks(env, operand ?? "", json);
+    case "revoke":
+      if (operand === undefined) return usageError("revoke requires the name of a lock");
+      if (token !== undefined && !/^[1-9]\d*$/u.test(token)) return usageError("--token must be a positive integer");
+      return revoke(env, operand, token === undefined ? null : Number(token), json);
     case "transfer":
     case "resign":
       return handOver(env, command, to, json);
@@ -92,14 +103,32 @@ async function showStatus(env: Environment, asJson: boolean): Promise<number> {
   const holder = holderOf(cluster, history);
   const locks = await fetchLocks(env);
   const document = { holder, leader: cluster.standing, cluster, history, locks };
-  print(asJson ? JSON.stringify(document, null, 2) : renderStatus(cluster, history, locks));
+  print(asJson ? formatJson(document) : renderStatus(cluster, history, locks));
   return holder === null ? EXIT.noHolder : EXIT.ok;
 }
 
 async function showJobs(env: Environment, prefix: string, asJson: boolean): Promise<number> {
   const all = await callSidecar(env, "/jobs");
   const response = { ...all, jobs: all.jobs.filter(({ name }) => name.startsWith(prefix)) };
-  return print(asJson ? JSON.stringify(response, null, 2) : renderJobs(response));
+  return print(asJson ? formatJson(response) : renderJobs(response));
+}
+
+async function showLocks(env: Environment, prefix: string, asJson: boolean): Promise<number> {
+  const response = await callSidecar(env, "/cluster/locks", undefined, new URLSearchParams({ prefix }));
+  for (const warning of lockWarnings(response)) console.error(`tenure: ${warning}`);
+  return print(asJson ? formatJson(response) : renderLocks(response));
+}
+
+async function revoke(env: Environment, name: string, token: number | null, asJson: boolean): Promise<number> {
+  const request = callSidecar(env, "/cluster/revoke", { name, token });
+  const response = await withProgress("waiting for the holder to stop or its deadline to pass", request);
+  const holder = `${response.client === null ? "" : `process ${response.client} in `}${response.pod}`;
+  return print(asJson ? formatJson(response) : printable(`revoked ${name} from ${holder} (token ${response.token})`));
+}
+
+function withProgress<T>(message: string, request: Promise<T>): Promise<T> {
+  const timer = setTimeout(() => console.error(message), PROGRESS_DELAY_MS);
+  return request.finally(() => clearTimeout(timer));
 }
 
 /** Returns undefined if the sidecar's version predates named locks. */
@@ -112,7 +141,22 @@ async function fetchLocks(env: Environment): Promise<LockListResponse | undefine
   }
 }
 
-/** Works only in the leader's own pod. The lock API is on loopback, so this requires permission to exec into it. */
+/** Returns the pod that released the lock. `resign` makes a statement about this pod, so it is never forwarded. */
+async function release(
+  env: Environment,
+  command: "transfer" | "resign",
+  to: string | undefined,
+  self: string,
+): Promise<string> {
+  try {
+    await callSidecar(env, `/${command}`, { to });
+    return self;
+  } catch (error) {
+    if (command === "resign" || !(error instanceof TenureError) || error.code !== "not_holder") throw error;
+    return (await callSidecar(env, "/cluster/transfer", { to })).from;
+  }
+}
+
 async function handOver(
   env: Environment,
   command: "transfer" | "resign",
@@ -120,15 +164,14 @@ async function handOver(
   asJson: boolean,
 ): Promise<number> {
   const { leaseDurationMs, self } = await callSidecar(env, "/cluster");
-  const progressTimer = setTimeout(() => console.error("waiting for the application to stop"), PROGRESS_DELAY_MS);
-  await callSidecar(env, `/${command}`, { to }).finally(() => clearTimeout(progressTimer));
+  const from = await withProgress("waiting for the application to stop", release(env, command, to, self));
   const holder = await waitForSuccessor(env, 3 * leaseDurationMs + SUCCESSOR_WATCH_MS);
   const next =
     holder === undefined
       ? "its sidecar is shutting down, so run status in another pod to see the next leader"
       : `${holder?.name ?? "no pod"} holds it now`;
-  const text = printable(`${self} released the lock; ${next}`);
-  print(asJson ? JSON.stringify({ released: true, from: self, holder: holder ?? null }, null, 2) : text);
+  const text = printable(`${from} released the lock; ${next}`);
+  print(asJson ? formatJson({ released: true, from, holder: holder ?? null }) : text);
   return holder === null ? EXIT.noHolder : EXIT.ok;
 }
 

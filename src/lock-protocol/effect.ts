@@ -35,6 +35,8 @@ export type LockInput =
    * renewed until they are released.
    */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
+  /** This node has bootstrapped a group that is known to have no predecessor, so no earlier grant exists (N5). */
+  | { readonly kind: "skipGracePeriod" }
   /** The sidecar is about to exit, so the leader must enforce the remaining keep times. */
   | { readonly kind: "stop" };
 
@@ -60,7 +62,7 @@ export interface LockEffects {
 export type LockEvent =
   /** A client in this pod has acquired the lock. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
-  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken }
+  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
   /** The grant expired before a leader renewed it. */
   | { readonly kind: "lockLapsed"; readonly name: string; readonly token: FencingToken };
 
@@ -125,6 +127,8 @@ export interface LocalHold {
   readonly share: ShareId | null;
   readonly token: FencingToken;
   readonly client: string;
+  /** When the client acquired the lock. */
+  readonly since: MonotonicMs;
   /** The latest deadline issued to the client, on CLOCK_MONOTONIC, or null if none has been issued. */
   readonly issuedDeadline: MonotonicMs | null;
   /** The hold gets no further deadline, and must be released. */

@@ -53,6 +53,8 @@ export class LockStateMachine {
   readonly #assembler = new TableAssembler();
   /** Null unless this node leads. */
   #leader: LockLeader | null = null;
+  /** Applies to one leadership only, which is the first of the group because this node is its only member. */
+  #skipsGracePeriod = false;
 
   /** @param predecessor the state machine whose holds this one takes over (N11). It must not be used afterwards. */
   constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
@@ -69,6 +71,10 @@ export class LockStateMachine {
     this.#member.tick(view, now, outbox);
     this.#syncLeadership(view, now, outbox);
     this.#dispatch(input, view, now, outbox);
+    if (this.#skipsGracePeriod && this.#leader !== null) {
+      this.#skipsGracePeriod = false;
+      this.#leader.skipGracePeriod(now);
+    }
     this.#flush(view, now, outbox);
     return outbox.finish(view.leading === null ? 0 : (this.#leader?.missingTokens(view.leading, now) ?? 0));
   }
@@ -177,6 +183,9 @@ export class LockStateMachine {
         return member.revoke(input.name, outbox);
       case "setEligible":
         return member.setEligible(input.eligible, outbox);
+      case "skipGracePeriod":
+        this.#skipsGracePeriod = true;
+        return;
       case "stop":
         return member.stop(now, outbox);
       default:

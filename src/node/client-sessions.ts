@@ -159,6 +159,11 @@ export class ApplicationActivity {
     this.#requests = new RequestTracker(clock, clock.monotonic());
   }
 
+  /** Whether any request has arrived since the sidecar started. */
+  get hasSeenRequest(): boolean {
+    return this.#activeSince !== null;
+  }
+
   /** Records a request. */
   touch(): void {
     const now = this.#clock.monotonic();

@@ -10,6 +10,7 @@
 import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
+import { isOperatorMessage, type OperatorMessage } from "../ports/operator.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
 import {
@@ -44,6 +45,8 @@ export class TenureNode {
   readonly #search: PeerSearch;
   readonly #snapshots: SnapshotTransfer;
   readonly replicas: ReplicaManager;
+  /** Receives the operator messages of this group's members. Set by operator/peer-calls.ts. */
+  onOperatorMessage: ((from: Member, message: OperatorMessage) => void) | null = null;
   readonly #listeners = new Set<(now?: Now) => void>();
   #failed = false;
   #leaving = false;
@@ -285,6 +288,7 @@ export class TenureNode {
         this.peers.addTransient(from, clock.monotonic());
         if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
         if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
+        if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
         if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
         if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
         this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });

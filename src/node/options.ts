@@ -57,6 +57,11 @@ export interface NodeOptions {
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;
   readonly limits?: Partial<CapacityLimits>;
+  /**
+   * The group lease was created for this process and is private to it, so the first group has no predecessor. Only
+   * `tenure dev` sets this. It must never become a setting: a missing Lease does not prove that no lock is held (N5).
+   */
+  readonly isThrowaway?: boolean;
   readonly version: string;
   readonly clock: Clock;
   readonly storage: Storage;

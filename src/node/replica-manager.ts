@@ -200,6 +200,8 @@ export class ReplicaManager {
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
       this.#enterGroup(snapshot, validity, { hardState, entries: [] }, { promisedUntil: waitUntil, previousLocks });
+      const isFirstGroup = this.#options.node.isThrowaway === true && predecessor === null && previousCore === null;
+      if (isFirstGroup) this.#replica?.namedLocks.step({ kind: "skipGracePeriod" });
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
     };
     await this.#transition(enter, previousLocks !== undefined);

@@ -14,6 +14,8 @@ const FAILOVER_BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 1.5, 2, 2
 const HANDOVER_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
 /** From an uncontended lock to an hour in the wait queue. */
 const LOCK_WAIT_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.05, 0.25, 1, 5, 30, 300, 3_600];
+/** From a mutex around one query to a named election. */
+const LOCK_HOLD_BUCKETS = [0.001, 0.01, 0.05, 0.25, 1, 5, 30, 300, 3_600];
 /** From the same host to another continent. */
 const ROUND_TRIP_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
 /** From a disk with a battery-backed cache to one that is slow enough to endanger a one-minute lease. */
@@ -28,7 +30,7 @@ export interface EventMetrics extends Observer {
 
 export function createEventMetrics(factory: MetricFactory): EventMetrics {
   const { countersByEvent, lockLapses, outcomes, faults } = createCounters(factory);
-  const { failover, handover, lockWait, roundTrip, sync } = createHistograms(factory);
+  const { failover, handover, lockWait, lockHold, roundTrip, sync } = createHistograms(factory);
   const jobRequests = factory.counter(
     "tenure_job_requests_total",
     "Number of requests in this pod to start a scheduled job, by outcome: started, duplicate, busy or failed.",
@@ -50,6 +52,7 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
       else if (event.kind === "peerRoundTrip") observeRoundTrip(event.peer, event.durationMs);
       else if (event.kind === "jobRequested") jobRequests.inc({ outcome: event.outcome });
       else if (event.kind === "lockHeld") lockWait.observe(event.waitedMs / 1_000);
+      else if (event.kind === "lockGivenBack") lockHold.observe(event.heldMs / 1_000);
       else if (event.kind === "locksLapsed") lockLapses.inc(event.count);
       else if (event.kind === "storageSynced") sync.observe(event.durationMs / 1_000);
       else if (event.kind === "tenureSeen" && event.leaderlessMs !== null) {
@@ -105,6 +108,7 @@ interface Histograms {
   readonly failover: Histogram;
   readonly handover: Histogram;
   readonly lockWait: Histogram;
+  readonly lockHold: Histogram;
   readonly roundTrip: Histogram<"peer">;
   readonly sync: Histogram;
 }
@@ -125,6 +129,11 @@ function createHistograms(factory: MetricFactory): Histograms {
       "tenure_lock_wait_seconds",
       "Time that a process in this pod waited before acquiring a named lock.",
       LOCK_WAIT_BUCKETS,
+    ),
+    lockHold: factory.histogram(
+      "tenure_lock_hold_seconds",
+      "Time that a process in this pod held a named lock, recorded when the lock is released.",
+      LOCK_HOLD_BUCKETS,
     ),
     roundTrip: factory.histogram(
       "tenure_peer_round_trip_seconds",

@@ -35,6 +35,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   tenureSeen: { level: "info", text: "observed a new leader" },
   lockHeld: { level: "debug", text: "acquired a named lock" },
   lockGivenBack: { level: "debug", text: "released a named lock" },
+  lockRevoked: { level: "info", text: "revoking a named lock at an operator's request" },
   jobRequested: { level: "debug", text: "decided a request to start a scheduled job" },
   locksLapsed: { level: "warn", text: "lost named locks: they expired before they could be renewed" },
   transferStarted: { level: "info", text: "handing over leadership" },

@@ -39,6 +39,8 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
   const locksHeld = gauge("locks_held", "Number of named locks held by processes in this pod.");
+  const oldestHold = gauge("lock_oldest_hold_seconds", "Age of the oldest hold of a named lock in this pod, or 0.");
+  const longestWait = gauge("lock_longest_wait_seconds", "Longest current wait for a named lock in this pod, or 0.");
   const locks = factory.gauge(
     "tenure_locks",
     "Number of named locks by state: held, kept, or wanted (waiters but no holder). Reported by the Raft leader only.",
@@ -67,6 +69,8 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     draining.set(Number(sample.draining));
     applicationIdle.set(sample.applicationIdleMs / 1_000);
     locksHeld.set(sample.locksHeld);
+    oldestHold.set(sample.oldestHoldMs / 1_000);
+    longestWait.set(sample.longestWaitMs / 1_000);
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);
     jobRecords.set(sample.jobRecords);

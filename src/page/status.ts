@@ -1,20 +1,20 @@
 /**
  * The sidecar's status page: the leader, its remaining lease, and any problems. It polls `/cluster`, `/history`,
- * `/locks` and `/jobs`, but never `/leader`, because that would count as activity of the application.
+ * `/cluster/locks` and `/jobs`, but never `/leader`, because that would count as activity of the application.
  */
 import { holderOf } from "../cli/holder.ts";
 import { jobRows } from "../cli/jobs.ts";
-import { lockRows } from "../cli/locks.ts";
-import { formatElapsed } from "../cli/format.ts";
+import { formatElapsed, printable } from "../cli/format.ts";
 import { diagnose } from "../cli/diagnose.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
-import type { LockListResponse } from "../ports/named-locks.ts";
+import type { ClusterLocksResponse } from "../ports/operator.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
+import { LockTable } from "./locks.ts";
 import { type Dial, Ring, ROLE_LABELS } from "./ring.ts";
 import { tenureRows } from "./tenures.ts";
 
 const POLL_INTERVAL_MS = 250;
-const LOCKS_POLL_INTERVAL_MS = 2_000;
+const LOCKS_POLL_INTERVAL_MS = 3_000;
 const JOBS_POLL_INTERVAL_MS = 5_000;
 /** `tenure jobs` lists all of them. */
 const MAX_SHOWN_JOBS = 20;
@@ -146,28 +146,26 @@ function frame(): void {
 }
 
 /** Named locks and jobs are polled less often and have no dials, because there may be thousands. */
-async function pollTable(
-  id: string,
-  intervalMs: number,
-  fetchRows: () => Promise<readonly (readonly string[])[]>,
-): Promise<void> {
+async function pollTable(intervalMs: number, refresh: () => Promise<void>): Promise<void> {
   try {
-    if (!document.hidden) {
-      const rows = await fetchRows();
-      byId(`${id}-title`).hidden = rows.length === 0;
-      const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", text))));
-      setChildren(byId(id), cells);
-    }
+    if (!document.hidden) await refresh();
   } catch {
     // The main polling loop reports an unreachable sidecar.
   }
-  setTimeout(() => void pollTable(id, intervalMs, fetchRows), intervalMs);
+  setTimeout(() => void pollTable(intervalMs, refresh), intervalMs);
 }
 
+function drawJobs(response: JobListResponse): void {
+  const rows = response.jobs.length === 0 ? [] : jobRows(response, MAX_SHOWN_JOBS);
+  byId("jobs-title").hidden = rows.length === 0;
+  const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", printable(text)))));
+  setChildren(byId("jobs"), cells);
+}
+
+const lockTable = new LockTable();
 void pollCluster();
-void pollTable("locks", LOCKS_POLL_INTERVAL_MS, async () => lockRows(await fetchJson<LockListResponse>("locks")));
-void pollTable("jobs", JOBS_POLL_INTERVAL_MS, async () => {
-  const response = await fetchJson<JobListResponse>("jobs");
-  return response.jobs.length === 0 ? [] : jobRows(response, MAX_SHOWN_JOBS);
-});
+void pollTable(LOCKS_POLL_INTERVAL_MS, async () =>
+  lockTable.update(await fetchJson<ClusterLocksResponse>("cluster/locks")),
+);
+void pollTable(JOBS_POLL_INTERVAL_MS, async () => drawJobs(await fetchJson<JobListResponse>("jobs")));
 frame();

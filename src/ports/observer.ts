@@ -44,7 +44,9 @@ export type NodeEvent =
     }
   /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
-  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken }
+  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
+  /** An operator in the pod `requestedBy` has revoked a hold in this pod. */
+  | { readonly kind: "lockRevoked"; readonly name: string; readonly token: FencingToken; readonly requestedBy: string }
   /** A request of this pod to start a scheduled job has been decided. */
   | { readonly kind: "jobRequested"; readonly name: string; readonly outcome: JobRequestOutcome }
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
@@ -114,6 +116,9 @@ export interface NodeSample {
   readonly applicationIdleMs: number;
   /** The number of named locks that clients in this pod hold. */
   readonly locksHeld: number;
+  /** The age of the oldest hold and of the longest current wait among those clients, or 0 if there is none. */
+  readonly oldestHoldMs: number;
+  readonly longestWaitMs: number;
   /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
   readonly locks: Readonly<Record<LockState, number>> | null;
   readonly jobRecords: number;

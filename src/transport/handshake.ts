@@ -6,6 +6,7 @@ import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
 import { isLockMessage, withoutShares } from "../lock-protocol/message.ts";
 import { isJobMessage, withJobs } from "../ports/job-messages.ts";
+import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
 import {
   MIN_REVISION_JOBS,
   MIN_REVISION_LOCKS,
@@ -69,6 +70,7 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   }
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
+  if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
   const supported = revision < MIN_REVISION_JOBS ? withoutJobs(message) : message;
   const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);

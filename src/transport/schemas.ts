@@ -11,6 +11,7 @@ import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
 import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
 import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock-schemas.ts";
+import { operatorRequest, operatorResponse } from "./operator-schemas.ts";
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
@@ -123,6 +124,8 @@ export const MESSAGE_SCHEMAS: {
   jobReply,
   snapshotPart: snapshotPartOf(v.union([installSnapshot, joinAccepted])),
   snapshotPartAck,
+  operatorRequest,
+  operatorResponse,
   joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,

@@ -124,7 +124,7 @@ function cases(): Case[] {
     const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, request: { path, method, headers } });
   };
-  for (const path of ["/", "/cluster", "/history", "/jobs", "/eligibility"]) {
+  for (const path of ["/", "/cluster", "/cluster/locks", "/history", "/jobs", "/eligibility"]) {
     addGetAndHead(200, path);
     addGetAndHead(200, path, { prepare: holdLocks });
     addGetAndHead(403, path, { headers: foreignHost });
@@ -133,6 +133,8 @@ function cases(): Case[] {
   addGetAndHead(200, "/leader", { prepare: holdLocks });
   addGetAndHead(200, "/leader?index=0&wait=1s", { prepare: holdLocks });
   addGetAndHead(400, "/leader?index=x");
+  addGetAndHead(400, `/cluster/locks?prefix=${"x".repeat(MAX_LOCK_NAME_BYTES + 1)}`);
+  addGetAndHead(503, "/cluster/locks", { prepare: shutDown });
   addGetAndHead(200, "/locks", { prepare: lockHere });
   addGetAndHead(403, "/locks", { headers: foreignHost });
   addGetAndHead(500, "/locks", { prepare: failInternally });
@@ -144,6 +146,8 @@ function cases(): Case[] {
     [200, "POST", "/resign", "{}"],
     [200, "POST", "/locks/report/resign", '{"keepMs":20000}'],
     [200, "POST", "/transfer", "{}"],
+    [200, "POST", "/cluster/transfer", "{}"],
+    [200, "POST", "/cluster/revoke", '{"name":"report"}'],
     [200, "PUT", "/eligibility", '{"eligible":false}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
@@ -170,11 +174,12 @@ function cases(): Case[] {
     );
   }
   list.push({ status: 409, request: { method: "POST", path: "/locks/report/resign" } });
+  list.push({ status: 409, request: { method: "POST", path: "/cluster/revoke", body: '{"name":"report"}' } });
   for (const path of ["/init", "/rescue"]) {
     const request = { path, method: "POST", body: "{}" };
     list.push({ status: 409, request }, { status: 403, request: { ...request, headers: foreignHost } });
   }
-  for (const path of ["/resign", "/transfer"]) {
+  for (const path of ["/resign", "/transfer", "/cluster/transfer"]) {
     list.push(
       { status: 409, request: { path, method: "POST" } },
       { status: 409, request: { path, method: "POST", body: '{"to":"elsewhere"}' }, prepare: holdLocks },

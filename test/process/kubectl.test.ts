@@ -32,6 +32,9 @@ if (!args.includes("--namespace=shop")) process.exit(0);
 if (args.includes("pods")) {
   const asksForNames = args.some((arg) => arg.includes(".metadata.name"));
   for (const { name } of pods) console.log(asksForNames ? name : "app");
+} else if (args.includes("exec") && args.includes("--context=viewer")) {
+  console.error('Error from server (Forbidden): User "viewer" cannot create resource "pods/exec"');
+  process.exit(1);
 } else if (args.includes("exec")) {
   const { port } = pods.find(({ name }) => name === args[args.indexOf("exec") + 1]) ?? {};
   if (port === undefined) process.exit(1);
@@ -70,6 +73,13 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
   expect(JSON.parse(json)).toMatchObject({ holder: { name: holder.name }, cluster: { self: holder.name } });
 
   expect(await run("jobs", "-n", "shop", "--prefix", "night")).toEqual([0, "no jobs are recorded\n", ""]);
+
+  expect(await run("locks", "-n", "shop", "--prefix", "orders/")).toEqual([0, "no named locks found\n", ""]);
+  const free = expect.stringContaining('no process holds the lock "-my lock"') as unknown;
+  expect(await run("revoke", "-n", "shop", "--token", "7", "--", "-my lock", "app")).toEqual([1, "", free]);
+  expect(await run("revoke", "-n", "shop")).toEqual([2, "", expect.stringContaining("requires the name of a lock")]);
+  const forbidden = expect.stringMatching(/exec is forbidden.*User "viewer" cannot create/u) as unknown;
+  expect(await run("status", "-n", "shop", "--context=viewer")).toEqual([1, "", forbidden]);
 
   const to = others[0]?.name ?? "";
   const [moved, received, why] = await run("transfer", "-n", "shop", "--to", to);

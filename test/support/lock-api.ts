@@ -7,6 +7,7 @@ import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/se
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { createFakeApplication, type FakeApplication } from "./fake-application.ts";
 import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";
+import { createFakeOperator } from "./fake-operator.ts";
 import { sendRequest, type TestResponse, type TestRequest } from "./http.ts";
 
 export interface ApiFixture {
@@ -33,6 +34,7 @@ export async function startApiFixture(
   const api = await startLockApi({
     application,
     overview: application,
+    operator: createFakeOperator(application, locks),
     locks,
     host: "127.0.0.1",
     port: 0,

@@ -21,6 +21,8 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     draining: false,
     applicationIdleMs: 1_500,
     locksHeld: 2,
+    oldestHoldMs: 90_000,
+    longestWaitMs: 4_500,
     locks: { held: 5, kept: 1, wanted: 0 },
     jobRecords: 7,
     ...change,

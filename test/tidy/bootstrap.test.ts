@@ -105,6 +105,14 @@ describe("bootstrap", () => {
     expect(run("demo")).toMatchObject({ status: 5, stdout: "" });
   });
 
+  it("names the alternative on an unsupported platform, before it installs anything", () => {
+    const source = encodeURIComponent('Object.defineProperty(process, "platform", { value: "darwin" })');
+    const args = [`--import=data:text/javascript,${source}`, join(project, "scripts", "bootstrap.mjs"), "dev"];
+    const { status, stderr } = spawnSync(process.execPath, args, options());
+    expect([status, installs()]).toEqual([1, 0]);
+    expect(stderr).toContain("dev requires Linux, but this is darwin. Use Docker Compose");
+  });
+
   it("prints the usage for an unknown or missing task", () => {
     expect(run("toString")).toMatchObject({ status: 2, stdout: "" });
     expect(run().stderr).toContain("usage: node scripts/bootstrap.mjs <build|test|demo|playground|bench|");

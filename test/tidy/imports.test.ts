@@ -46,7 +46,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["replica.ts"],
   ["replica-manager.ts"],
   ["node.ts"],
-  ["session"],
+  ["session", "operator"],
   ["services"],
 ];
 

@@ -97,6 +97,11 @@ export class LockLeader {
     this.#stopAwaitingTable();
   }
 
+  /** Safe only if no lock can have been granted before this leadership. */
+  skipGracePeriod(now: Now): void {
+    this.#gracePeriod.endAt(now.monotonicMs);
+  }
+
   /** Encodes the table for a successor. This leader must send no updates afterwards. */
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
     return this.#awaitsTable ? [] : encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, now);

@@ -24,6 +24,7 @@ export type ReportItem = LocalLock | LocalShare;
 export interface Hold {
   /** Null during the keep time, when the client has released the lock but the pod retains it. */
   client: string | null;
+  readonly since: MonotonicMs;
   /** The session that last confirmed the hold by name. Only its later renewals extend the hold (N6). */
   confirmedBy: LeaderSession<ReportItem>;
   /** The number of renewals that the session had received before the confirmation. */
@@ -142,8 +143,17 @@ export class LocalLock {
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, issued, isDraining, isWanted } = hold;
-    return { name, share: hold.share?.id ?? null, token, client, issuedDeadline: issued.until, isDraining, isWanted };
+    const { client, since, issued, isDraining, isWanted } = hold;
+    return {
+      name,
+      share: hold.share?.id ?? null,
+      token,
+      client,
+      since,
+      issuedDeadline: issued.until,
+      isDraining,
+      isWanted,
+    };
   }
 
   isBlocked(now: Now): boolean {
@@ -215,7 +225,13 @@ export class LocalLock {
 
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
   acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>, now: Now): void {
-    const initial = { keptUntil: null, issued: IssuedDeadline.NONE, isWanted, isDraining: false };
+    const initial = {
+      since: now.monotonicMs,
+      keptUntil: null,
+      issued: IssuedDeadline.NONE,
+      isWanted,
+      isDraining: false,
+    };
     this.#waiters.delete(client);
     const confirmedAfter = confirmedBy.renewals.count;
     this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };

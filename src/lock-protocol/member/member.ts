@@ -120,7 +120,7 @@ export class LockMember {
   release(name: string, token: FencingToken, keepMs: number, now: Now, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null || lock.hold.client === null || lock.token !== token) return;
-    outbox.emit({ kind: "lockGivenBack", name, token });
+    outbox.emit({ kind: "lockGivenBack", name, token, heldMs: now.monotonicMs - lock.hold.since });
     if (keepMs <= 0) return this.#end(lock, now, outbox);
     lock.hold.share?.holds.delete(lock);
     lock.hold.client = null;

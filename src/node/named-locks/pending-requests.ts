@@ -55,6 +55,7 @@ export class PendingRequests {
   readonly #timer: DeadlineTimer;
   #driver: NamedLockDriver | null = null;
   #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
+  #hasSeenRequest = false;
   #isDraining = false;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
@@ -91,6 +92,20 @@ export class PendingRequests {
 
   get all(): Iterable<PendingRequest> {
     return this.#requests.values();
+  }
+
+  /** The clients that are waiting for a lock by name. */
+  get waiters(): readonly { readonly name: string; readonly since: MonotonicMs }[] {
+    return [...this.#requests.values()].flatMap(({ interest, since, isSuspended }) =>
+      interest.kind === "lock" && !isSuspended && this.holdsOf(interest).length === 0
+        ? { name: interest.name, since }
+        : [],
+    );
+  }
+
+  /** Whether any client has used named locks since the sidecar started. */
+  get hasBeenUsed(): boolean {
+    return this.#hasSeenRequest || this.clients.hasSeenClient;
   }
 
   get size(): number {
@@ -133,6 +148,7 @@ export class PendingRequests {
     request.lastPollAt = at;
     request.isSuspended = false;
     this.#requests.set(key, request);
+    this.#hasSeenRequest = true;
     this.#schedule(request, at + WAITER_TIMEOUT_MS, now);
     // A holder polls frequently, and its polls need no step of the state machine.
     const isHolder = interest.kind === "lock" && this.#driver?.holdOf(interest.name)?.client === interest.client;

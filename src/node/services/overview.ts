@@ -17,8 +17,9 @@ import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { NamedLockDriver } from "../named-locks/driver.ts";
+import type { PendingRequests } from "../named-locks/pending-requests.ts";
 import type { TenureNode } from "../node.ts";
+import type { PodState } from "../pod-state.ts";
 
 export class NodeOverview implements Overview {
   readonly #node: TenureNode;
@@ -77,7 +78,7 @@ export class NodeOverview implements Overview {
       trouble:
         describeQuorumProblem(members, hasLeader) ??
         groupLeaseError ??
-        describeIdleApplication(pod.activity, status.isLeader, now) ??
+        (usesNamedLocks(pod, now) ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
         this.#externalProblem(),
       members,
     };
@@ -129,16 +130,28 @@ export class NodeOverview implements Overview {
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
       jobRecords: replica?.core.jobs.size ?? 0,
-      ...sampleNamedLocks(pod.lockRequests.driver, now),
+      ...sampleNamedLocks(pod.lockRequests, now),
     };
   }
 }
 
-function sampleNamedLocks(driver: NamedLockDriver | null, now: Now): Pick<NodeSample, "locks" | "locksHeld"> {
-  const locksHeld = driver?.holds.length ?? 0;
+/** An application that has only ever used named locks has no reason to send requests while it needs none. */
+function usesNamedLocks({ activity, lockRequests }: PodState, now: Now): boolean {
+  if (lockRequests.hasBeenUsed && !activity.hasSeenRequest) return true;
+  return lockRequests.size > 0 || lockRequests.clients.hasActiveClient(now.monotonicMs);
+}
+
+function sampleNamedLocks(
+  { driver, waiters }: PendingRequests,
+  now: Now,
+): Pick<NodeSample, "locks" | "locksHeld" | "oldestHoldMs" | "longestWaitMs"> {
+  const holds = driver?.holds ?? [];
+  const oldestMs = (items: readonly { readonly since: number }[]): number =>
+    items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
+  const local = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
   const table = driver?.table(now) ?? null;
-  if (table === null) return { locksHeld, locks: null };
+  if (table === null) return { ...local, locks: null };
   const held = table.filter(({ holder }) => holder !== null).length;
   const kept = table.filter(({ holder, keptMs }) => holder === null && keptMs > 0).length;
-  return { locksHeld, locks: { held, kept, wanted: table.length - held - kept } };
+  return { ...local, locks: { held, kept, wanted: table.length - held - kept } };
 }

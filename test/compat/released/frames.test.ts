@@ -32,9 +32,19 @@ describe("dfe0d0e", () => {
 
   const isSent = ({ value }: GoldenFrame): boolean => downgradeMessage(0, value as unknown as PeerMessage) !== null;
 
-  it("is sent no named-lock or job messages", () => {
+  it("is sent no named-lock, job or operator messages", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
-    const expected = ["lockAsk", "lockTell", "lockTable", "jobRequest", "jobReply", "snapshotPart", "snapshotPartAck"];
+    const expected = [
+      "lockAsk",
+      "lockTell",
+      "lockTable",
+      "jobRequest",
+      "jobReply",
+      "snapshotPart",
+      "snapshotPartAck",
+      "operatorRequest",
+      "operatorResponse",
+    ];
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
     for (const { value } of withheld) expect(downgradeMessage(1, value as unknown as PeerMessage)).toBeNull();
   });

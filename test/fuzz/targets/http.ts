@@ -8,6 +8,7 @@ import { createConnection } from "node:net";
 import { type LockApi, startLockApi } from "../../../src/api/server.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { createFakeLocks } from "../../support/fake-locks.ts";
+import { createFakeOperator } from "../../support/fake-operator.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { mutateBody, END } from "../engine/http.ts";
 import { require, type Target } from "../engine/target.ts";
@@ -46,10 +47,12 @@ async function openSlot(): Promise<Slot> {
   const count = async (): Promise<void> => void (commands += 1);
   application.onResign(count);
   application.onTransfer(count);
+  const locks = createFakeLocks();
   const api = await startLockApi({
     application,
     overview: application,
-    locks: createFakeLocks(),
+    operator: createFakeOperator(application, locks),
+    locks,
     host: "127.0.0.1",
     port: 0,
     socketPath: null,

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { buildStatusPage } from "../../../scripts/page.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
+import { requestLock } from "../support/dev-group.ts";
 import { startGroup } from "../../support/process-test.ts";
 import { retryTimeouts } from "../../support/safety.ts";
 
@@ -42,6 +43,22 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     await page.locator("#tenures .current", { hasNotText: holder.name }).waitFor();
     expect(await page.locator("#tenures i").count()).toBeGreaterThan(1);
     expect(await page.evaluate(IS_TIME_LINE)).toBe(true);
+    const [api = "", otherApi = ""] = [other, ...group.othersThan(holder).filter((member) => member !== other)].map(
+      ({ ports }) => `http://127.0.0.1:${ports.api}/`,
+    );
+    const requests = [
+      [otherApi, "orders/4711", "worker-7f3a"],
+      [api, "nightly-report", "worker-91c2"],
+    ] as const;
+    const acquireAll = async (): Promise<readonly boolean[]> =>
+      Promise.all(requests.map(([url, name, client]) => requestLock(url, name, client)));
+    await expect.poll(acquireAll, { timeout: 20_000 }).toEqual([true, true]);
+    const firstRow = async (): Promise<string> => {
+      await Promise.all([acquireAll(), requestLock(api, "orders/4711", "worker-91c2")]);
+      return (await page.locator("#locks tr:first-child td").allTextContents()).join("|");
+    };
+    await expect.poll(firstRow, { timeout: 20_000 }).toMatch(/^orders\/4711\|app-\d\|worker-7f3a\|\d+\|.+\|1 \(/u);
+    await page.setViewportSize({ width: 1280, height: 1020 });
     await takePicture(page, "status");
   });
 
@@ -57,14 +74,27 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     expect(await page.text()).toContain("default-src 'none'; script-src 'sha256-");
   });
 
-  it("escapes malicious names, and fits a phone screen", async () => {
+  it("escapes malicious names, filters 4,000 locks, and fits a phone screen", async () => {
     const application = createFakeApplication();
     application.hold(251_301_442_093_057, 60_000);
     const hostile = (response: unknown): string =>
       JSON.stringify(response).replaceAll("app-1", JSON.stringify(HOSTILE).slice(1, -1));
     const html = await buildStatusPage();
+    const locks = Array.from({ length: 4_000 }, (_, number) => ({
+      name: number === 3_999 ? `${HOSTILE}\u202E` : `orders/${number}`,
+      pod: `app-${number % 4}`,
+      client: "worker",
+      token: 251_301_442_093_057,
+      heldMs: 5_000,
+      draining: false,
+      keptMs: 0,
+      waiters: number === 3_999 ? 2 : 0,
+      longestWaitMs: number === 3_999 ? 3_000 : null,
+    }));
+    const unavailable = [{ pod: "app-4", message: "app-4 did not respond" }];
     const answers: Readonly<Record<string, () => string>> = {
       "/cluster": () => hostile(application.cluster()),
+      "/cluster/locks": () => JSON.stringify({ locks, unavailable }),
       "/history": () => hostile(application.history()),
     };
     const server = createServer(({ url = "" }, response) => {
@@ -77,9 +107,19 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     const { port } = server.address() as AddressInfo;
     const page = await openPage(browser, `http://127.0.0.1:${port}/`, { viewport: { width: 360, height: 800 } });
     await page.getByText(`${HOSTILE} holds the lock`).waitFor();
+    await page.getByText("Showing 25 of 4,000").waitFor();
+    expect(await page.locator("th").allTextContents()).toEqual(["Lock", "Pod", "Process", "Token", "Age", "Waiters"]);
+    expect(await page.locator("#locks td").first().textContent()).toBe(`${HOSTILE}\uFFFD`);
+    expect(await page.locator("#lock-warnings").textContent()).toContain("app-4 did not respond");
     expect(await page.locator("img, b b, #holder *").count()).toBe(0);
     expect(await page.title()).toBe(`app: ${HOSTILE}`);
     expect(await page.locator("#tenures tr", { hasText: "app-0" }).textContent()).toContain("not observed by this pod");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+    await page.getByRole("button", { name: "Show more" }).click();
+    expect(await page.locator("#locks tr").count()).toBe(275);
+    await page.getByLabel("Filter locks").fill("APP-2");
+    await page.getByText("Showing 25 of 1,000 matching").waitFor();
+    await page.getByLabel("Filter locks").fill("orders/3998");
+    expect(await page.locator("#locks td:first-child").allTextContents()).toEqual(["orders/3998"]);
   });
 });

@@ -146,6 +146,8 @@ export class InvariantChecker {
       case "jobReply":
       case "snapshotPart":
       case "snapshotPartAck":
+      case "operatorRequest":
+      case "operatorResponse":
         return;
       default:
         this.votes.onSend(sidecar, to, message);

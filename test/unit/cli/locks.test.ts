@@ -20,9 +20,17 @@ it("lists locks with waiters but no holder first, and groups locks by prefix", (
   const lost = lock("gc", null, { name: "app-0", waitedMs: 7_000 });
   expect(rowsOf({ locks: [...orders, report, kept, lost] })).toEqual([
     ["gc", "none", "app-0 (7 s)"],
-    ["orders/ (64)", "app-0 21, app-1 21, app-2 22", "-"],
     ["report", "app-1", "app-0 (4 min), app-2 (3 s)"],
+    ["orders/ (64)", "app-0 21, app-1 21, app-2 22", "-"],
     ["cron", "none (kept for 12 s)", "-"],
+  ]);
+});
+
+it("names a contended lock instead of grouping it", () => {
+  const contended = lock("orders/3", "app-0", { name: "app-1", waitedMs: 3_000 });
+  expect(rowsOf({ locks: [lock("orders/1", "app-0"), lock("orders/2", "app-1"), contended] })).toEqual([
+    ["orders/3", "app-0", "app-1 (3 s)"],
+    ["orders/ (2)", "app-0 1, app-1 1", "-"],
   ]);
 });
 

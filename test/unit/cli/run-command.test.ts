@@ -132,9 +132,22 @@ describe("transfer and resign", () => {
     expect(await runAt(api.port, "transfer", "--to", "app-1")).toEqual({ status: 1, out: "", err });
   });
 
+  it("only transfer is forwarded to the holder's pod", async () => {
+    const paths: string[] = [];
+    const { application } = await startApiFixture();
+    application.follow("app-2");
+    const port = await serve(({ url = "" }, res) => {
+      paths.push(url);
+      const error = { code: "not_holder", message: "this pod does not hold the lock" };
+      res.end(JSON.stringify(url === "/cluster" ? application.cluster() : { error }));
+    });
+    for (const command of ["resign", "transfer"]) await runAt(port, command);
+    expect(paths).toEqual(["/cluster", "/resign", "/cluster", "/transfer", "/cluster/transfer"]);
+  });
+
   it("fail if the target cannot take over", async () => {
     const { api, application } = await holding();
-    const err = "tenure: unknown_target: elsewhere is no voter of the group\n";
+    const err = "tenure: unknown_target: elsewhere is not a voter of the group\n";
     expect(await runAt(api.port, "transfer", "--to", "elsewhere")).toEqual({ status: 1, out: "", err });
     expect(application.leader().isLeader).toBe(true);
   });

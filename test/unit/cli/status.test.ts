@@ -102,7 +102,7 @@ app-2  follower        voter   connected  0.1.0       41
   it("lists this pod's named locks and refers to the Raft leader for the rest", () => {
     const held = [{ name: "report", token: TOKEN, client: "a" }];
     const shown = text({ locks: { leader: "app-2", held } });
-    expect(shown).toContain("report  app-1    -\nfor all named locks, run status on the Raft leader, app-2");
+    expect(shown).toContain("report  app-1    -\nfor all named locks of the group, run: node dist/main.js locks");
   });
 
   it("shows the client that holds the lock", () => {

@@ -157,7 +157,16 @@ describe("a hold", () => {
       isAnswered: true,
     });
     expect(fixture.locks.holds).toEqual([
-      { name: "x", share: null, token: TOKEN, client: "a", issuedDeadline: null, isDraining: false, isWanted: false },
+      {
+        name: "x",
+        share: null,
+        token: TOKEN,
+        client: "a",
+        since: 1,
+        issuedDeadline: null,
+        isDraining: false,
+        isWanted: false,
+      },
     ]);
   });
 });

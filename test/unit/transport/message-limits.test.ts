@@ -19,6 +19,7 @@ import {
   MAX_LOCK_ROWS,
   MAX_MEMBERS,
   MAX_MEMBER_SESSIONS,
+  MAX_CLIENT_LENGTH,
   MAX_NAME_LENGTH,
   MAX_REMOVED,
   MAX_TOKEN_BASE,
@@ -32,6 +33,7 @@ import type { TenureHistory } from "../../../src/lease/register.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
+import { LOCKS_PER_PAGE } from "../../../src/ports/operator.ts";
 import type { JobRecord } from "../../../src/raft/job-table.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 
@@ -161,6 +163,29 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     message: { kind: "joinAccepted", snapshot: snapshot() },
   },
   snapshotPartAck: { kind: "snapshotPartAck", transfer: MAX, offset: MAX },
+  operatorRequest: {
+    kind: "operatorRequest",
+    id: MAX,
+    command: { kind: "transfer", token: fencingToken(MAX), to: "n".repeat(MAX_NAME_LENGTH) },
+  },
+  operatorResponse: {
+    kind: "operatorResponse",
+    id: MAX,
+    result: {
+      kind: "page",
+      locks: jobRecords(LOCKS_PER_PAGE).map(({ name, pod }) => {
+        const counts = { heldMs: MAX, keptMs: MAX, waiters: MAX, longestWaitMs: MAX };
+        return {
+          name,
+          pod,
+          client: "c".repeat(MAX_CLIENT_LENGTH),
+          token: fencingToken(MAX),
+          draining: false,
+          ...counts,
+        };
+      }),
+    },
+  },
   handover: {
     kind: "handover",
     term: TERM,

@@ -1,0 +1,102 @@
+/**
+ * `tenure dev`: a throwaway group for local development, with default timing and no configuration.
+ *
+ * All replicas run in this process, so none survives a `kill -9`. Their state, including the group lease, is in a new
+ * private directory. No earlier group can have granted a lock there, which is why the first leader may skip its grace
+ * period. No setting has that effect on an ordinary sidecar.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { TenureError } from "../base/errors.ts";
+import { readSettings } from "../config/read-settings.ts";
+import { type Settings, VARIABLES } from "../config/variables.ts";
+import { renderConfigErrors } from "./config-errors.ts";
+import { renderTable } from "./format.ts";
+import { renderHelp } from "./help.ts";
+import { EXIT, print, reportErrors, usageError } from "./run-command.ts";
+
+const OPTIONS = {
+  replicas: { type: "string", default: "1" },
+  port: { type: "string", default: VARIABLES.httpPort.default.display },
+  help: { type: "boolean", short: "h" },
+} as const;
+
+const HOST = "127.0.0.1";
+const MAX_REPLICAS = 9;
+const MAX_PORT = 65_535;
+const READY_POLL_INTERVAL_MS = 10;
+
+export interface DevSidecar {
+  readonly ports: { readonly api: number; readonly ops: number };
+  readonly ready: () => boolean;
+}
+
+export type StartDevSidecar = (settings: Settings) => Promise<DevSidecar>;
+
+/** Resolves to the exit status once the group is ready or has failed to start. After a failure, exit the process. */
+export function runDev(args: readonly string[], start: StartDevSidecar): Promise<number> {
+  return reportErrors(async () => {
+    const { values } = parseArgs({ args: [...args], options: OPTIONS });
+    if (values.help === true) return print(renderHelp());
+    const replicas = parseInteger(values.replicas, 1, MAX_REPLICAS);
+    if (replicas === null) return usageError(`--replicas must be a whole number from 1 to ${MAX_REPLICAS}`);
+    const maxPort = MAX_PORT - replicas + 1;
+    const port = parseInteger(values.port, 0, maxPort);
+    if (port === null) return usageError(`--port must be a whole number from 0 to ${maxPort}`);
+
+    const directory = createStateDirectory();
+    const startReplica = async (ordinal: number): Promise<readonly string[]> => {
+      const settings = settingsOf(directory, `dev-${ordinal}`, port === 0 ? 0 : port + ordinal);
+      const { ports, ready } = await start(settings).catch(explainPortConflict);
+      while (!ready()) await delay(READY_POLL_INTERVAL_MS);
+      return [settings.name, `http://${HOST}:${ports.api}/`, `http://${HOST}:${ports.ops}/metrics`];
+    };
+    // The first replica bootstraps the group, and the others find it in the group lease.
+    const first = await startReplica(0);
+    const others = await Promise.all(Array.from({ length: replicas - 1 }, (_, index) => startReplica(index + 1)));
+    print(renderTable([["POD", "API AND STATUS PAGE", "METRICS"], first, ...others]).join("\n"));
+    return print("\nReady. For development only: all state is discarded on exit. Press Ctrl+C to stop.");
+  });
+}
+
+function parseInteger(text: string, min: number, max: number): number | null {
+  const value = /^\d+$/u.test(text) ? Number(text) : Number.NaN;
+  return value >= min && value <= max ? value : null;
+}
+
+/** The whole group ends at once, so a signal needs no drain or handover. */
+function createStateDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "tenure-dev-"));
+  // A write that is in flight may still create a file, hence the retries.
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(EXIT.ok));
+  return directory;
+}
+
+/** The environment is ignored, so that it cannot point the group at existing state. */
+function settingsOf(directory: string, name: string, port: number): Settings {
+  const variables = {
+    TENURE_GROUP: "dev",
+    TENURE_NAME: name,
+    TENURE_GROUP_LEASE: `file:${join(directory, "group")}`,
+    TENURE_DATA_DIR: join(directory, name),
+    TENURE_INSECURE_PEERS: "true",
+    TENURE_HTTP_PORT: String(port),
+    TENURE_PEER_HOST: HOST,
+    TENURE_PEER_PORT: "0",
+    TENURE_OPS_HOST: HOST,
+    TENURE_OPS_PORT: "0",
+    TENURE_LOG_LEVEL: "warn",
+  };
+  const result = readSettings(variables, name);
+  if (result.kind === "faults") throw new Error(renderConfigErrors(result.faults));
+  return result.settings;
+}
+
+function explainPortConflict(error: unknown): never {
+  if (!(error instanceof TenureError) || error.code !== "listen_failed") throw error;
+  throw new TenureError(error.code, `${error.message}. Stop the other process, or choose another port with --port`);
+}
