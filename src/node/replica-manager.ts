@@ -200,12 +200,17 @@ export class ReplicaManager {
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
       this.#enterGroup(snapshot, validity, { hardState, entries: [] }, { promisedUntil: waitUntil, previousLocks });
-      const isFirstGroup = this.#options.node.isThrowaway === true && predecessor === null && previousCore === null;
-      if (isFirstGroup) this.#replica?.namedLocks.step({ kind: "skipGracePeriod" });
+      this.#skipGracePeriodIfFirst(predecessor, previous);
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
     };
     await this.#transition(enter, previousLocks !== undefined);
     previous?.stopNamedLocks();
+  }
+
+  /** Only the first group of a throwaway group lease is known to have no earlier grants (N5). */
+  #skipGracePeriodIfFirst(predecessor: GroupRecord | null, previous: Replica | null): void {
+    if (this.#options.node.isThrowaway !== true || predecessor !== null || previous !== null) return;
+    this.#replica?.namedLocks.step({ kind: "skipGracePeriod" });
   }
 
   /** Leaves a group that has ended or has removed this member, and starts a new incarnation. */
