@@ -1,0 +1,124 @@
+/** One election under test: a StatefulSet of workers that use tenure or client-go, with a file for their beats. */
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathOf } from "../../scripts/tools.ts";
+import { type Beat, parseBeats, STALL_MS } from "./beats.ts";
+import { nowMs, type Pod, PROJECT, run, waitUntil } from "./cluster.ts";
+
+export const SYSTEMS = ["tenure", "default", "tuned"] as const;
+export type System = (typeof SYSTEMS)[number];
+
+export const NAMESPACE = "comparison";
+const WORKER_IMAGE = "worker:1";
+const TUNED_ARGUMENTS = ["-lease=2s", "-renew=1500ms", "-retry=300ms"];
+const START_TIMEOUT_MS = 240_000;
+const RBAC = "rbac.authorization.k8s.io";
+/** Every node mounts this directory at /tmp/beats. */
+const BEATS = join(dirname(process.env["KUBECONFIG"] ?? ""), "volumes/beats");
+const VOLUMES = [{ name: "beats", hostPath: { path: "/tmp/beats" } }];
+
+function kubectl(args: readonly string[], input?: object): Promise<string> {
+  return run("kubectl", ["--namespace", NAMESPACE, ...args], input);
+}
+
+export class Election {
+  readonly system: System;
+  /** The name of the StatefulSet, its service account, and the FlowSchema that counts its requests. */
+  readonly name: string;
+  readonly #file: string;
+
+  constructor(system: System, suffix: string) {
+    this.system = system;
+    this.name = `${system}-${suffix}`;
+    this.#file = join(BEATS, this.name);
+  }
+
+  /** Starts three pods. If `nodes` is given, pod i runs on `nodes[i]`, and pod 0 becomes the leader. */
+  async install(nodes?: readonly string[]): Promise<void> {
+    mkdirSync(BEATS, { recursive: true });
+    writeFileSync(this.#file, "");
+    chmodSync(this.#file, 0o666);
+    const worker = {
+      image: WORKER_IMAGE,
+      env: [{ name: "BEATS", value: `/beats/${this.name}` }],
+      volumeMounts: [{ name: "beats", mountPath: "/beats" }],
+      resources: { requests: { cpu: "20m" } },
+    };
+    const items = [this.#flowSchema(), ...(this.system === "tenure" ? [] : this.#clientGoObjects(worker))];
+    await kubectl(["create", "--validate=false", "-f", "-"], { apiVersion: "v1", kind: "List", items });
+    if (this.system === "tenure") {
+      const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels: { election: this.name } };
+      const args = ["install", this.name, join(PROJECT, "charts/tenure"), "--namespace", NAMESPACE, "-f", "-"];
+      await run(pathOf("helm"), args, { replicas: 0, image: { tag: "test" }, workload });
+    }
+    const template = { spec: { schedulerName: nodes === undefined ? "default-scheduler" : "manual" } };
+    await kubectl(["patch", "statefulset", this.name, "-p", JSON.stringify({ spec: { replicas: 3, template } })]);
+    for (const [index, node] of (nodes ?? []).entries()) await this.#bind(`${this.name}-${index}`, node);
+    await this.waitUntilHealthy();
+  }
+
+  async pods(): Promise<readonly Pod[]> {
+    const list = await kubectl(["get", "pods", `--selector=election=${this.name}`, "--output=json"]);
+    return (JSON.parse(list) as { readonly items: readonly Pod[] }).items;
+  }
+
+  async delete(pods: readonly Pod[], ...flags: readonly string[]): Promise<void> {
+    await kubectl(["delete", "pod", "--wait=false", ...flags, ...pods.map(({ metadata }) => metadata.name)]);
+  }
+
+  beatsSince(startMs: number): readonly Beat[] {
+    return parseBeats(readFileSync(this.#file, "utf8")).filter(({ atMs }) => atMs >= startMs - STALL_MS);
+  }
+
+  /** The pod that is acting as the leader, or null if there is none. */
+  leader(): string | null {
+    const last = parseBeats(readFileSync(this.#file).subarray(-1_000).toString()).at(-1);
+    return last !== undefined && nowMs() - last.atMs < STALL_MS ? last.pod : null;
+  }
+
+  async waitUntilHealthy(): Promise<void> {
+    await kubectl(["rollout", "status", "statefulset", this.name, `--timeout=${START_TIMEOUT_MS}ms`]);
+    await this.#waitForLeader();
+  }
+
+  async #waitForLeader(): Promise<void> {
+    if (!(await waitUntil(() => this.leader() !== null, START_TIMEOUT_MS))) throw new Error(`${this.name}: no leader`);
+  }
+
+  async #bind(name: string, node: string): Promise<void> {
+    await kubectl(["wait", "--for=create", `pod/${name}`, `--timeout=${START_TIMEOUT_MS}ms`]);
+    const binding = { apiVersion: "v1", kind: "Binding", metadata: { name }, target: { kind: "Node", name: node } };
+    await kubectl(["create", "--validate=false", "-f", "-"], binding);
+    await this.#waitForLeader();
+  }
+
+  #flowSchema(): object {
+    const subjects = [{ kind: "ServiceAccount", serviceAccount: { namespace: NAMESPACE, name: this.name } }];
+    const resourceRules = [{ verbs: ["*"], apiGroups: ["*"], resources: ["*"], namespaces: ["*"] }];
+    return {
+      apiVersion: "flowcontrol.apiserver.k8s.io/v1",
+      kind: "FlowSchema",
+      metadata: { name: this.name, labels: { benchmark: NAMESPACE } },
+      spec: { priorityLevelConfiguration: { name: "workload-low" }, rules: [{ subjects, resourceRules }] },
+    };
+  }
+
+  #clientGoObjects(worker: object): readonly object[] {
+    const { name } = this;
+    const [metadata, labels] = [{ name }, { election: name }];
+    const tuning = this.system === "tuned" ? TUNED_ARGUMENTS : [];
+    const containers = [
+      { ...worker, name: "app", args: [`-namespace=${NAMESPACE}`, `-lease-name=${name}`, ...tuning] },
+    ];
+    const template = { metadata: { labels }, spec: { serviceAccountName: name, containers, volumes: VOLUMES } };
+    const rules = [{ apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: ["get", "create", "update"] }];
+    const [roleRef, subjects] = [{ apiGroup: RBAC, kind: "Role", name }, [{ kind: "ServiceAccount", name }]];
+    const spec = { replicas: 0, podManagementPolicy: "Parallel", selector: { matchLabels: labels }, template };
+    return [
+      { apiVersion: "v1", kind: "ServiceAccount", metadata },
+      { apiVersion: `${RBAC}/v1`, kind: "Role", metadata, rules },
+      { apiVersion: `${RBAC}/v1`, kind: "RoleBinding", metadata, roleRef, subjects },
+      { apiVersion: "apps/v1", kind: "StatefulSet", metadata, spec },
+    ];
+  }
+}

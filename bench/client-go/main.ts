@@ -1,0 +1,157 @@
+/**
+ * Applies the same faults to tenure and to client-go's leader election at the same time, and prints one Markdown table
+ * row per fault. The arguments select rows by name; the default is all rows. run.sh prepares the cluster.
+ */
+import { loadavg } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
+import { outcomeOf } from "./beats.ts";
+import {
+  interruptApiServer,
+  machine,
+  nowMs,
+  type Pod,
+  processesOf,
+  requestCount,
+  run,
+  signal,
+  waitUntil,
+} from "./cluster.ts";
+import { Election, NAMESPACE, SYSTEMS } from "./election.ts";
+
+type PodFault = (election: Election, pods: readonly Pod[], leader: Pod) => Promise<void> | void;
+
+const WHOLE_POD = ["app", "tenure"];
+const FORCE = ["--force", "--grace-period=0"];
+const FREEZE_MS = 20_000;
+const OUTAGE_MS = 30_000;
+const NODE_FAILURE_MS = 30_000;
+const IDLE_MS = 60_000;
+/** tenure adopts the group lease duration for three voters after one minute. */
+const WARM_UP_MS = 70_000;
+/** Long enough for a deleted leader to stop, and for a thawed one to notice that it was replaced. */
+const SETTLE_MS = 13_000;
+const RECOVERY_TIMEOUT_MS = 420_000;
+const FAILING_NODE = "node-3";
+
+/** The lanes run concurrently, each on its own pods, so that the waits for a lost group overlap. */
+const LANES: readonly Readonly<Record<string, PodFault>>[] = [
+  {
+    "delete-leader": (election, _pods, leader) => election.delete([leader]),
+    "kill-leader": (_election, _pods, leader) => signal(processesOf(leader, WHOLE_POD), "SIGKILL"),
+    "freeze-leader": (_election, _pods, leader) => freeze(processesOf(leader, WHOLE_POD)),
+    "freeze-application": (_election, _pods, leader) => freeze(processesOf(leader, ["app"])),
+    "delete-all": (election, pods) => election.delete(pods),
+  },
+  { "force-delete-all": (election, pods) => election.delete(pods, ...FORCE) },
+  { "replace-all": replaceAll },
+];
+
+/** The nodes of the leader and of its two followers. */
+const PLACEMENTS: Readonly<Record<string, readonly string[]>> = {
+  "node-with-followers": ["node-2", FAILING_NODE, FAILING_NODE],
+  "node-with-leader": [FAILING_NODE, FAILING_NODE, "node-2"],
+};
+
+const ROWS = ["requests", ...LANES.flatMap(Object.keys), ...Object.keys(PLACEMENTS), "api-outage"];
+const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
+const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
+
+async function freeze(processes: readonly number[]): Promise<void> {
+  signal(processes, "SIGSTOP");
+  await delay(FREEZE_MS);
+  signal(processes, "SIGCONT");
+}
+
+/** Stopping the processes first keeps them from handling SIGTERM, and the kubelet from restarting them in place. */
+async function replaceAll(election: Election, pods: readonly Pod[]): Promise<void> {
+  const processes = pods.flatMap((pod) => processesOf(pod, WHOLE_POD));
+  signal(processes, "SIGSTOP");
+  await election.delete(pods, ...FORCE);
+  signal(processes, "SIGKILL");
+}
+
+async function install(suffix: string, nodes?: readonly string[]): Promise<readonly Election[]> {
+  const elections = SYSTEMS.map((system) => new Election(system, suffix));
+  await Promise.all(elections.map((election) => election.install(nodes)));
+  return elections;
+}
+
+function printRow(row: string, cells: readonly string[]): void {
+  console.log(`| ${[row, ...cells, loadavg()[0]?.toFixed(0)].join(" | ")} |`);
+}
+
+/** Waits for a leader, and describes the time without one since `startMs`. */
+async function measure(election: Election, startMs: number): Promise<string> {
+  await waitUntil(() => election.leader() !== null, RECOVERY_TIMEOUT_MS);
+  const endMs = nowMs();
+  const { leaderlessMs, overlapMs, hasRecovered } = outcomeOf(election.beatsSince(startMs), endMs);
+  const overlap = overlapMs > 0 ? `, two leaders for ${(overlapMs / 1_000).toFixed(1)} s` : "";
+  return `${hasRecovered ? "" : "over "}${(leaderlessMs / 1_000).toFixed(1)} s${overlap}`;
+}
+
+async function requestsPerMinute({ name }: Election): Promise<string> {
+  const before = await requestCount(name);
+  await delay(IDLE_MS);
+  return `${(await requestCount(name)) - before} per minute`;
+}
+
+async function applyPodFault(election: Election, fault: PodFault): Promise<string> {
+  await election.waitUntilHealthy();
+  const pods = await election.pods();
+  const [startMs, name] = [nowMs(), election.leader()];
+  const leader = pods.find(({ metadata }) => metadata.name === name);
+  if (leader === undefined) return "no leader before the fault";
+  await fault(election, pods, leader);
+  await delay(SETTLE_MS);
+  return measure(election, startMs);
+}
+
+async function runLane(lane: Readonly<Record<string, PodFault>>, index: number): Promise<void> {
+  const faults = Object.entries(lane).filter(isSelected);
+  const countsRequests = index === 0 && selected.includes("requests");
+  if (faults.length === 0 && !countsRequests) return;
+  const elections = await install(`lane${index}`);
+  await delay(WARM_UP_MS);
+  if (countsRequests) printRow("requests", await Promise.all(elections.map(requestsPerMinute)));
+  for (const [row, fault] of faults) {
+    printRow(row, await Promise.all(elections.map((election) => applyPodFault(election, fault))));
+  }
+}
+
+async function runApiOutage(): Promise<void> {
+  if (!selected.includes("api-outage")) return;
+  const elections = await install("outage");
+  await delay(SETTLE_MS);
+  const startMs = nowMs();
+  await interruptApiServer(OUTAGE_MS);
+  printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
+}
+
+/** One node failure serves both placements. The node stays down until every election has a leader again. */
+async function runNodeFailure(): Promise<void> {
+  const placements = Object.entries(PLACEMENTS).filter(isSelected);
+  if (placements.length === 0) return;
+  const rows = await Promise.all(placements.map(async ([row, nodes]) => [row, await install(row, nodes)] as const));
+  await delay(SETTLE_MS);
+  const hasMoved = new Set(rows.flatMap(([, all]) => all).filter((each) => each.leader() !== `${each.name}-0`));
+  const startMs = nowMs();
+  await machine("halt", FAILING_NODE);
+  await delay(NODE_FAILURE_MS);
+  for (const [row, elections] of rows) {
+    const cells = elections.map(async (each) => (hasMoved.has(each) ? "leader had moved" : measure(each, startMs)));
+    printRow(row, await Promise.all(cells));
+  }
+  await machine("up");
+}
+
+const unknown = selected.filter((row) => !ROWS.includes(row));
+if (unknown.length > 0) throw new Error(`unknown rows: ${unknown.join(", ")}; expected any of ${ROWS.join(", ")}`);
+await run("kubectl", ["create", "namespace", NAMESPACE]);
+console.log("| Row | tenure | client-go, default | client-go, tuned | Load average |\n| --- | --- | --- | --- | --- |");
+await Promise.all(LANES.map(runLane));
+await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runNodeFailure();
+await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runApiOutage();
+await run("kubectl", ["delete", "namespace", NAMESPACE, "--wait=false"]);
+await run("kubectl", ["delete", "flowschemas", `--selector=benchmark=${NAMESPACE}`]);

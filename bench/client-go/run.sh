@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Compares tenure with client-go's leader election on a new test cluster. The arguments select rows; see main.ts.
+# Needs root, Go, `npm run tools -- helm` and `npm run build`.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+project=$here/../..
+machine=$project/test/cluster/machine
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+
+# The dependencies are resolved in a copy of go.mod, which keeps the checkout clean.
+cp "$here/worker/go.mod" "$work"
+CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -mod=mod -modfile="$work/go.mod" -trimpath \
+  -ldflags='-s -w' -o "$work/worker" .
+"$machine/image.sh" worker:1 "$work/worker" >"$work/worker.tar"
+
+trap '"$machine/cluster" down; rm -r "$work"' EXIT
+"$machine/cluster" up
+"$machine/image.sh" tenure:test >"$work/sidecar.tar"
+"$machine/cluster" load-image "$work/sidecar.tar" "$work/worker.tar"
+"$machine/cluster" exec "$project/node_modules/node/bin/node" "$here/main.ts" "$@"
