@@ -1348,6 +1348,24 @@ components:
               type: [number, "null"]
               description: The value of `leftMs` immediately after a renewal. Null if the pod has no group lease yet.
               minimum: 0
+            bootstrap:
+              type: [object, "null"]
+              description: |
+                The wait for a group without a Raft leader. Null if the pod has a Raft leader, cannot access the Lease,
+                or need not wait.
+              required: [leftMs, overdueInMs, version]
+              properties:
+                leftMs:
+                  type: number
+                  description: The time until this pod bootstraps a new group, unless the Lease is renewed first.
+                  minimum: 0
+                overdueInMs:
+                  type: number
+                  description: The time until a live Raft leader must have renewed the Lease, or 0 if that is overdue.
+                  minimum: 0
+                version:
+                  type: string
+                  description: The opaque version of the Lease that these times refer to.
         trouble:
           type: [string, "null"]
           description: A human-readable diagnosis, or null if no problem is detected.

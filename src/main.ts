@@ -267,6 +267,7 @@ async function startServers(
     host: settings.opsHost,
     port: settings.opsPort,
     ready: () => application.ready(),
+    recovering: () => application.recovering(),
     live: () => application.live(),
     metrics,
     onFault,

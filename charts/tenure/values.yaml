@@ -46,8 +46,8 @@ sidecar:
   # Minimum log level.
   # @schema {enum: [fatal, error, warn, info, debug, trace, silent]}
   logLevel: info
-  # Additional environment variables for the sidecar, such as TENURE_GROUP_LEASE_DURATION. Do not repeat variables that
-  # the chart sets.
+  # Additional environment variables for the sidecar, such as TENURE_PRIORITY. Do not repeat variables that the chart
+  # sets.
   # @schema {items: {type: object, required: [name], properties: {name: {type: string}, value: {type: string}}}}
   env: []
   # Resources for the sidecar and for other containers that use its image, including the Jobs and `helm test`. There is
@@ -100,6 +100,9 @@ lease:
   # Lets a surviving voter recover from quorum loss in about 10 s instead of 5 minutes. In return, losing a voter just
   # as an API server outage begins stops all locks until it ends. Disable it if pods share nodes with the control plane.
   fastRecovery: true
+  # Group lease duration, in whole seconds from 2s to 1h. A longer one tolerates longer API server outages, and a shorter
+  # one recovers sooner from the loss of all pods. Defaults to 5m with three or more voters, and otherwise to 110s.
+  groupDuration: ""
   # Maximum error in the rate of any clock, as a fraction: 0.1 means 10%.
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
@@ -118,6 +121,9 @@ serviceAccount:
   # Existing service account for the pods, to which the chart grants the sidecar's RBAC permissions. If empty, the chart
   # creates an account, or uses `default` when `inject` is true.
   name: ""
+  # Existing Secret with a long-lived token for that account, which the sidecar then uses instead of a pod-bound token.
+  # Lets force-deleted pods release the group reliably; see docs/operations/troubleshooting.md#force-deleted-pods.
+  tokenSecret: ""
 
 leaderService:
   # Ports of the Service <name>-leader, which routes to the leader. Defaults to the ports in `workload.ports`. If both

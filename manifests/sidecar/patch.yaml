@@ -40,8 +40,8 @@ spec:
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }
-          startupProbe: # delays the application until the pod has joined the group
-            httpGet: { path: "/readyz?wait", port: ops }
+          startupProbe: # delays the application until the pod has joined the group, or found that it is lost
+            httpGet: { path: "/readyz?wait&recovering", port: ops }
             initialDelaySeconds: 1
             periodSeconds: 1
             timeoutSeconds: 10
@@ -52,7 +52,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
-            httpGet: { path: /readyz, port: ops }
+            httpGet: { path: "/readyz?recovering", port: ops }
             periodSeconds: 5
             timeoutSeconds: 3
           resources:

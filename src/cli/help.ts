@@ -21,6 +21,7 @@ usage: ${PROGRAM}            run the sidecar with the settings below
   transfer [--to POD]  drain the application, then hand leadership over to another pod
   resign [--to POD]    release leadership immediately. WARNING: this declares that the application
                        has stopped. If it is still working, two pods are active at the same time.
+  recover              end the wait after all pods were lost; explains the risk and how to --confirm
   copy-run DIRECTORY   copy tenure-run into DIRECTORY for the application's container
   help, --version
 

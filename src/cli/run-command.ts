@@ -1,16 +1,21 @@
 /** Parses and runs a CLI command. Results go to standard output; progress and errors go to standard error. */
+import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { SUCCESSOR_WATCH_MS } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
+import { readSettings } from "../config/read-settings.ts";
+import { openGroupLease } from "../group-lease-store/open.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import { callSidecar } from "./client.ts";
+import { renderConfigErrors } from "./config-errors.ts";
 import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { renderJobs } from "./jobs.ts";
 import { lockWarnings, renderLocks } from "./lock-list.ts";
+import { recover } from "./recover.ts";
 import { renderStatus } from "./status.ts";
 import { PROGRAM } from "./diagnose.ts";
 import { formatJson, printable } from "./format.ts";
@@ -20,10 +25,18 @@ export const EXIT = { ok: 0, failure: 1, usage: 2, noHolder: 3 } as const;
 const OPTIONS = {
   to: { type: "string" },
   token: { type: "string" },
+  confirm: { type: "string" },
   json: { type: "boolean" },
   help: { type: "boolean", short: "h" },
   version: { type: "boolean", short: "v" },
 } as const;
+
+interface Flags {
+  readonly to?: string;
+  readonly token?: string;
+  readonly confirm?: string;
+  readonly json?: boolean;
+}
 
 const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "locks", "revoke"]);
 
@@ -39,6 +52,7 @@ export function runCommand(args: readonly string[], env: Environment, version: s
     const extra = COMMANDS_WITH_OPERAND.has(command) ? operands[1] : operands[0];
     if (extra !== undefined) return usageError(`unexpected argument "${extra}" for ${command}`);
     if (values.token !== undefined && command !== "revoke") return usageError("--token applies only to revoke");
+    if (values.confirm !== undefined && command !== "recover") return usageError("--confirm applies only to recover");
     if (values.version === true) return print(`tenure ${version}`);
     return dispatch(values.help === true ? "help" : command, operands[0], values, env);
   });
@@ -59,7 +73,7 @@ export async function reportErrors(work: () => number | Promise<number>): Promis
 async function dispatch(
   command: string,
   operand: string | undefined,
-  { to, token, json = false }: { readonly to?: string; readonly token?: string; readonly json?: boolean },
+  { to, token, confirm, json = false }: Flags,
   env: Environment,
 ): Promise<number> {
   switch (command) {
@@ -78,6 +92,8 @@ async function dispatch(
     case "transfer":
     case "resign":
       return handOver(env, command, to, json);
+    case "recover":
+      return recoverGroup(env, confirm);
     case "copy-run":
       if (operand === undefined) return usageError("copy-run requires a directory");
       await copyRun(operand);
@@ -124,6 +140,26 @@ async function revoke(env: Environment, name: string, token: number | null, asJs
   const response = await withProgress("waiting for the holder to stop or its deadline to pass", request);
   const holder = `${response.client === null ? "" : `process ${response.client} in `}${response.pod}`;
   return print(asJson ? formatJson(response) : printable(`revoked ${name} from ${holder} (token ${response.token})`));
+}
+
+/** Accesses the group lease directly, so that the lock API offers the application no way to release a group. */
+async function recoverGroup(env: Environment, confirmation: string | undefined): Promise<number> {
+  const result = readSettings(env, hostname());
+  if (result.kind === "faults") {
+    console.error(`tenure: recover needs the sidecar's environment\n${renderConfigErrors(result.faults)}`);
+    return EXIT.usage;
+  }
+  const store = await openGroupLease(result.settings.groupLease, result.settings.group);
+  const { kind, message } = await recover({
+    store,
+    cluster: () => callSidecar(env, "/cluster"),
+    confirmation,
+    sleep: delay,
+    onProgress: console.error,
+  }).finally(() => store.close());
+  if (kind === "released") return print(message);
+  console.error(message.split("\n").map(printable).join("\n"));
+  return kind === "refused" ? EXIT.failure : EXIT.usage;
 }
 
 function withProgress<T>(message: string, request: Promise<T>): Promise<T> {

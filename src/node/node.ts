@@ -9,6 +9,7 @@
  */
 import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
+import type { BootstrapWait } from "../ports/application.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { isOperatorMessage, type OperatorMessage } from "../ports/operator.ts";
 import type { Snapshot } from "../ports/storage.ts";
@@ -25,6 +26,7 @@ import { isMemberOf } from "../raft/entry.ts";
 import { unexpired } from "../raft/job-rules.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
+import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
@@ -134,6 +136,24 @@ export class TenureNode {
   get isOutsideGroup(): boolean {
     const record = this.#leaseManager.observed?.object?.record ?? null;
     return this.replicas.current === null && record !== null && !record.isReleased;
+  }
+
+  get bootstrapWait(): BootstrapWait | null {
+    const { observed, lastError } = this.#leaseManager;
+    const now = this.options.clock.now();
+    if (lastError !== null || this.awaitsIncompatiblePeers) return null;
+    return bootstrapWaitOf(observed, this.replica?.localGroup(now) ?? null, now);
+  }
+
+  /**
+   * Whether this pod is outside a group that appears to be lost, rather than unable to reach it. Either the group's
+   * renewal is overdue, or this pod has never seen a renewal and all pods of the Service are waiting too.
+   */
+  get awaitsLostGroup(): boolean {
+    const [wait, record] = [this.bootstrapWait, this.#leaseManager.observed?.object?.record ?? null];
+    if (wait === null || record === null || !this.#needsGroup || this.#search.lastError !== null) return false;
+    const hasSeenRenewal = this.#leaseManager.validityOf(record.groupId) !== null;
+    return wait.overdueInMs === 0 || (!hasSeenRenewal && this.#search.isEveryPodWaiting);
   }
 
   /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */

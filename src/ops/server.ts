@@ -4,7 +4,8 @@
  *
  * `/healthz` reports that the event loop is responsive and the node is running. `/readyz` stays ready after a loss of
  * quorum; otherwise the application would be removed from its Service for a problem that a restart cannot fix.
- * `/readyz?wait` is for startup probes, and responds as soon as a new pod becomes ready.
+ * `/readyz?wait` is for startup probes, and responds as soon as a new pod becomes ready. With `recovering`, a pod that
+ * waits for a lost group passes too. These are query parameters because older versions ignore unknown ones.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
@@ -25,6 +26,8 @@ export interface OpsServerOptions {
   readonly port: number;
   /** Latched: true once the node has been a member of a committed configuration. */
   readonly ready: () => boolean;
+  /** Whether the node is waiting for the group lease of a lost group to expire. */
+  readonly recovering: () => boolean;
   readonly live: () => boolean;
   readonly metrics: Pick<Metrics, "render">;
   readonly onFault: OnFault;
@@ -62,7 +65,7 @@ interface OpsResponse {
 
 async function handle(
   { url = "", method = "", headers }: IncomingMessage,
-  { ready, live, onFault }: OpsServerOptions,
+  { ready, recovering, live, onFault }: OpsServerOptions,
   metrics: () => Promise<string>,
 ): Promise<OpsResponse> {
   const [path = "", query] = url.split("?", 2);
@@ -72,8 +75,10 @@ async function handle(
   }
   if (path === "/healthz") return probe(live(), "not live\n");
   if (path === "/readyz") {
-    if (new URLSearchParams(query).has("wait")) await waitUntilReady(ready);
-    return probe(ready(), "not yet a member of the group\n");
+    const parameters = new URLSearchParams(query);
+    const passes = (): boolean => ready() || (parameters.has("recovering") && recovering());
+    if (parameters.has("wait")) await waitUntilReady(passes);
+    return probe(passes(), "not yet a member of the group\n");
   }
   try {
     const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics());

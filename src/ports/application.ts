@@ -57,6 +57,16 @@ export interface ClusterMember {
   readonly eligible: boolean | null;
 }
 
+/** A pod's wait for a group that has no Raft leader and has not been released. */
+export interface BootstrapWait {
+  /** The time until this pod bootstraps a new group, unless the Lease is renewed first. */
+  readonly leftMs: number;
+  /** The time until a live Raft leader must have renewed the Lease. 0 if the renewal is overdue. */
+  readonly overdueInMs: number;
+  /** The version of the Lease that these times refer to. */
+  readonly version: string;
+}
+
 export interface GroupLeaseState {
   /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly leftMs: number | null;
@@ -64,6 +74,8 @@ export interface GroupLeaseState {
   readonly trouble: string | null;
   /** The value of `leftMs` directly after a renewal, or null if the group lease has never been written. */
   readonly wholeMs?: number | null;
+  /** Null if this pod has a Raft leader, cannot access the Lease, or need not wait. */
+  readonly bootstrap?: BootstrapWait | null;
 }
 
 /** A persistent error that prevents this pod from connecting to a peer, and that an operator has to fix. */

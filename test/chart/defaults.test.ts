@@ -130,9 +130,13 @@ describe("the sidecar", () => {
       name: "tenure",
       image: "tenure:0.6.0",
       restartPolicy: "Always",
-      startupProbe: { httpGet: { path: "/readyz?wait", port: "ops" }, timeoutSeconds: 10, failureThreshold: 600 },
+      startupProbe: {
+        httpGet: { path: "/readyz?wait&recovering", port: "ops" },
+        timeoutSeconds: 10,
+        failureThreshold: 600,
+      },
       livenessProbe: { httpGet: { path: "/healthz", port: "ops" } },
-      readinessProbe: { httpGet: { path: "/readyz", port: "ops" } },
+      readinessProbe: { httpGet: { path: "/readyz?recovering", port: "ops" } },
     });
     expect(at(spec, "containers")).toHaveLength(1);
     const environment = environmentOf(render().get("StatefulSet"), "app-2");

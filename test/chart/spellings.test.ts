@@ -25,6 +25,7 @@ describe("--set", () => {
   it.each([
     ["lease.clockDrift=0.2", { TENURE_CLOCK_DRIFT: "0.2" }],
     ["lease.applicationTimeout=0", { TENURE_APPLICATION_TIMEOUT: "0" }],
+    ["lease.groupDuration=30m", { TENURE_GROUP_LEASE_DURATION: "30m" }],
     ["lease.fastRecovery=false", { TENURE_FAST_RECOVERY: "false" }],
     ["sidecar.native=False,stopping.drainTimeout=0", { TENURE_DRAIN_TIMEOUT: "0" }],
   ])("passes %s to the sidecar", (values, expected) => {

@@ -9,8 +9,15 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const reason = clusterSkipReason();
-/** A group that was not released is replaced after this duration. */
-const GROUP_LEASE = [{ name: "TENURE_GROUP_LEASE_DURATION", value: "15s" }];
+/** Shorter than the shortest default group lease, so only a released group is replaced in time. */
+const RELEASED_MS = 80_000;
+/** A pod-bound token becomes invalid when its pod is force-deleted, and the release would then depend on chance. */
+const TOKEN_SECRET = {
+  apiVersion: "v1",
+  kind: "Secret",
+  type: "kubernetes.io/service-account-token",
+  metadata: { name: "app-token", annotations: { "kubernetes.io/service-account.name": "app" } },
+};
 const PODS = ["pod", "--selector=tenure/group=app"];
 
 describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : ` (${reason})`}`, () => {
@@ -19,7 +26,9 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
 
   beforeAll(async () => {
     group = await Group.prepare("tenure-heals");
-    await group.install("StatefulSet", "--wait", "--set-json", `sidecar.env=${JSON.stringify(GROUP_LEASE)}`);
+    await group.install("StatefulSet", "--set=replicas=0", "--set=serviceAccount.tokenSecret=app-token");
+    await group.namespace.create(TOKEN_SECRET);
+    await scale(3);
   });
 
   afterAll(async () => {
@@ -38,10 +47,11 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
     await group.nextHolder(holder, 15_000);
   });
 
-  it("recovers when all pods are force-deleted", async () => {
+  it("releases the group when all pods are force-deleted", async () => {
+    await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
     const holder = await group.nextHolder(null);
     await kubectl("delete", ...PODS, "--force", "--grace-period=0");
-    expect((await group.currentHolder(180_000)).token).toBeGreaterThan(holder.token);
+    expect((await group.currentHolder(RELEASED_MS)).token).toBeGreaterThan(holder.token);
     await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
   });
 

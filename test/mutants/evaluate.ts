@@ -23,6 +23,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/storage/": ["test/unit/storage"],
   "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol"],
   "src/node/": ["test/unit/node", "test/integration"],
+  "src/cli/": ["test/integration/total-loss"],
   "src/api/": ["test/contract/api-locks"],
   "src/group-lease-store/": ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"],
 };

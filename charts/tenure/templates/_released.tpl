@@ -20,6 +20,8 @@ tls.chart.validityDays: { default: 1095, instead: a CronJob renews the certifica
 workload.serviceAccountName: { default: "", instead: use serviceAccount.name instead }
 lease.applicationTimeout: { default: "" }
 lease.fastRecovery: { default: true }
+lease.groupDuration: { default: "" }
+serviceAccount.tokenSecret: { default: "" }
 leaderService.ports: { default: [] }
 leaderService.labelPermission: { default: auto }
 networkPolicy.openOtherPorts: { default: false }

@@ -56,6 +56,9 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     {{- if not .Values.lease.fastRecovery }}
     - { name: TENURE_FAST_RECOVERY, value: "false" }
     {{- end }}
+    {{- with .Values.lease.groupDuration }}
+    - { name: TENURE_GROUP_LEASE_DURATION, value: {{ . | quote }} }
+    {{- end }}
     - { name: TENURE_CLOCK_DRIFT, value: {{ .Values.lease.clockDrift | quote }} }
     {{- if $native }}
     - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM
@@ -78,10 +81,10 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
   ports:
     - { name: peer, containerPort: {{ $ports.peer }} }
     - { name: ops, containerPort: {{ $ports.ops }} }
-  # With a native sidecar, the application starts once the pod has joined the group. Each failed probe causes a warning
-  # event, so the request waits for readiness instead of failing immediately.
+  # With a native sidecar, the application starts once the pod has joined the group, or found that it is lost.
+  # Each failed probe causes a warning event, so the request waits for readiness instead of failing immediately.
   startupProbe:
-    httpGet: { path: "/readyz?wait", port: ops }
+    httpGet: { path: "/readyz?wait&recovering", port: ops }
     initialDelaySeconds: 1
     periodSeconds: 1
     timeoutSeconds: 10
@@ -93,7 +96,7 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     timeoutSeconds: 5
     failureThreshold: {{ max 3 (add (divf (include "tenure.leaseMs" . | float64) 10000 | ceil) 1) }}
   readinessProbe:
-    httpGet: { path: /readyz, port: ops }
+    httpGet: { path: "/readyz?recovering", port: ops }
     periodSeconds: 5
     timeoutSeconds: 3
   volumeMounts:
@@ -112,7 +115,11 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
 - name: tenure-token
   projected:
     sources:
+      {{- with $t.Values.serviceAccount.tokenSecret }}
+      - secret: { name: {{ . | quote }}, items: [{ key: token, path: token }] }
+      {{- else }}
       - serviceAccountToken: { path: token, expirationSeconds: 3600 }
+      {{- end }}
       - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
       - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
 {{- if ne $t.Values.tls.mode "none" }}

@@ -243,8 +243,12 @@ function bootstrapWaitMs({ object, newest }: ObservedLease, fallbackMs: number):
 }
 
 /** Whether this pod's ticket is published and its pledge is about to expire (R3). */
-function mayUseTicket({ groupId, ticket, recoveryAt }: LocalGroup, record: GroupRecord | null, now: Now): boolean {
-  return record?.groupId === groupId && record.tickets?.includes(ticket) === true && now.monotonicMs >= recoveryAt;
+function mayUseTicket(group: LocalGroup, record: GroupRecord | null, now: Now): boolean {
+  return hasPublishedTicket(group, record) && now.monotonicMs >= group.recoveryAt;
+}
+
+export function hasPublishedTicket({ groupId, ticket }: LocalGroup, record: GroupRecord | null): boolean {
+  return record?.groupId === groupId && record.tickets?.includes(ticket) === true;
 }
 
 /** Whether the plan revokes a ticket (R4), or publishes one that the record lacks (R1). */

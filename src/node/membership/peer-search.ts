@@ -47,6 +47,7 @@ export class PeerSearch {
   #isStopped = false;
   #isRunning = false;
   #foundNoGroup = false;
+  #hasEveryPodResponded = false;
   #dnsError: string | null = null;
   /** When all addresses were last probed, or else when the search started. */
   #probedAllAt = monotonicMs(0);
@@ -68,6 +69,11 @@ export class PeerSearch {
 
   findings({ monotonicMs: at }: Now): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold"> {
     return { foundNoGroup: this.#foundNoGroup, incompatiblePeerMayHold: this.incompatiblePeers.mayHold(at) };
+  }
+
+  /** Whether the Service lists this pod, and every other listed pod has responded that it is in no group. */
+  get isEveryPodWaiting(): boolean {
+    return this.#foundNoGroup && this.#hasEveryPodResponded;
   }
 
   /** The error of the last DNS lookup, or null if it succeeded. */
@@ -135,6 +141,8 @@ export class PeerSearch {
     this.#probedAllAt = clock.monotonic();
     this.incompatiblePeers.onProbeResults(results, this.#probedAllAt);
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
+    const others = [...results].filter(([address]) => address !== transport.address);
+    this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");
   }
 
   /** Reports the members among the results, and returns whether there were any. */

@@ -99,6 +99,11 @@ export class NodeApplication implements Application {
     return this.#ready;
   }
 
+  /** Whether the application may start although the pod is not ready, because its group is lost. */
+  recovering(): boolean {
+    return this.#node.awaitsLostGroup;
+  }
+
   /** False while the disk hangs, so that the container is restarted. */
   live(): boolean {
     const { replica, options } = this.#node;

@@ -58,6 +58,7 @@ export class NodeOverview implements Overview {
       leftMs: replica?.groupLeaseLeftMs(now) ?? null,
       trouble: groupLeaseError,
       wholeMs: durationMs === undefined ? null : usableLeaseMs(durationMs, clockDrift),
+      bootstrap: this.#node.bootstrapWait,
     };
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };

@@ -109,6 +109,18 @@ export class Namespace {
     return this.kubectl("get", "pod", program, "-o", "jsonpath={.status.podIP}");
   }
 
+  /** Assigns a pod that no scheduler is responsible for to a node. */
+  async bind(pod: string, node: string): Promise<void> {
+    await this.kubectl("wait", "--for=create", `pod/${pod}`, "--timeout=120s");
+    await this.create({ apiVersion: "v1", kind: "Binding", metadata: { name: pod }, target: { name: node } });
+  }
+
+  async create(object: object): Promise<void> {
+    const creation = run("kubectl", ["--namespace", this.name, "create", "-f", "-"], { timeout: TIMEOUT_MS });
+    creation.child.stdin?.end(JSON.stringify(object));
+    await creation;
+  }
+
   /** Does not wait for the pods to terminate. */
   async remove(): Promise<void> {
     await run("kubectl", ["delete", "namespace", this.name, "--wait=false"], { timeout: TIMEOUT_MS });

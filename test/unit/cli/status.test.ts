@@ -203,6 +203,8 @@ try       kubectl get pods -o wide
     const shown = text({ cluster: { groupLease } });
     expect(shown).toContain("\n          group lease valid for 2 min 3 s, but not being renewed\n");
     expect(shown).toContain("\ntrouble   the group lease is not being renewed: the API server is not responding\n");
+    const bootstrap = { leftMs: 235_000, overdueInMs: 40_000, version: "7" };
+    expect(text({ cluster: { groupLease: { ...groupLease, bootstrap } } })).toContain("new group in 3 min 55 s");
     const expired = text({ cluster: { groupLease: { ...groupLease, leftMs: 0 } } });
     expect(expired).toContain("group lease expired");
   });

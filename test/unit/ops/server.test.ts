@@ -22,7 +22,7 @@ interface Fixture {
   readonly server: OpsServer;
   readonly faults: [ErrorCode, string, string][];
   /** `samples` counts how often the metrics were rendered. */
-  readonly state: { isReady: boolean; isLive: boolean; isBroken: boolean; samples: number };
+  readonly state: { isReady: boolean; isLive: boolean; isRecovering: boolean; isBroken: boolean; samples: number };
   send(request: TestRequest): Promise<TestResponse>;
 }
 
@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 async function start(): Promise<Fixture> {
-  const state = { isReady: false, isLive: true, isBroken: false, samples: 0 };
+  const state = { isReady: false, isLive: true, isRecovering: false, isBroken: false, samples: 0 };
   const faults: Fixture["faults"] = [];
   const metrics = createMetrics({
     sample() {
@@ -51,6 +51,7 @@ async function start(): Promise<Fixture> {
     host: "127.0.0.1",
     port: 0,
     ready: () => state.isReady,
+    recovering: () => state.isRecovering,
     live: () => state.isLive,
     metrics,
     onFault: (...fault) => faults.push(fault),
@@ -85,6 +86,14 @@ describe("probes", () => {
     uptime.mockReturnValue(9);
     expect((await send({ path: "/readyz?wait" })).status).toBe(503);
     uptime.mockRestore();
+  });
+
+  it("/readyz passes for a pod that waits for a lost group only with ?recovering", async () => {
+    const { send, state } = await start();
+    expect((await send({ path: "/readyz?recovering" })).status).toBe(503);
+    state.isRecovering = true;
+    expect((await send({ path: "/readyz?wait&recovering" })).status).toBe(200);
+    expect((await send({ path: "/readyz" })).status).toBe(503);
   });
 
   it("accept any Host, because the kubelet and scrapers connect by IP address", async () => {
@@ -210,6 +219,7 @@ describe("the operations server", () => {
       host: "127.0.0.1",
       port: server.port,
       ready: () => true,
+      recovering: () => false,
       live: () => true,
       metrics: { render: () => Promise.reject(new Error("unused")) },
       onFault: () => {},

@@ -1,0 +1,72 @@
+/**
+ * The `recover` command, which ends the wait for a lost group by releasing that group on the operator's behalf (G7).
+ *
+ * The operator asserts that the old pods have stopped. The command can only refute that, by observing a renewal. The
+ * released record keeps the token ceiling, so the tokens of the next group rise even if the assertion is wrong (G8).
+ */
+import type { ClusterResponse } from "../ports/application.ts";
+import type { GroupLeaseStore } from "../ports/group-lease.ts";
+import { formatElapsed } from "./format.ts";
+
+/** The confirmation is a prefix of the lost group's ID, so a saved command cannot release a later group. */
+const CONFIRMATION_LENGTH = 8;
+const POLL_INTERVAL_MS = 1_000;
+const RENEWED = "the Lease is being renewed, so a group is running. Check the network and certificates with status";
+
+export interface RecoverOptions {
+  readonly store: GroupLeaseStore;
+  /** Returns the view of the sidecar in this pod, which has been watching the Lease. */
+  readonly cluster: () => Promise<ClusterResponse>;
+  readonly confirmation: string | undefined;
+  readonly sleep: (durationMs: number) => Promise<void>;
+  readonly onProgress: (message: string) => void;
+}
+
+export interface RecoverResult {
+  readonly kind: "released" | "unconfirmed" | "refused";
+  readonly message: string;
+}
+
+export async function recover(options: RecoverOptions): Promise<RecoverResult> {
+  const { store, cluster, confirmation, sleep, onProgress } = options;
+  const object = await store.read();
+  const record = object?.record ?? null;
+  if (object === null || record === null || record.isReleased) return refusal("the Lease names no group to wait for");
+  let view = await cluster();
+  if (view.groupLease.bootstrap === null) return refusal(reasonNotWaiting(view));
+  const expected = record.groupId.slice(0, CONFIRMATION_LENGTH);
+  if (confirmation !== expected) return { kind: "unconfirmed", message: warning(record.holder?.name, expected) };
+
+  for (let isFirst = true; ; isFirst = false) {
+    const wait = view.groupLease.bootstrap ?? null;
+    if (wait === null) return refusal(reasonNotWaiting(view));
+    if (wait.version === object.version && wait.overdueInMs === 0) break;
+    if (isFirst) onProgress(`watching the Lease for renewals for another ${formatElapsed(wait.overdueInMs)}`);
+    await sleep(POLL_INTERVAL_MS);
+    if ((await store.read())?.version !== object.version) return refusal(RENEWED);
+    view = await cluster();
+  }
+  const released = { ...record, isReleased: true, longestLeaseMs: view.leaseDurationMs, leader: null, holder: null };
+  if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
+  return { kind: "released", message: "released the lost group; the waiting pods now bootstrap a new one" };
+}
+
+function refusal(reason: string): RecoverResult {
+  return { kind: "refused", message: `nothing was changed: ${reason}` };
+}
+
+function reasonNotWaiting({ groupLease, self }: ClusterResponse): string {
+  return groupLease.trouble ?? `${self} is not waiting for a lost group`;
+}
+
+function warning(holder: string | undefined, confirmation: string): string {
+  return [
+    `WARNING: recover declares that every pod of the lost group has stopped (last leader: ${holder ?? "none"}).`,
+    "If one is still running, for example on a partitioned node, two pods can hold the same lock until",
+    "the old group lease expires. A deleted pod object does not prove that its processes have stopped.",
+    "Fencing tokens keep rising in either case.",
+    "",
+    "Nothing was changed. Once the old nodes are powered off or the old containers have exited,",
+    `repeat the command with --confirm ${confirmation}`,
+  ].join("\n");
+}

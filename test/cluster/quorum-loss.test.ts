@@ -1,0 +1,89 @@
+/**
+ * One node fails, with the default settings. The first group loses both followers, the second its leader and one
+ * follower, and the third its only pod.
+ */
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { Group } from "./support/group.ts";
+import { faultSkipReason, machine } from "./support/kubernetes.ts";
+import { expectNoViolation } from "../support/violation.ts";
+import { expectWithin, waitFor } from "../support/timeout.ts";
+import { retryTimeouts } from "../support/safety.ts";
+
+retryTimeouts();
+
+const reason = faultSkipReason();
+const [STABLE, FAILING] = ["node-1", "node-3"] as const;
+/** A tenth of the group lease. Recovery takes 10 s on an idle machine. */
+const RECOVERY_MS = 30_000;
+const PLUGIN = join(import.meta.dirname, "../../clients/kubectl/kubectl-tenure");
+
+/** Installs a group whose pod i runs on `nodes[i]`. Pod 0 starts first and so becomes the leader. */
+async function installOn(name: string, nodes: readonly string[]): Promise<Group> {
+  const group = await Group.prepare(name, STABLE);
+  const { namespace } = group;
+  await group.install("StatefulSet", "--set=replicas=0");
+  const spec = { replicas: nodes.length, template: { spec: { schedulerName: "manual" } } };
+  await namespace.kubectl("patch", "statefulset/app", "-p", JSON.stringify({ spec }));
+  for (const [index, node] of nodes.entries()) {
+    await namespace.bind(`app-${index}`, node);
+    await group.nextHolder(null);
+  }
+  return group;
+}
+
+async function waitForTickets({ namespace }: Group): Promise<void> {
+  const path = "jsonpath={.metadata.annotations.tenure/tickets}";
+  const check = async (): Promise<void> => {
+    expect((await namespace.kubectl("get", "lease", "app-peers", "-o", path)).split(" ")).toHaveLength(3);
+  };
+  await waitFor(check, 120_000, 500);
+}
+
+describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reason})`}`, () => {
+  let groups: readonly Group[];
+  let lost: Group;
+
+  beforeAll(async () => {
+    [lost, ...groups] = await Promise.all([
+      installOn("tenure-lost", [FAILING]),
+      installOn("tenure-followers", [STABLE, FAILING, FAILING]),
+      installOn("tenure-leader", [FAILING, FAILING, STABLE]),
+    ]);
+  });
+
+  afterAll(async () => {
+    await machine("up");
+    await Promise.all([lost, ...groups].map((group) => group.checkAndRemove()));
+  });
+
+  it("recovers long before the group lease expires, whether the survivor was the leader or a follower", async () => {
+    await Promise.all(groups.map(waitForTickets));
+    const holders = await Promise.all(groups.map((group) => group.nextHolder(null)));
+    expect(holders.map(({ name }) => name)).toEqual(["app-0", "app-0"]);
+    await machine("halt", FAILING);
+    const successors = groups.map(async (group, index) => {
+      const next = await group.nextHolder(holders[index] ?? null);
+      const last = (await group.claims()).findLast(({ token }) => token < next.token);
+      expectWithin("the recovery", next.fromMs - (last?.untilMs ?? 0), RECOVERY_MS);
+      expectNoViolation(await group.violations());
+      return next.name;
+    });
+    expect(await Promise.all(successors)).toEqual(["app-0", "app-2"]);
+  });
+
+  it("starts the application after the loss of all pods, and recover ends the wait", async () => {
+    const { namespace } = lost;
+    const holder = await lost.nextHolder(null);
+    await machine("halt", FAILING);
+    await namespace.kubectl("delete", "pod", "app-0", "--force", "--grace-period=0");
+    await namespace.bind("app-0", STABLE);
+    await namespace.kubectl("wait", "--for=condition=Ready", "pod/app-0", "--timeout=80s");
+    const groupId = "jsonpath={.metadata.annotations.tenure/group}";
+    const confirmation = (await namespace.kubectl("get", "lease", "app-peers", "-o", groupId)).slice(0, 8);
+    await expect(namespace.run(PLUGIN, "recover")).rejects.toThrow(`--confirm ${confirmation}`);
+    expect((await lost.nextHolder(null)).token).toBe(holder.token);
+    expect(await namespace.run(PLUGIN, "recover", "--confirm", confirmation)).toContain("released the lost group");
+    await lost.nextHolder(holder, RECOVERY_MS);
+  });
+});

@@ -1,0 +1,141 @@
+/** Replacement pods after the loss of all pods, with the default settings: probes, the countdown and `recover`. */
+import { describe, expect, it } from "vitest";
+import { recover, type RecoverResult } from "../../src/cli/recover.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { DEFAULTS } from "./support/lock-clients.ts";
+
+const GROUP_LEASE_MS = 300_000;
+/** Without recovery tickets the Lease is renewed least often, so a live group is hardest to tell from a lost one. */
+const SLOW_RENEWALS = { ...DEFAULTS, fastRecovery: false };
+
+async function settled(options = {}): Promise<NodeWorld> {
+  const world = await NodeWorld.formed(3, { ...DEFAULTS, ...options });
+  await world.run(70_000, 500);
+  return world;
+}
+
+/** Replaces pods 0 to 2 with pods 3 and 4. Returns the last token of the lost group. */
+async function replaceAll(world: NodeWorld): Promise<number> {
+  const { token } = world.status(world.leader());
+  for (const pod of world.ordinals()) await world.kill(pod, "lost");
+  for (const pod of [3, 4]) await world.add(pod, DEFAULTS);
+  await world.run(5_000);
+  return token ?? Infinity;
+}
+
+/** Adds pod 3, which reaches the API server but no peer. */
+async function addUnreachablePod(world: NodeWorld): Promise<void> {
+  await world.add(3, DEFAULTS, () => world.isolate(3));
+  await world.run(2_000);
+}
+
+function overviewOf(world: NodeWorld, pod: number): NodeOverview {
+  return new NodeOverview(world.node(pod), new NodeApplication(world.node(pod)));
+}
+
+function confirmationOf(world: NodeWorld): string | undefined {
+  return world.groupLease.object?.record?.groupId.slice(0, 8);
+}
+
+async function runRecover(world: NodeWorld, pod: number, confirmation: string | undefined): Promise<RecoverResult> {
+  const overview = overviewOf(world, pod);
+  let isDone = false;
+  const result = recover({
+    store: world.groupLease.connect(),
+    cluster: () => Promise.resolve(overview.cluster()),
+    confirmation,
+    sleep: (durationMs) => new Promise((resolve) => world.after(durationMs, resolve)),
+    onProgress: () => undefined,
+  }).finally(() => (isDone = true));
+  await world.until("recover has finished", () => isDone, GROUP_LEASE_MS);
+  return result;
+}
+
+describe("a pod that waits for a lost group", () => {
+  it("lets its application start, and reports that it is neither the leader nor a member", async () => {
+    const world = await settled();
+    await replaceAll(world);
+    const application = new NodeApplication(world.node(3));
+    await world.until("the pod has found that the group is lost", () => application.recovering(), 10_000);
+    expect([application.status().isLeader, application.ready()]).toEqual([false, false]);
+  });
+
+  it("does not let its application start if it cannot read the Lease", async () => {
+    const world = await settled();
+    await replaceAll(world);
+    await world.run(110_000, 500);
+    world.setApiTiming(3, UNREACHABLE);
+    await world.run(2_000);
+    expect([world.node(3).awaitsLostGroup, world.node(4).awaitsLostGroup]).toEqual([false, true]);
+  });
+
+  it("does not mistake a live group that it cannot reach for a lost one", async () => {
+    const world = await settled(SLOW_RENEWALS);
+    await addUnreachablePod(world);
+    for (let second = 0; second < 400; second += 1) {
+      await world.run(1_000, 500);
+      expect(world.node(3).awaitsLostGroup).toBe(false);
+    }
+  });
+
+  it.each([
+    ["all pods were replaced", {}, (world: NodeWorld) => replaceAll(world).then(() => 3)],
+    ["it has a recovery ticket", {}, loseQuorum],
+    ["it is a voter without a recovery ticket", SLOW_RENEWALS, loseQuorum],
+  ])("counts down to the new group if %s", async (_situation, options, inject) => {
+    const world = await settled(options);
+    const pod = await inject(world);
+    const promisedAtMs =
+      world.clock.nowMs + (overviewOf(world, pod).cluster().groupLease.bootstrap?.leftMs ?? Infinity);
+    await world.until("there is a leader", () => world.holders().length === 1, GROUP_LEASE_MS + 10_000);
+    expect(Math.abs(world.clock.nowMs - promisedAtMs)).toBeLessThan(2_000);
+  });
+});
+
+/** Returns the only surviving voter. */
+async function loseQuorum(world: NodeWorld): Promise<number> {
+  const survivor = world.follower();
+  for (const pod of world.ordinals()) if (pod !== survivor) await world.kill(pod, "lost");
+  await world.run(5_000);
+  return survivor;
+}
+
+describe("recover", () => {
+  it("ends the wait, and the new group's tokens exceed the old ceiling", async () => {
+    const world = await settled();
+    const token = await replaceAll(world);
+    const [startMs, lost] = [world.clock.nowMs, world.groupLease.object?.record];
+    expect((await runRecover(world, 3, confirmationOf(world))).kind).toBe("released");
+    await world.until("there is a leader", () => world.holders().length === 1);
+    expect(world.clock.nowMs - startMs).toBeLessThan(110_000);
+    expect(world.status(world.leader()).token).toBeGreaterThan(Math.max(token, lost?.tokenCeiling ?? Infinity));
+  });
+
+  it.each([undefined, "00000bad"])("states the risk and changes nothing with the confirmation %s", async (given) => {
+    const world = await settled();
+    await replaceAll(world);
+    const before = world.groupLease.object;
+    const { kind, message } = await runRecover(world, 3, given);
+    expect(kind).toBe("unconfirmed");
+    expect(message).toContain("two pods can hold the same lock");
+    expect(message).toContain(`--confirm ${confirmationOf(world)}`);
+    expect(world.groupLease.object).toBe(before);
+  });
+
+  it("refuses while a group that the pod cannot reach renews the Lease", async () => {
+    const world = await settled(SLOW_RENEWALS);
+    await addUnreachablePod(world);
+    const { kind, message } = await runRecover(world, 3, confirmationOf(world));
+    expect([kind, message]).toEqual(["refused", expect.stringContaining("is being renewed")]);
+    expect(await world.maxHolders(10_000)).toBe(1);
+  });
+
+  it("refuses in a member of a healthy group", async () => {
+    const world = await settled();
+    const { kind, message } = await runRecover(world, world.follower(), confirmationOf(world));
+    expect([kind, message]).toEqual(["refused", expect.stringContaining("is not waiting")]);
+  });
+});
