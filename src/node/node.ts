@@ -10,6 +10,7 @@
 import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
+import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { isOperatorMessage, type OperatorMessage } from "../ports/operator.ts";
 import type { Snapshot } from "../ports/storage.ts";
@@ -65,8 +66,7 @@ export class TenureNode {
       recordsPerPart: Math.ceil((SNAPSHOT_PART_RECORDS * capacityLimits(options).maxJobs) / MAX_JOB_RECORDS),
       newId: () => entropy.seed(),
       supportsJobs,
-      // A pod that is joining has no group yet, so `send` would drop the message.
-      send: (to, message) => transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message),
+      send: (to, message) => this.#sendSnapshotMessage(to, message),
     });
     this.replicas = new ReplicaManager({
       node: options,
@@ -77,6 +77,7 @@ export class TenureNode {
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
       changed: (now) => this.notifyChange(now),
       onGroupChanged: () => {
+        this.#snapshots.cancelAll();
         this.peers.syncConnections();
         this.#leaseManager.wake();
       },
@@ -238,6 +239,14 @@ export class TenureNode {
   /** Whether this pod is running without a group and is not about to enter one. */
   get #needsGroup(): boolean {
     return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
+  }
+
+  /** Sends by name, because `Transport.send` would drop a message to or from a pod that has no group yet. */
+  #sendSnapshotMessage(to: Member, message: SnapshotPart | SnapshotPartAck): boolean {
+    const { transport } = this.options;
+    // An incarnation that has ended must not continue its transfers while its disk is being erased.
+    if (this.replica === null && !this.#needsGroup) return false;
+    return transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message);
   }
 
   #hasNoLeader(now?: Now): boolean {

@@ -53,6 +53,12 @@ export class SnapshotTransfer {
     return null;
   }
 
+  /** Transfers belong to one group, and end when this pod enters or leaves it. */
+  cancelAll(): void {
+    this.#outbound.clear();
+    this.#inbound = null;
+  }
+
   onAck(from: Member, ack: SnapshotPartAck): void {
     const transfer = this.#outbound.get(from.id);
     if (transfer?.id === ack.transfer && transfer.offset === ack.offset) this.#sendPart(from, transfer);

@@ -55,6 +55,13 @@ describe("a snapshot transfer (J8)", () => {
     expect(deliver()).toEqual([messageWith(5)]);
   });
 
+  it("does not continue after it has been cancelled", () => {
+    const { sender, deliver } = fixture();
+    sender.prepare(FOLLOWER, messageWith(5));
+    sender.cancelAll();
+    expect(deliver()).toEqual([]);
+  });
+
   it("starts again with the newest snapshot after it has stalled, and does not mix the two", () => {
     const { sender, state, deliver } = fixture();
     sender.prepare(FOLLOWER, messageWith(5));
