@@ -11,6 +11,8 @@ import type { LockMessage } from "./message.ts";
 export type LockInput =
   /** The Raft core has taken a step, or the time returned by `wakeAt` has been reached. */
   | { readonly kind: "tick" }
+  /** Changes nothing, but reports and grants what the preceding batched steps have queued. */
+  | { readonly kind: "endBatch" }
   | { readonly kind: "message"; readonly from: Member; readonly message: LockMessage }
   /**
    * A client requests a lock or a share, or watches a lock. A waiter keeps its place in the queue until it acquires the

@@ -64,7 +64,8 @@ export class LockStateMachine {
     if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
   }
 
-  step(input: LockInput, now: Now): LockEffects {
+  /** @param isBatched if true, nothing is reported or granted until a later step, which the caller must make. */
+  step(input: LockInput, now: Now, isBatched = false): LockEffects {
     const { core, self } = this.#options;
     const view = core.leadershipView();
     const outbox = new LockOutbox(self);
@@ -75,7 +76,7 @@ export class LockStateMachine {
       this.#skipsGracePeriod = false;
       this.#leader.skipGracePeriod(now);
     }
-    this.#flush(view, now, outbox);
+    if (!isBatched) this.#flush(view, now, outbox);
     return outbox.finish(view.leading === null ? 0 : (this.#leader?.missingTokens(view.leading, now) ?? 0));
   }
 
@@ -179,6 +180,8 @@ export class LockStateMachine {
         return member.release(input.name, input.token, input.keepMs, now, outbox);
       case "endKeep":
         return member.endKeep(input.name, input.token, now, outbox);
+      case "endBatch":
+        return;
       case "revoke":
         return member.revoke(input.name, outbox);
       case "setEligible":

@@ -42,6 +42,8 @@ export interface SessionRequest extends RequestOptions {
 interface Connection {
   readonly sidecar: NodeProcess;
   session: Session | null;
+  /** Messages that the sidecar has not read. It reads all of them together, as from a socket. */
+  readonly unread: ClientMessage[];
 }
 
 const processes = new WeakMap<Machine, SessionProcess>();
@@ -137,7 +139,7 @@ export class SessionProcess {
   #connect(): void {
     const { sidecar, pods } = this.#machine;
     if (sidecar === null || pods !== this.#pod || this.#connection?.sidecar === sidecar) return;
-    const connection: Connection = { sidecar, session: null };
+    const connection: Connection = { sidecar, session: null, unread: [] };
     this.#connection = connection;
     this.#deliver(connection, () => {
       connection.session = sidecar.locks.openSession(`process-${this.#pod}`, (event) => {
@@ -171,7 +173,12 @@ export class SessionProcess {
 
   #send(message: ClientMessage): void {
     const connection = this.#connection;
-    if (connection !== null) this.#deliver(connection, () => connection.session?.receive([message]));
+    if (connection === null) return;
+    const { unread } = connection;
+    unread.push(message);
+    this.#deliver(connection, () => {
+      if (unread.length > 0) connection.session?.receive(unread.splice(0));
+    });
   }
 
   #deliver({ sidecar }: Connection, action: () => void): void {

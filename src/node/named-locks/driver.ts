@@ -39,6 +39,7 @@ export class NamedLockDriver {
   readonly #options: NamedLockDriverOptions;
   readonly #stateMachine: LockStateMachine;
   readonly #timer: DeadlineTimer;
+  #isBatching = false;
 
   /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
   constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
@@ -59,7 +60,7 @@ export class NamedLockDriver {
 
   step(input: LockInput, now = this.#options.clock.now()): void {
     const { send, offer, observe, changed, answered } = this.#options;
-    const effects = this.#stateMachine.step(input, now);
+    const effects = this.#stateMachine.step(input, now, this.#isBatching);
     for (const { to, message } of effects.send) send(to, message);
     if (effects.reserve > 0) offer({ kind: "reserve", entries: effects.reserve });
     const expired: string[] = [];
@@ -69,9 +70,23 @@ export class NamedLockDriver {
     }
     if (expired.length > 0)
       observe({ kind: "locksLapsed", count: expired.length, names: expired.slice(0, MAX_LOGGED_NAMES) });
-    this.#timer.rearm(now);
+    if (!this.#isBatching) this.#timer.rearm(now);
     if (effects.changed.length > 0) changed(effects.changed);
     if (effects.answered.length > 0) answered(effects.answered);
+  }
+
+  /**
+   * Sends the changes of all steps in `work` to the leader in one report. Only one report is in flight at a time, so a
+   * release would otherwise delay the next acquisition by a round trip.
+   */
+  batch(work: () => void): void {
+    this.#isBatching = true;
+    try {
+      work();
+    } finally {
+      this.#isBatching = false;
+    }
+    this.step({ kind: "endBatch" });
   }
 
   issueStatus(interest: LockInterest, now: Now): LockStatus {

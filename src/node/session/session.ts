@@ -53,7 +53,12 @@ export class LockSession implements Session {
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     if (wasPaused) for (const target of this.#targets()) target.activate();
-    for (const message of messages) this.#handle(message, now);
+    const handleAll = (): void => {
+      for (const message of messages) this.#handle(message, now);
+    };
+    const { driver } = host.pod.lockRequests;
+    if (driver !== null && messages.length > 1) driver.batch(handleAll);
+    else handleAll();
     // After the messages, which may cancel requests that would otherwise be queued again.
     if (wasPaused) for (const target of this.#targets()) target.refresh(now);
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
