@@ -36,6 +36,8 @@ export interface SessionRequest extends RequestOptions {
   readonly holds: Map<string, Hold>;
   /** The holds that are not lost, and whether the current connection has confirmed each. */
   readonly renewed: Map<Hold, boolean>;
+  /** By name: the token of the partition that was released last. */
+  readonly released: Map<string, FencingToken>;
   isAbandoned: boolean;
 }
 
@@ -80,7 +82,8 @@ export class SessionProcess {
   request(options: RequestOptions): SessionRequest {
     this.#connect();
     this.#lastId += 1;
-    const request = { ...options, id: this.#lastId, holds: new Map(), renewed: new Map(), isAbandoned: false };
+    const state = { holds: new Map(), renewed: new Map(), released: new Map(), isAbandoned: false };
+    const request = { ...options, id: this.#lastId, ...state };
     this.#requests.set(request.id, request);
     this.#submit(request);
     if (!this.#isTicking) this.#tickLater();
@@ -94,10 +97,11 @@ export class SessionProcess {
     this.#send({ op: "release", id });
   }
 
-  releasePartition({ id, holds, renewed }: SessionRequest, hold: Hold): void {
+  releasePartition({ id, holds, renewed, released }: SessionRequest, hold: Hold): void {
     const { lock: name, token } = hold;
     this.#env.checks.namedLocks.onStop(name, token);
     renewed.delete(hold);
+    released.set(name, token);
     if (holds.get(name) === hold) holds.delete(name);
     this.#send({ op: "release", id, name, token });
   }
@@ -209,6 +213,8 @@ export class SessionProcess {
     const known = request.holds.get(event.name);
     if (event.event === "granted") {
       const { name: lock, token } = event;
+      // The confirmation of a resumed partition can cross its release.
+      if (request.released.get(lock) === token) return;
       const { caller: client, of } = request;
       const deadline = deadlineOf(event, sidecar);
       const hold = namedLocks.onGrant({ machine: this.#machine, client, lock, token, deadline, of });
