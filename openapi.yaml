@@ -379,6 +379,38 @@ paths:
                 oneOf:
                   - { $ref: "#/components/schemas/Share" }
                   - { $ref: "#/components/schemas/Error" }
+  /session:
+    get:
+      operationId: openSession
+      tags: [named locks]
+      summary: Open a session for all named locks, shares and jobs of one process
+      description: |
+        With the headers `Connection: Upgrade` and `Upgrade: tenure-session`, the connection switches to
+        newline-delimited JSON, which docs/reference/session-protocol.md specifies. A sidecar older than 0.6.0
+        returns 404.
+      parameters:
+        - name: client
+          in: query
+          required: true
+          description: The client ID of the calling process. A new session replaces an open one with the same ID.
+          schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,64}$" }
+      responses:
+        "101":
+          description: The session is open.
+          headers:
+            Upgrade:
+              required: true
+              schema: { type: string, const: tenure-session }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "426":
+          description: The request lacks the upgrade headers, or has a body (`upgrade_required`).
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Error" }
+        "503": { $ref: "#/components/responses/Unavailable" }
   /locks:
     get:
       operationId: getLocks

@@ -80,7 +80,7 @@ function operations(): { path: string; method: string; operation: Operation }[] 
 interface Case {
   readonly status: number;
   readonly request: TestRequest;
-  readonly prepare?: (bench: ApiFixture) => void | Promise<void>;
+  readonly prepare?: (bench: ApiFixture) => unknown;
 }
 
 const asJson = { "content-type": "application/json" };
@@ -104,6 +104,14 @@ const shutDown = ({ application, locks }: ApiFixture): void => {
 const fillWaiters = async ({ api }: ApiFixture): Promise<void> => {
   const client = await openRawConnection(api.port, "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n");
   await client.until(/id: 0\n/);
+};
+
+const asUpgrade = { connection: "Upgrade", upgrade: "tenure-session" };
+/** Occupies the only session slot, and returns the response to the upgrade. */
+const openSession = async ({ api }: ApiFixture): Promise<string> => {
+  const headers = "Host: localhost\r\nConnection: Upgrade\r\nUpgrade: tenure-session";
+  const client = await openRawConnection(api.port, `GET /session?client=a HTTP/1.1\r\n${headers}\r\n\r\n`);
+  return client.until(/\r\n\r\n/);
 };
 
 /** Converts a request path to its template in the document. */
@@ -190,13 +198,17 @@ function cases(): Case[] {
     { status: 403, request: { path: "/watch", headers: foreignHost } },
     { status: 500, request: { path: "/watch" }, prepare: failInternally },
     { status: 503, request: { path: "/watch" }, prepare: fillWaiters },
+    { status: 400, request: { path: "/session", headers: asUpgrade } },
+    { status: 403, request: { path: "/session?client=b", headers: { ...asUpgrade, ...foreignHost } } },
+    { status: 426, request: { path: "/session?client=b" } },
+    { status: 503, request: { path: "/session?client=b", headers: asUpgrade }, prepare: openSession },
   );
   return list;
 }
 
 describe("responses", () => {
   it.each(cases())("$status $request.method $request.path is as documented", async ({ status, request, prepare }) => {
-    const bench = await startApiFixture({ maxWaiters: 1 });
+    const bench = await startApiFixture({ maxWaiters: 1, maxSessions: 1 });
     await prepare?.(bench);
     const { method = "GET" } = request;
     const path = templateOf(request.path);
@@ -233,11 +245,18 @@ describe("responses", () => {
     client.socket.destroy();
   });
 
+  it("to a session request upgrade to the documented protocol", async () => {
+    const text = await openSession(await startApiFixture());
+    const { schema = false } = SPEC.paths["/session"]?.["get"]?.responses["101"]?.headers?.["Upgrade"] ?? {};
+    expect(text).toMatch(/^HTTP\/1\.1 101 /);
+    expect(ajv.validate(schema, /^Upgrade: (.*)$/m.exec(text)?.[1])).toBe(true);
+  });
+
   it("cover exactly the documented operations and statuses", () => {
     const documented = operations().flatMap(({ path, method, operation }) =>
       Object.keys(operation.responses).map((status) => `${method} ${path} ${status}`),
     );
-    const covered = new Set(["GET /watch 200"]);
+    const covered = new Set(["GET /watch 200", "GET /session 101"]);
     for (const { status, request } of cases())
       covered.add(`${request.method ?? "GET"} ${templateOf(request.path)} ${status}`);
     expect([...covered].toSorted()).toEqual(documented.toSorted());
