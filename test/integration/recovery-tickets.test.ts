@@ -1,6 +1,7 @@
 /** Recovery from quorum loss with the default settings (docs/internals/group-lease.md#recovery-tickets). */
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { TenureError } from "../../src/base/errors.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
@@ -114,6 +115,19 @@ describe("a partitioned voter", () => {
     world.isolate(world.follower());
     expect(await leaderlessMs(world, 30_000)).toBe(0);
     expect(world.groupLease.object?.record?.groupId).toBe(groupId);
+  });
+
+  it("takes over without overlap if the others' writes fail (R4)", async () => {
+    const world = await settled(3);
+    const voter = world.follower();
+    for (const pod of world.ordinals().filter((each) => each !== voter)) {
+      const failure = new TenureError("group_lease_unavailable", "the write is forbidden");
+      vi.spyOn(world.node(pod).options.groupLease, "write").mockRejectedValue(failure);
+      vi.spyOn(world.node(pod).options.groupLease, "read").mockResolvedValue(world.groupLease.object);
+    }
+    world.isolate(voter);
+    await world.until("the voter holds the lock", () => world.holders().includes(voter));
+    expect(world.holders()).toEqual([voter]);
   });
 
   /** Returns once the voter's bootstrap write has succeeded. The response arrives 5 s later. */
