@@ -42,7 +42,7 @@ async function readRules(): Promise<Record<string, Rule>> {
     /^- \*\*(L\d), ([^.]+)\.\*\* ([^]*?)(?=\n- |\n\n)/gmu,
   ))
     rules[name] = { title: `Rule ${name}, ${title}`, text: toPlainText(text), page: "internals/lease.md#rules" };
-  for (const [, name = "", text = ""] of groupLease.matchAll(/^### (G\d)\n\n([^]*?)(?=\n##)/gmu))
+  for (const [, name = "", text = ""] of groupLease.matchAll(/^### ([GR]\d)\n\n([^]*?)(?=\n##)/gmu))
     rules[name] = {
       title: `Rule ${name}`,
       text: toPlainText(text),

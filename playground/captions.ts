@@ -57,6 +57,8 @@ export function captionOfEvent(
       if (event.role !== "follower" || before?.role !== "leader" || before.term !== event.term) return null;
       return { text: `${name} has not reached a quorum for 2 s and steps down.`, rule: "L8" };
     case "founded":
+      if (event.withTicket === true)
+        return { text: `${name} has waited out its pledge, and bootstraps a new group with its ticket.`, rule: "R3" };
       return {
         text: `The group lease has expired without being renewed. ${name} bootstraps a new group.`,
         rule: "G6",

@@ -17,7 +17,8 @@ import { type Action, WARM_UP_MS, type Scenario } from "./scenarios.ts";
 /** The sidecar's defaults. */
 export const TIMING = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400 };
 /** Shortened so that the user does not have to wait long for a new group. */
-const GROUP_LEASE_MS = 6_000;
+const GROUP_LEASE_MS = 9_000;
+const PLEDGE_MS = 6_000;
 /** Much slower than a real network, so that messages are visible. */
 const LATENCY_MS = 50;
 const JITTER_MS = 8;
@@ -30,7 +31,15 @@ function swarmOf(drawn: Swarm, pods: number): Swarm {
   const nodes = Array.from({ length: pods }, () => ({ timing: TIMING, priority: 0 }));
   const base = faultless(drawn, nodes, LATENCY_MS);
   const link = { ...base.link, jitterMs: JITTER_MS };
-  return { ...base, link, healthyLink: link, groupLeaseMs: GROUP_LEASE_MS, diskMs: 2, readEveryMs: 100 };
+  return {
+    ...base,
+    link,
+    healthyLink: link,
+    groupLeaseMs: GROUP_LEASE_MS,
+    minPledgeMs: PLEDGE_MS,
+    diskMs: 2,
+    readEveryMs: 100,
+  };
 }
 
 /** A live or finished simulation that the player can display. */

@@ -53,7 +53,7 @@ export const SCENARIOS = {
     title: "API server outage",
     actions: [
       { afterMs: 900, kind: "api", on: "holder" },
-      { afterMs: 8_900, kind: "api", on: "holder" },
+      { afterMs: 10_900, kind: "api", on: "holder" },
     ],
   },
   "broken-clock": {

@@ -76,7 +76,8 @@ export function describeQuorumProblem(members: readonly ClusterMember[], hasLead
   if (reachable >= needed) return `no Raft leader has been elected yet; ${connected}`;
   return (
     `no quorum: ${connected}, but ${needed} are required; missing: ${disconnected.join(", ")}. ` +
-    "If they do not return, the remaining pods bootstrap a new group once the group lease has expired."
+    "If they do not return, the remaining pods bootstrap a new group: within seconds if one has a recovery ticket, " +
+    "and otherwise once the group lease has expired."
   );
 }
 

@@ -21,7 +21,7 @@ export type NodeEvent =
   /** `why` is a human-readable reason why this pod is not in a group yet. */
   | { readonly kind: "waitingForGroup"; readonly why: string }
   /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
-  | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number }
+  | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number; readonly withTicket?: true }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }
   | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
   /** `leader` is the Raft leader of the term as seen by this node, or null if unknown. */

@@ -31,7 +31,7 @@ describe("playground scenarios", () => {
     ["handover", ["releases the lock", "hands over", "acquires the lock"]],
     ["pause", ["is frozen", "acquires the lock", "resumes", "The store rejects"]],
     ["cut", ["is partitioned", "acquires the lock", "is reconnected"]],
-    ["two-lost", ["steps down", "bootstraps a new group", "acquires the lock"]],
+    ["two-lost", ["steps down", "bootstraps a new group with its ticket", "acquires the lock"]],
     ["api-away", ["is unavailable", "The group lease has expired", "renews its lease", "acquires the lock"]],
     ["broken-clock", ["within the drift bound", "no longer guaranteed", "is partitioned", "Two pods may act"]],
   ])("narrate the expected events in order: %s", async (name, parts) => {
