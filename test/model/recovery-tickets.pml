@@ -15,6 +15,7 @@
  *   LEGACY      Pod 2 runs a version that ignores tickets.
  *   LONG_LEASE  Pod 1 grants longer named locks (N10).
  *   SURVIVOR    Pod 0 holds a named lock.
+ *   SHORT_S     The TTL of named locks. At 6, a heartbeat fits between a renewal and the end of the wait for it.
  *   MUTANT_*    Breaks one rule. REACH_* asserts that a desired behavior is impossible. Both must be refuted.
  *
  * Abstractions:
@@ -30,7 +31,9 @@
  * - Policy is nondeterministic: when to list, revoke, waive and bootstrap, and how long to pledge.
  */
 #define D 2
+#ifndef SHORT_S
 #define SHORT_S 4
+#endif
 #ifdef LONG_LEASE
 #define S (leader == 1 -> 6 : SHORT_S)
 #else
