@@ -79,7 +79,7 @@ function startMember(member: number, directory: string): { readonly pid: number;
       ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ["--initial-cluster", MEMBERS.map((other) => `e${other}=${urlOf(PEER_PORT, other)}`).join(",")],
     ].flat(),
-    { stdio: ["ignore", "ignore", "inherit"] },
+    { stdio: "ignore" },
   );
   const ended = new Promise((resolve) => child.once("exit", resolve));
   return {

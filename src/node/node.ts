@@ -19,6 +19,7 @@ import {
   MIN_REVISION_JOBS,
   MIN_REVISION_TICKETS,
   MIN_REVISION_TWO_VOTERS,
+  type MembershipMessage,
   type PeerMessage,
   type TransportHandlers,
 } from "../ports/transport.ts";
@@ -37,6 +38,9 @@ import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
+
+/** The messages that are valid only within the group of their sender. */
+type GroupMessage = Exclude<PeerMessage, MembershipMessage | { readonly kind: "snapshotPart" | "snapshotPartAck" }>;
 
 const SEED_RANGE = 2 ** 32;
 
@@ -311,17 +315,20 @@ export class TenureNode {
           this.#onRemoved();
         return;
       default:
-        if (replica === null || groupId !== replica.groupId) return;
-        // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
-        // brings newer ones.
-        this.peers.addTransient(from, clock.monotonic());
-        if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
-        if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
-        if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
-        if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
-        if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
-        this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
+        if (replica !== null && groupId === replica.groupId) this.#onGroupMessage(replica, from, message, revision);
     }
+  }
+
+  #onGroupMessage(replica: Replica, from: Member, message: GroupMessage, revision: number): void {
+    // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
+    // brings newer ones.
+    this.peers.addTransient(from, this.options.clock.monotonic());
+    if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+    if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
+    if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
+    if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
+    if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
+    this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
   }
 
   #onJoinRequest(from: Member, supportsTickets: boolean): void {
