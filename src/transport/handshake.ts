@@ -14,9 +14,10 @@ import {
   MIN_REVISION_TICKETS,
   type LocalPeer,
   type PeerMessage,
+  REVISION,
 } from "../ports/transport.ts";
 import type { Configuration, Member } from "../raft/entry.ts";
-import { MAGIC, PROTOCOL, REFUSAL_CODES, REVISION } from "./wire.ts";
+import { MAGIC, PROTOCOL, REFUSAL_CODES } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
 
 /** This node's identity, including the address that it advertises to peers. */
@@ -42,7 +43,7 @@ export interface InboundPeer extends PeerIdentity {
   readonly host: string;
 }
 
-/** Extracts the protocol revision from the `version` of a hello or welcome. See REVISION in wire.ts. */
+/** Extracts the protocol revision from the `version` of a hello or welcome. See REVISION in ports/transport.ts. */
 export function revisionOf(version: string): number {
   return Number(REVISION_SUFFIX.exec(version)?.[1] ?? 0);
 }

@@ -12,12 +12,6 @@ import { groupIdSchema, nameSchema, peerSchema } from "../schemas/state.ts";
 
 export const MAGIC = "tenure";
 export const PROTOCOL = 4;
-/**
- * The backward-compatible revision within PROTOCOL. It increases whenever senders need to know that a field or kind is
- * supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore unknown
- * fields and kinds.
- */
-export const REVISION = 4;
 
 const handshakeFields = {
   magic: v.literal(MAGIC),

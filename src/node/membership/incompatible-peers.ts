@@ -52,7 +52,7 @@ export class IncompatiblePeers {
 
   /** The names of the incompatible pods, or their addresses where the name is unknown. */
   get pods(): readonly string[] {
-    return [...this.#pods.keys()];
+    return [...this.#pods.keys()].toSorted();
   }
 
   /** The remaining wait to advertise to other pods. It is based only on this pod's own probes. */

@@ -18,8 +18,8 @@ import {
   type PeerMessage,
   type Transport,
   type TransportHandlers,
+  REVISION,
 } from "../../../src/ports/transport.ts";
-import { REVISION } from "../../../src/transport/wire.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
 import type { NodeProcess } from "../node-process.ts";
