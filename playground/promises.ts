@@ -1,5 +1,5 @@
 /**
- * A Promise implementation whose callbacks run only when `settle` is called. The build substitutes this module for the
+ * A Promise implementation whose callbacks run only when `drainMicrotasks` is called. The build substitutes this module for the
  * global `Promise` and for test/simulation/microtasks.ts, so that a browser runs the simulation one event at a time, as
  * Node.js does. Callbacks run in the order that ECMAScript specifies.
  */
@@ -17,14 +17,14 @@ interface Reaction {
 const jobs: Job[] = [];
 
 /** Runs all queued callbacks, including those that they enqueue. */
-export function settle(): void {
+export function drainMicrotasks(): void {
   // The iterator also visits the jobs that are appended during the loop.
   for (const job of jobs) job();
   jobs.length = 0;
 }
 
-export function assertSettles(): void {
-  // Unlike the Node.js version, this implementation can settle promises from any calling context.
+export function assertOutsideMicrotasks(): void {
+  // Unlike the Node.js version, this implementation can drainMicrotasks promises from any calling context.
 }
 
 function addJob(job: Job): void {
@@ -115,9 +115,9 @@ class DeterministicPromise {
         action(value);
       };
     };
-    const reject = (error: unknown): void => this.#settle("rejected", error);
+    const reject = (error: unknown): void => this.#drainMicrotasks("rejected", error);
     const resolve = (value: unknown): void => {
-      if (!isThenable(value)) return this.#settle("fulfilled", value);
+      if (!isThenable(value)) return this.#drainMicrotasks("fulfilled", value);
       // Resolving with a thenable takes two jobs: one to call its `then`, and one to receive its result.
       const next = this.#settlers();
       addJob(() => value.then(next.resolve, next.reject));
@@ -125,7 +125,7 @@ class DeterministicPromise {
     return { resolve: once(resolve), reject: once(reject) };
   }
 
-  #settle(state: "fulfilled" | "rejected", value: unknown): void {
+  #drainMicrotasks(state: "fulfilled" | "rejected", value: unknown): void {
     this.#state = state;
     this.#value = value;
     for (const reaction of this.#reactions) this.#react(reaction);
