@@ -169,6 +169,7 @@ class ThreadTest(unittest.TestCase):
         calls: list[Callable[[], object]] = [
             lambda: tenure.lock("\ud800"),
             lambda: tenure.lock("a", timeout=-1),
+            lambda: tenure.lock("a", timeout="2s"),  # type: ignore[arg-type]
             lambda: tenure.lock("a", permits=0),
             lambda: tenure.lock("a", max_hold=0),
             lambda: tenure.elect(lock=""),

@@ -45,8 +45,8 @@ def lock(
     check_name(name)
     if not isinstance(permits, int) or not 1 <= permits <= MAX_PERMITS:
         raise ValueError(f"permits must be an integer from 1 to {MAX_PERMITS}, not {permits!r}")
-    if timeout is not None and not timeout >= 0:
-        raise ValueError(f"timeout must be None or at least 0 seconds, not {timeout!r}")
+    if timeout is not None and not (isinstance(timeout, (int, float)) and timeout >= 0):
+        raise ValueError(f"timeout must be None or a number of seconds, at least 0, not {timeout!r}")
     names = [name] if permits == 1 else [f"{name}/{slot}" for slot in range(permits)]
     slots = [Spec(slot, is_try=timeout == 0, stop_time=stop_time, max_hold=max_hold) for slot in names]
     check_spec(slots[-1])
