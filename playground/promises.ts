@@ -1,7 +1,7 @@
 /**
- * A Promise implementation whose callbacks run only when `drainMicrotasks` is called. The build substitutes this module for the
- * global `Promise` and for test/simulation/microtasks.ts, so that a browser runs the simulation one event at a time, as
- * Node.js does. Callbacks run in the order that ECMAScript specifies.
+ * A Promise implementation whose callbacks run only when `drainMicrotasks` is called. The build substitutes this module
+ * for the global `Promise` and for test/simulation/microtasks.ts, so that a browser runs the simulation one event at a
+ * time, as Node.js does. Callbacks run in the order that ECMAScript specifies.
  */
 type Job = () => void;
 type Settle = (value: unknown) => void;
@@ -24,7 +24,7 @@ export function drainMicrotasks(): void {
 }
 
 export function assertOutsideMicrotasks(): void {
-  // Unlike the Node.js version, this implementation can drainMicrotasks promises from any calling context.
+  // Unlike the Node.js version, this implementation can settle promises from any calling context.
 }
 
 function addJob(job: Job): void {
@@ -115,9 +115,9 @@ class DeterministicPromise {
         action(value);
       };
     };
-    const reject = (error: unknown): void => this.#drainMicrotasks("rejected", error);
+    const reject = (error: unknown): void => this.#settle("rejected", error);
     const resolve = (value: unknown): void => {
-      if (!isThenable(value)) return this.#drainMicrotasks("fulfilled", value);
+      if (!isThenable(value)) return this.#settle("fulfilled", value);
       // Resolving with a thenable takes two jobs: one to call its `then`, and one to receive its result.
       const next = this.#settlers();
       addJob(() => value.then(next.resolve, next.reject));
@@ -125,7 +125,7 @@ class DeterministicPromise {
     return { resolve: once(resolve), reject: once(reject) };
   }
 
-  #drainMicrotasks(state: "fulfilled" | "rejected", value: unknown): void {
+  #settle(state: "fulfilled" | "rejected", value: unknown): void {
     this.#state = state;
     this.#value = value;
     for (const reaction of this.#reactions) this.#react(reaction);
