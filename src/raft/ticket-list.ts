@@ -11,6 +11,7 @@
  */
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import type { MemberId, Now } from "../base/types.ts";
+import { usableLeaseMs } from "../lease/timing.ts";
 import type { MemberChange } from "./effect.ts";
 import type { AppendReply, PledgeRequest } from "./message.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
@@ -29,6 +30,11 @@ import {
 
 /** An owner has missed two heartbeats. Slightly below 2, so that the second round detects it despite timer jitter. */
 const UNRESPONSIVE_HEARTBEATS = 1.9;
+/**
+ * The part of the usable lease that those heartbeats take by default. An owner that is syncing the latest configuration
+ * gets at least this long. With a slow disk, listing and unlisting its ticket would otherwise alternate forever.
+ */
+const SYNC_SHARE = 0.45;
 
 /** The listed tickets that may still be usable. */
 function outstandingTickets(state: CoreState, { revoked }: Leadership): readonly OwnedTicket[] {
@@ -64,9 +70,15 @@ function wantsWaiver(state: CoreState, leadership: Leadership, now: Now): boolea
   });
 }
 
-function isUnresponsive({ self, timing }: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
+function isUnresponsive({ self, timing, log }: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
   const ackedAt = leadership.lease.ackedAt(id) ?? leadership.electedAt.holderMs;
-  return id !== self.id && now.holderMs - ackedAt >= UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs;
+  const { match = 0, lastContactAt = null } = leadership.progress.get(id) ?? {};
+  // The reply that follows a sync acknowledges a round that was sent before it.
+  const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
+  const isSyncing = match < log.configurationIndex || hasJustReplied;
+  const syncMs = isSyncing ? SYNC_SHARE * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
+  const timeoutMs = Math.max(UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs);
+  return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
 }
 
 /**

@@ -49,3 +49,15 @@ it("renews the group lease as soon as the leader has a quorum, even with slow fo
   await world.until("a pod holds the lock", () => world.holders().length === 1, 400_000);
   expect(world.clock.nowMs - from).toBeLessThan(3_000);
 });
+
+it("forms a stable group of three voters when every sync takes three heartbeats", async () => {
+  const world = new NodeWorld();
+  world.syncMs = () => 300;
+  const timing = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 100 };
+  for (const pod of [0, 1, 2]) await world.add(pod, { timing });
+  await world.run(20_000);
+  const settled = world.configuration();
+  expect([settled.voters.length, settled.tickets?.length]).toEqual([3, 3]);
+  await world.run(10_000);
+  expect(world.configuration()).toBe(settled);
+});

@@ -13,6 +13,9 @@ import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
+/** The part of the usable lease that three heartbeats take by default. */
+const SYNC_SHARE = 0.7;
+
 export interface MembershipInput {
   /** The view of a Raft leader that is currently allowed to change the membership. */
   readonly view: CoreView;
@@ -65,8 +68,10 @@ export function nextChange(input: MembershipInput): MemberChange | null {
  * with an even number of voters survive the loss of half of them, provided that the leader acts before its lease
  * expires. The voter is not removed, because it may return shortly.
  */
-function demoteUnresponsive({ voters, timing }: Group): MemberChange | null {
-  const unresponsive = voters.filter(({ sinceContactMs }) => sinceContactMs > responseTimeoutMs(timing));
+function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | null {
+  const timeoutOf = ({ matchIndex }: PeerState): number =>
+    matchIndex < view.lastIndex ? syncTimeoutMs(timing) : responseTimeoutMs(timing);
+  const unresponsive = voters.filter((voter) => voter.sinceContactMs > timeoutOf(voter));
   const [longest] = unresponsive.toSorted((a, b) => b.sinceContactMs - a.sinceContactMs);
   return longest !== undefined && canDrop(voters, longest) ? { kind: "demote", id: longest.member.id } : null;
 }
@@ -173,6 +178,12 @@ function newestLearner(others: readonly PeerState[], { member }: PeerState): Pee
 /** Shorter than the usable lease, which leaves time to demote an unresponsive voter before the lease expires. */
 function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): number {
   return Math.min(3 * heartbeatIntervalMs, usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs);
+}
+
+/** For a voter that is syncing entries. Frequent heartbeats must not get a voter demoted for having a slow disk. */
+function syncTimeoutMs(timing: LeaseTiming): number {
+  const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
+  return Math.max(responseTimeoutMs(timing), Math.min(SYNC_SHARE * usableMs, usableMs - timing.heartbeatIntervalMs));
 }
 
 /** Scales with the lease duration, because longer leases have longer heartbeat intervals. */
