@@ -270,6 +270,11 @@ export const REBALANCE_DELAY_MS = 3_000;
 export const MAX_REBALANCE_DELAY_MS = 10_000;
 /** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
+/**
+ * A pod retains a lock for a keep time up to this long, which is the clients' default, even if the group has recorded
+ * it. Records use wall clocks, and a clock offset of a few seconds would cancel much of such a keep time.
+ */
+export const MAX_RETAINED_KEEP_MS = 20_000;
 
 /** Maximum job records per group. With the longest names, a snapshot of all of them still fits in one WAL record. */
 export const MAX_JOB_RECORDS = 8_192;

@@ -116,7 +116,7 @@ export const jobRecord: Schema<JobRecord> = v.object({
   startedAt: jobTime,
   keepUntil: jobTime,
   dueAt: v.nullable(jobTime),
-  occurrences: list(v.tuple([jobTime, count]), 0, MAX_JOB_OCCURRENCES),
+  occurrences: list(v.strictTuple([jobTime, count]), 0, MAX_JOB_OCCURRENCES),
   floor: v.nullable(jobTime),
 });
 const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });

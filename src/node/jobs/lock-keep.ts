@@ -1,4 +1,5 @@
 /** Applies job records to plain lock requests: those of the HTTP API, and those in a session that name no job (J3). */
+import { MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { isKeptAt } from "../../raft/job-rules.ts";
@@ -7,7 +8,8 @@ import { unixMs } from "./wall-clock.ts";
 
 /**
  * Releases a lock that must stay unavailable for `keepMs`. The pod retains the lock until the group has recorded the
- * keep time, and for all of it if the group cannot record it or has a member that would ignore the record.
+ * keep time. It retains the lock for the whole keep time if that is short, if the group cannot record it, or if a
+ * member would ignore the record.
  */
 export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, hold: LocalHold, keepMs: number): void {
   lockRequests.release(hold, keepMs);
@@ -17,7 +19,8 @@ export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, 
   jobs.submit(
     () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
     ({ kind, isMixed }) => {
-      if (kind === "recorded" && !isMixed) lockRequests.driver?.step({ kind: "endKeep", name, token });
+      if (kind !== "recorded" || isMixed || keepMs <= MAX_RETAINED_KEEP_MS) return;
+      lockRequests.driver?.step({ kind: "endKeep", name, token });
     },
   );
 }

@@ -5,7 +5,7 @@
  * The times in a claim derive from the client's `calledAt`, so the sidecar's own wall clock does not affect a record.
  */
 import { TenureError } from "../../base/errors.ts";
-import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
+import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES, MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import { isLockName } from "../../lock-protocol/name.ts";
 import type { JobRequestOutcome } from "../../ports/observer.ts";
@@ -115,14 +115,17 @@ export class JobRequest {
 
   /**
    * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given. Returns the time
-   * for which the pod must retain the lock, which is 0 unless the group has a member that ignores records (J9).
+   * for which the pod must retain the lock: the rest of a short keep time of a run without an occurrence (J3), or of
+   * any keep time if the group has a member that ignores records (J9).
    */
   release(keepMs: number | undefined): number {
     const { jobs } = this.#host.pod;
     const { name, run, calledAt } = this.#claim;
     const wallMs = this.#clientWallMs();
     if (keepMs !== undefined) jobs.amend(name, run, keepMs === 0 ? 0 : Math.ceil(wallMs + keepMs));
-    if (this.#attempt?.outcome?.isMixed !== true && jobs.driver?.isMixed !== true) return 0;
+    const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
+    const isShort = this.#claim.dueAt === null && (keepMs ?? this.#claim.keepMs) <= MAX_RETAINED_KEEP_MS;
+    if (!isMixed && !isShort) return 0;
     return Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
   }
 
