@@ -81,7 +81,8 @@ export class PageServer {
         return send("application/json", "{}");
       case "GET /cluster":
       case "GET /history":
-      case "GET /locks":
+      case "GET /cluster/locks":
+      case "GET /jobs":
         return send("application/json", await this.#proxy(request.url ?? ""));
       default:
         response.writeHead(404);

@@ -41,6 +41,7 @@ const KINDS: ReadonlySet<string> = new Set([
   "batch/Job",
   "networking.k8s.io/NetworkPolicy",
   "policy/PodDisruptionBudget",
+  "rbac.authorization.k8s.io/ClusterRole",
   "rbac.authorization.k8s.io/Role",
   "rbac.authorization.k8s.io/RoleBinding",
 ]);

@@ -9,7 +9,7 @@ import { hostname } from "node:os";
 import { type LockApi, type LockApiOptions, startLockApi } from "./api/server.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
-import { platformProblem } from "./cli/platform.ts";
+import { platformProblem } from "./config/platform.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { readSettings } from "./config/read-settings.ts";
 import type { Settings } from "./config/variables.ts";

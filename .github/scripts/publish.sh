@@ -52,7 +52,7 @@ maven_bundle() {
   existing=$(lookup 'error: 404' curl --fail --silent --show-error --head "https://repo1.maven.org/maven2/$pom")
   [[ -z $existing ]] || return 0
   gpg --batch --import <<<"$KEY"
-  find . -name '*.jar' -o -name '*.pom' | xargs -n 1 gpg --batch --armor --detach-sign
+  find . \( -name '*.jar' -o -name '*.pom' \) -print0 | xargs -0 -n 1 gpg --batch --armor --detach-sign
   jar --create --no-manifest --file ../maven.zip .
   curl --fail-with-body -H "Authorization: Bearer $TOKEN" -F bundle=@../maven.zip \
     "https://central.sonatype.com/api/v1/publisher/upload?publishingType=AUTOMATIC"

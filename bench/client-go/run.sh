@@ -8,10 +8,7 @@ machine=$project/test/cluster/machine
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 
-# The dependencies are resolved in a copy of go.mod, which keeps the checkout clean.
-cp "$here/worker/go.mod" "$work"
-CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -mod=mod -modfile="$work/go.mod" -trimpath \
-  -ldflags='-s -w' -o "$work/worker" .
+CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -trimpath -ldflags='-s -w' -o "$work/worker" .
 "$machine/image.sh" worker:1 "$work/worker" >"$work/worker.tar"
 
 trap '"$machine/cluster" down; rm -r "$work"' EXIT

@@ -5,14 +5,14 @@ import type { SkippedTest } from "./reporter.ts";
 const HOST_CAPABILITIES: ReadonlySet<string> = new Set([
   // A host has either cgroup v1 or v2. The test cluster needs v1, and CPU throttling has one test for each version.
   "needs a cluster: this machine has cgroup version 2: use kind, and set KUBECONFIG",
-  "needs root, and version 1",
-  "needs root, and version 2",
+  "needs root and cgroup v1",
+  "needs root and cgroup v2",
   // Privileges that a container may lack.
   "needs a cluster: only root can start one",
-  "needs root, for namespaces",
-  "needs root, to make network namespaces",
-  "needs root, to mount a tmpfs",
-  "needs strace with the right to trace",
+  "needs root to create namespaces",
+  "needs root to create network namespaces",
+  "needs root to mount a tmpfs",
+  "needs strace with ptrace permission",
   // Kernel features and network configuration.
   "needs a kernel with bridges",
   "needs nft, and a kernel that filters on bridges",

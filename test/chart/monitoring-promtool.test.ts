@@ -7,7 +7,7 @@ import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
 import { createMetrics } from "../../src/ops/metrics.ts";
-import { ELECTION_OUTCOMES } from "../../src/ports/observer.ts";
+import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/ports/observer.ts";
 import {
   alertsOf,
   fillIn,
@@ -126,6 +126,7 @@ describe("the number of series", () => {
     const bounds: Readonly<Record<string, number>> = {
       tenure_faults_total: Object.keys(ERRORS).length,
       tenure_elections_total: ELECTION_OUTCOMES.length,
+      tenure_job_requests_total: JOB_REQUEST_OUTCOMES.length,
       tenure_raft_role: 6,
       tenure_members: 2,
       tenure_locks: 3,

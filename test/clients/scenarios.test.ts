@@ -24,9 +24,10 @@ describe.each(LANGUAGES)("the client for $name", ({ needs, command, earlyMs = 0,
   afterAll(() => rmSync(directory, { recursive: true }));
 
   for (const { title, lines, transport } of scenarios) {
+    // Synchronous Python has no way to cancel a waiting call, so these scenarios do not apply to it.
+    if (lacksCancellation && lines.some(({ program }) => program === "cancels")) continue;
     it.concurrent(`passes ${title}`, async (context) => {
       context.skip(missing !== null, `needs ${missing}`);
-      context.skip(lacksCancellation && lines.some(({ program }) => program === "cancels"), "cannot cancel a call");
       await play(lines, driver, { transport, earlyMs });
     });
   }

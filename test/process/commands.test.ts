@@ -137,27 +137,14 @@ describe("transfer", () => {
     expectNoViolation(journal.violations());
   });
 
-  it("fails and names the leader when it runs in another pod", async () => {
+  it("moves leadership when it runs in another pod", async () => {
     const group = await startGroup({ size: 3 });
     const { holder, other } = await holderAndOther(group);
     const { status, stdout, stderr } = await runMain(["transfer"], addressOf(other));
-    expect([status, stdout]).toEqual([1, ""]);
-    expect(stderr).toBe(
-      `tenure: not_holder: this pod does not hold the lock; send the request to the holder, ${holder.name}\n`,
-    );
-    expect(await holder.leader()).toMatchObject({ isLeader: true });
-  });
-
-  it("is rejected if no pod can take over, and the leader continues", async () => {
-    const group = await startGroup({ size: 1 });
-    const alone = await group.untilAgreed();
-    const { token } = await alone.leader();
-    for (const to of [[], ["--to", "app-0"], ["--to", "app-7"]]) {
-      const { status, stderr } = await runMain(["transfer", ...to], addressOf(alone));
-      expect(status).toBe(1);
-      expect(stderr).toContain("tenure: unknown_target: ");
-    }
-    expect(await alone.leader()).toMatchObject({ isLeader: true, token });
+    expect(status, stderr).toBe(0);
+    const successor = await group.untilAgreed();
+    expect(stdout).toBe(`${holder.name} released the lock; ${successor.name} holds it now\n`);
+    expect(await holder.leader()).toMatchObject({ isLeader: false });
   });
 
   it("picks another successor if the target fails during the drain", async () => {

@@ -66,7 +66,7 @@ it("Compose accepts the example", (context) => {
 it("the example's layout elects one application, and the other takes over after a crash", async (context) => {
   const missing = missingProgram(["ip", "curl", "python3", "setpriv"]);
   context.skip(missing !== null, `needs ${missing}`);
-  context.skip(spawnSync("unshare", [...NAMESPACES, "true"]).status !== 0, "needs root, for namespaces");
+  context.skip(spawnSync("unshare", [...NAMESPACES, "true"]).status !== 0, "needs root to create namespaces");
   const bridge = ["ip", "link", "add", "br0", "up", "type", "bridge"];
   context.skip(spawnSync("unshare", ["--net", ...bridge]).status !== 0, "needs a kernel with bridges");
   const directory = await createTemporaryDirectory();

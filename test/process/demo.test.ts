@@ -87,8 +87,10 @@ describe("demo", () => {
   });
 
   it("keeps its directory and the ledger with --keep", async () => {
+    // The first worker can start before the other sidecars have created their directories, but the second cannot.
+    let starts = 0;
     const { lines } = await run(["--keep"], (line, pid) => {
-      if (line.includes("started writing")) process.kill(pid, "SIGTERM");
+      if (line.includes("started writing") && ++starts === 2) process.kill(pid, "SIGTERM");
     });
     const directory = lines.find((line) => line.startsWith("kept: "))?.slice("kept: ".length) ?? "";
     expect(readdirSync(directory)).toEqual(expect.arrayContaining(["app-0", "app-1", "app-2", "ledger.jsonl"]));

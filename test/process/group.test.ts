@@ -111,7 +111,7 @@ describe("three sidecars", () => {
     expect(alone).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, name: null });
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
     const { text } = await holder.request("GET", "/cluster");
-    const trouble = expect.stringMatching(/majority|no leader/) as string;
+    const trouble = expect.stringMatching(/no quorum|no Raft leader/) as string;
     expect(JSON.parse(text)).toMatchObject({ holder: null, trouble });
 
     for (const other of others) other.resume();

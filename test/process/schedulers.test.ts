@@ -1,7 +1,7 @@
 /**
  * Runs the five scheduler examples in three pods, with default sidecar settings and one occurrence per second, while
  * sidecars and applications are killed, paused and replaced. No occurrence may start twice, and an occurrence that a
- * scheduler has requested must start unless a process died with that request open.
+ * scheduler has requested must start unless a process was killed or terminated with that request open.
  *
  * A scheduler that waits for one occurrence during a failover does not fire the following ones, just as if its job were
  * slow. Those occurrences never reach tenure, and are counted separately. So are those that were overtaken by more
@@ -76,13 +76,18 @@ async function injectFaults(sidecars: LocalGroup, targets: SchedulerPods): Promi
   await sidecars.until("the open requests to end", () => requests.every(({ endedAt }) => endedAt !== null) || null);
 }
 
+/** A killed process leaves its request open. One that received SIGTERM cancels it, possibly after its claim. */
+function wasInterrupted({ endedAt, denial }: JobRequest, stoppedAt: number): boolean {
+  return endedAt === null || (denial === undefined && endedAt >= stoppedAt);
+}
+
 function outcomeOf(due: number, starts: readonly number[], processes: readonly SchedulerProcess[]): Outcome {
   const count = starts.filter((dueAt) => dueAt === due).length;
   if (count > 0) return count === 1 ? "startedOnce" : "startedTwice";
   const requests = processes.flatMap((each) => each.requests.filter(({ dueAt }) => dueAt === due));
   if (requests.length === 0) return "notFired";
   const diedWaiting = ({ stoppedAt, requests: own }: SchedulerProcess): boolean =>
-    stoppedAt !== null && own.some(({ dueAt, endedAt }) => dueAt === due && endedAt === null);
+    stoppedAt !== null && own.some((request) => request.dueAt === due && wasInterrupted(request, stoppedAt));
   if (processes.some(diedWaiting)) return "claimantDied";
   const wasOvertaken = ({ denial, endedAt }: JobRequest): boolean =>
     denial === "already-ran" && (endedAt ?? 0) >= due + MAX_JOB_OCCURRENCES * PERIOD_MS;

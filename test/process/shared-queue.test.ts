@@ -27,6 +27,7 @@ it(
   { timeout: INSTALL_TIMEOUT_MS },
   async (test) => {
     const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(PSYCOPG));
+    // The consumers need PostgreSQL, Python and psycopg. CI installs them, and fails if this test is skipped.
     test.skip(missing !== null, missing ?? "");
     const [group, postgres] = await Promise.all([
       startGroup({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } }),

@@ -40,7 +40,7 @@ export function checkQuorumLoss(world: World): void {
   const { id: ticket } = replica.core.ticket;
   const lost = machines.filter((machine) => machine !== survivor);
   scheduler.after(0, () => lost.forEach((machine) => machine.crash()));
-  // A waiver or a revocation that was already under way leaves the survivor with the ordinary wait.
+  // If its ticket was already being waived or revoked, the survivor must wait for the group lease to expire.
   const isWithdrawn = (): boolean => {
     const { groupId, tickets = [] } = env.groupLease.object?.record ?? {};
     return replica.core.ticket.id !== ticket || (groupId === replica.groupId && !tickets.includes(ticket));

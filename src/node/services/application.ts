@@ -91,9 +91,9 @@ export class NodeApplication implements Application {
 
   ready(): boolean {
     const { awaitsIncompatiblePeers, groupLease, replica, options } = this.#node;
-    // A pod is ready once it has a group lease and so could take over. A pod that waits for incompatible peers is ready
-    // too, so that the rolling update goes on to replace them. It must be able to read the Lease, though, or the update
-    // would end with no pod able to hold the lock.
+    // A pod is ready once it has a group lease and so could take over. A pod that waits for incompatible peers also
+    // reports ready, so that the rolling update continues and replaces them. That requires a successful read of the
+    // Lease, because the update could otherwise end with no pod that is able to hold the lock.
     const hasGroupLease = (replica?.groupLeaseLeftMs(options.clock.now()) ?? null) !== null;
     this.#ready ||= hasGroupLease || (awaitsIncompatiblePeers && groupLease.observed !== null);
     return this.#ready;

@@ -246,10 +246,10 @@ spec:
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }
-          # With a native sidecar, the application starts once the pod has joined the group. Each failed probe causes a warning
-          # event, so the request waits for readiness instead of failing immediately.
+          # With a native sidecar, the application starts once the pod has joined the group, or found that it is lost.
+          # Each failed probe causes a warning event, so the request waits for readiness instead of failing immediately.
           startupProbe:
-            httpGet: { path: "/readyz?wait", port: ops }
+            httpGet: { path: "/readyz?wait&recovering", port: ops }
             initialDelaySeconds: 1
             periodSeconds: 1
             timeoutSeconds: 10
@@ -261,7 +261,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
-            httpGet: { path: /readyz, port: ops }
+            httpGet: { path: "/readyz?recovering", port: ops }
             periodSeconds: 5
             timeoutSeconds: 3
           volumeMounts:

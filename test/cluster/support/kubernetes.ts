@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { brotliDecompressSync } from "node:zlib";
 import { toolSkipReason, pathOf } from "../../../scripts/tools.ts";
 import { RELEASED } from "../../compat/released/support/versions.ts";
-import { Timeout } from "../../support/timeout.ts";
+import { Timeout, waitFor } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
 /** The timeout of a single command. It is longer than the timeouts passed to the commands. */
@@ -81,6 +81,8 @@ export class Namespace {
   static async create(prefix: string): Promise<Namespace> {
     const namespace = new Namespace([prefix, process.pid].filter((part) => part !== "").join("-"));
     await run("kubectl", ["create", "namespace", namespace.name]);
+    // A controller creates the default service account, and pods are rejected until it exists.
+    await waitFor(() => namespace.kubectl("get", "serviceaccount", "default"), TIMEOUT_MS, 200);
     const files = PROGRAMS.map((file) => `--from-file=${join(import.meta.dirname, file)}`);
     await namespace.kubectl("create", "configmap", "code", ...files);
     return namespace;

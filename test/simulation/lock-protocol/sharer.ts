@@ -22,7 +22,7 @@ export class Sharer {
   readonly pod: LockPod;
   readonly #name: string;
   #incarnations = 0;
-  /** The current client ID, or null while the client is away. */
+  /** The current client ID, or null while no client process is running. */
   #client: string | null = null;
   readonly #holds = new Map<string, FencingToken>();
 
