@@ -271,8 +271,8 @@ export const MAX_REBALANCE_DELAY_MS = 10_000;
 /** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
 /**
- * A pod retains a lock for a keep time up to this long, which is the clients' default, even if the group has recorded
- * it. Records use wall clocks, and a clock offset of a few seconds would cancel much of such a keep time.
+ * The longest keep time for which a pod retains the lock even after the group has recorded that keep time. Records use
+ * wall clocks, and an offset of a few seconds would cancel much of a short keep time. Equals the clients' default.
  */
 export const MAX_RETAINED_KEEP_MS = 20_000;
 

@@ -31,8 +31,9 @@ import {
 /** An owner has missed two heartbeats. Slightly below 2, so that the second round detects it despite timer jitter. */
 const UNRESPONSIVE_HEARTBEATS = 1.9;
 /**
- * The part of the usable lease that those heartbeats take by default. An owner that is syncing the latest configuration
- * gets at least this long. With a slow disk, listing and unlisting its ticket would otherwise alternate forever.
+ * The minimum timeout for an owner that is syncing the latest configuration to disk, as a fraction of the usable lease.
+ * Without it, a slow disk would make the leader list and unlist the owner's ticket forever. The value is just below
+ * UNRESPONSIVE_HEARTBEATS at the default timing, so it matters only with more frequent heartbeats or a smaller drift.
  */
 const SYNC_SHARE = 0.45;
 
@@ -73,7 +74,7 @@ function wantsWaiver(state: CoreState, leadership: Leadership, now: Now): boolea
 function isUnresponsive({ self, timing, log }: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
   const ackedAt = leadership.lease.ackedAt(id) ?? leadership.electedAt.holderMs;
   const { match = 0, lastContactAt = null } = leadership.progress.get(id) ?? {};
-  // The reply that follows a sync acknowledges a round that was sent before it.
+  // The first reply after a sync acknowledges a round from before the sync, so `ackedAt` lags until the next reply.
   const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
   const isSyncing = match < log.configurationIndex || hasJustReplied;
   const syncMs = isSyncing ? SYNC_SHARE * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;

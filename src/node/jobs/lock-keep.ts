@@ -8,8 +8,8 @@ import { unixMs } from "./wall-clock.ts";
 
 /**
  * Releases a lock that must stay unavailable for `keepMs`. The pod retains the lock until the group has recorded the
- * keep time. It retains the lock for the whole keep time if that is short, if the group cannot record it, or if a
- * member would ignore the record.
+ * keep time. The pod retains the lock for the whole keep time if that is at most MAX_RETAINED_KEEP_MS, if the group
+ * cannot record it, or if a member would ignore the record.
  */
 export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, hold: LocalHold, keepMs: number): void {
   lockRequests.release(hold, keepMs);

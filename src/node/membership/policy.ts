@@ -13,7 +13,7 @@ import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
-/** The part of the usable lease that three heartbeats take by default. */
+/** A fraction of the usable lease, chosen to be just below three heartbeat intervals at the default timing. */
 const SYNC_SHARE = 0.7;
 
 export interface MembershipInput {
@@ -180,7 +180,10 @@ function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }:
   return Math.min(3 * heartbeatIntervalMs, usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs);
 }
 
-/** For a voter that is syncing entries. Frequent heartbeats must not get a voter demoted for having a slow disk. */
+/**
+ * The response timeout for a voter that has not acknowledged the whole log, and so may be syncing it to disk. Its lower
+ * bound scales with the lease, so that frequent heartbeats do not cause a voter with a slow disk to be demoted.
+ */
 function syncTimeoutMs(timing: LeaseTiming): number {
   const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
   return Math.max(responseTimeoutMs(timing), Math.min(SYNC_SHARE * usableMs, usableMs - timing.heartbeatIntervalMs));
