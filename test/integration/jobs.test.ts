@@ -301,3 +301,16 @@ describe.each(["leader", "follower"])("with an older %s", (role) => {
     expect(await pods.run(runner, late)).toBe("job_unrecorded");
   });
 });
+
+describe("a short keep time", () => {
+  it("holds in real time against a pod whose wall clock is ahead", async () => {
+    const pods = await JobPods.start(3);
+    const keepMs = 10 * D;
+    expect(await pods.run(0, { keepMs })).toBe("started");
+    const fromAhead = () => pods.run(1, { keepMs, calledAt: pods.now() + MINUTE_MS });
+    await pods.world.run(keepMs / 2);
+    expect(await fromAhead()).not.toBe("started");
+    await pods.world.run(keepMs);
+    expect(await fromAhead()).toBe("started");
+  });
+});

@@ -147,6 +147,18 @@ describe("transfer", () => {
     expect(await holder.leader()).toMatchObject({ isLeader: false });
   });
 
+  it("is rejected if no pod can take over, and the leader continues", async () => {
+    const group = await startGroup({ size: 1 });
+    const alone = await group.untilAgreed();
+    const { token } = await alone.leader();
+    for (const to of [[], ["--to", "app-0"], ["--to", "app-7"]]) {
+      const { status, stderr } = await runMain(["transfer", ...to], addressOf(alone));
+      expect(status).toBe(1);
+      expect(stderr).toContain("tenure: unknown_target: ");
+    }
+    expect(await alone.leader()).toMatchObject({ isLeader: true, token });
+  });
+
   it("picks another successor if the target fails during the drain", async () => {
     const group = await startGroup({ size: 3, env: LONG_DRAIN });
     // The journal polls like an application. Without a polling application, the drain would not wait.
