@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { runCommand } from "../../src/node/operator/commands.ts";
 import type { NodeOptions } from "../../src/node/options.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { MAX_OPERATIONS, NodeOperator } from "../../src/node/services/operator.ts";
+import { END_MARGIN_MS, MAX_OPERATIONS, NodeOperator } from "../../src/node/services/operator.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { LOCKS_PER_PAGE } from "../../src/ports/operator.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
@@ -110,6 +110,20 @@ describe("revoke", () => {
     expect(pods.request(first, "report", "holder").isLeader).toBe(true);
   });
 
+  it("times out and frees its slot if the hold never ends", async () => {
+    const { pods, world, at, finish, first, second } = await start();
+    await pods.holdAll(first, ["report"]);
+    vi.spyOn(world.node(first).pod.lockRequests, "release").mockReturnValue();
+    const outcome = at(second)
+      .revoke("report", null)
+      .catch((error: unknown) => error);
+    await world.run(END_MARGIN_MS);
+    const message: unknown = expect.stringContaining(`app-${first} has not released the lock`);
+    expect(await finish(outcome)).toMatchObject({ code: "pod_unavailable", message });
+    const [list] = await finish(Promise.all(Array.from({ length: MAX_OPERATIONS }, () => at(second).locks(""))));
+    expect(list?.locks).toMatchObject([{ name: "report", draining: true }]);
+  });
+
   it("fails for a free lock, and for a holder in a pod with an older version", async () => {
     const { pods, world, at, finish, first, second } = await start();
     await pods.holdAll(first, ["report"]);
@@ -136,6 +150,17 @@ describe("transfer", () => {
     const delayed = { kind: "transfer", token: present(token, "the lock was held"), to: null } as const;
     expect(await runCommand(world.node(first), delayed, world.self(second))).toEqual({ kind: "ended" });
     expect(world.holders()).toEqual([first]);
+  });
+
+  it("waits for a drain timeout that is longer than the margin", async () => {
+    const drainTimeoutMs = 2 * END_MARGIN_MS;
+    const world = await NodeWorld.formed(3, { drainTimeoutMs });
+    const [leader, follower] = [world.leader(), world.follower()];
+    const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
+    new NodeApplication(world.node(leader)).leader();
+    const outcome = operators[follower]?.transfer(null).catch((error: unknown) => error);
+    await world.run(drainTimeoutMs + 2 * D);
+    expect(await outcome).toEqual({ released: true, from: `app-${leader}` });
   });
 
   it("reports a target that cannot take over", async () => {

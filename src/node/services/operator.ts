@@ -1,12 +1,13 @@
 /**
  * Implements the `Operator` port: it finds the pods that a request concerns, and sends them commands. Revoking and
- * transferring take time, so their command is repeated until the hold has ended.
+ * transferring take time, so their command is repeated until the hold has ended or the request times out.
  *
  * Invariant: the token is chosen once per request, so a request ends at most one hold.
  */
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCKS } from "../../base/limits.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
+import { namedLockTtlMs } from "../../lease/timing.ts";
 import {
   type ClusterLocksResponse,
   type LockDetails,
@@ -24,6 +25,8 @@ import { Sleeper } from "../timers.ts";
 
 export const MAX_OPERATIONS = 16;
 const POLL_INTERVAL_MS = 100;
+/** Added to the time within which a hold should end, because the holder's pod may be slow or have other settings. */
+export const END_MARGIN_MS = 30_000;
 /** More than a pod's requests, or the table with its recorded keep times, can fill. */
 const MAX_PAGES = (4 * MAX_LOCKS) / LOCKS_PER_PAGE;
 
@@ -129,13 +132,20 @@ export class NodeOperator implements Operator {
     }
   }
 
+  /** The timeout frees the request's slot if the hold never ends. It does not cancel the command. */
   async #repeatUntilEnded(member: Member, command: OperatorCommand): Promise<void> {
-    for (;;) {
+    const { clock, timing, drainTimeoutMs } = this.#node.options;
+    const drainMs = command.kind === "transfer" ? drainTimeoutMs : 0;
+    const timeoutMs = drainMs + namedLockTtlMs(timing.leaseDurationMs) + END_MARGIN_MS;
+    const deadline = clock.monotonic() + timeoutMs;
+    while (clock.monotonic() < deadline) {
       const result = await this.#calls.call(member, command);
       if (result.kind === "ended") return;
       if (result.kind === "rejected") throw new TenureError("unknown_target", result.message);
       await this.#pause();
     }
+    const problem = `${member.name} has not released the lock after ${Math.round(timeoutMs / 1_000)} s`;
+    throw new TenureError("pod_unavailable", `${problem}; the request remains in effect, so check that pod's log`);
   }
 
   #pause(): Promise<void> {
