@@ -4,8 +4,8 @@
  */
 import { assert } from "../../src/base/assert.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
-import { type Outcome, simulate } from "./simulate.ts";
-import { newCounters, type Swarm, type Counters } from "./swarm.ts";
+import type { Outcome } from "./simulate.ts";
+import { newCounters, type Counters } from "./swarm.ts";
 import type { Rule } from "./violation.ts";
 
 export interface Totals {
@@ -30,7 +30,7 @@ export interface CampaignOptions {
   readonly count: number;
   /** No seed starts after this value of `performance.now()`. */
   readonly untilMs: number;
-  readonly alter: (swarm: Swarm) => Swarm;
+  readonly simulate: (seed: number) => Outcome;
   /** Runs each seed twice and requires identical fingerprints. */
   readonly twice?: boolean;
   /** Called after each seed. Returning true ends the campaign. */
@@ -78,15 +78,15 @@ export async function runCampaign({
   first,
   count,
   untilMs,
-  alter,
+  simulate,
   onOutcome,
   twice = false,
 }: CampaignOptions): Promise<Totals> {
   const totals = newTotals();
   for (let seed = first; seed < first + count && performance.now() < untilMs; seed += 1) {
-    const outcome = await outsideMicrotasks(() => simulate(seed, alter));
+    const outcome = await outsideMicrotasks(() => simulate(seed));
     if (twice) {
-      const rerun = await outsideMicrotasks(() => simulate(seed, alter));
+      const rerun = await outsideMicrotasks(() => simulate(seed));
       const isSame = rerun.fingerprint === outcome.fingerprint && rerun.events === outcome.events;
       assert(isSame, `seed ${seed} must be deterministic: ${outcome.fingerprint} vs ${rerun.fingerprint}`);
     }

@@ -2,16 +2,26 @@
  * Link faults: one-way and two-way cuts, and clogs that delay all traffic. Each is undone by the end of the fault
  * phase.
  */
-import type { Machine } from "./machine.ts";
 import type { Environment } from "./environment.ts";
 import { CONNECTION_TIMEOUT_MS } from "./ports/transport-port.ts";
 
 type Links = readonly (readonly [from: number, to: number])[];
 
-export class LinkFaults {
-  readonly #env: Environment;
+interface Endpoint {
+  readonly position: number;
+}
 
-  constructor(env: Environment) {
+type LinkEnvironment = Pick<
+  Environment,
+  "scheduler" | "prng" | "network" | "listeners" | "transcript" | "undoLater"
+> & {
+  readonly machines: readonly Endpoint[];
+};
+
+export class LinkFaults {
+  readonly #env: LinkEnvironment;
+
+  constructor(env: LinkEnvironment) {
     this.#env = env;
   }
 
@@ -46,7 +56,7 @@ export class LinkFaults {
   }
 
   /** Separates the target, alone or with about half of the other machines, from the rest; sometimes one way only. */
-  partition(target: Machine): Links {
+  partition(target: Endpoint): Links {
     const { prng } = this.#env;
     const share = prng.pick([0, 0, 0.5]);
     const oneWay = prng.happens(0.2);
@@ -61,7 +71,7 @@ export class LinkFaults {
   }
 
   /** All links to and from the target. */
-  isolation(target: Machine): Links {
+  isolation(target: Endpoint): Links {
     return [...this.#env.machines.keys()].flatMap((other): Links => [
       [target.position, other],
       [other, target.position],

@@ -11,7 +11,7 @@ import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, isProfileName, PROFILES, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
-import { FAULT_COUNTERS, COVERAGE_COUNTERS, type Swarm } from "./swarm.ts";
+import { FAULT_COUNTERS, COVERAGE_COUNTERS, type Swarm, UPGRADE_COUNTERS } from "./swarm.ts";
 
 const SHOWN_FAILURES = 3;
 /** The number of seeds to try for each shrinking step. */
@@ -26,6 +26,8 @@ Runs whole groups in a deterministic simulation with injected faults, and checks
 seed and prints its details, or consecutive seeds until a limit is reached and prints statistics.
 
 Profiles: ${Object.keys(PROFILES).join(", ")}.
+
+The profile "upgrade" rolls a group from the released version 0.5.0 to the current source and back.
 `,
   options: {
     seed: { type: "string", takes: "S", about: "run only this seed" },
@@ -43,6 +45,22 @@ Profiles: ${Object.keys(PROFILES).join(", ")}.
   },
   exit: "0 if no invariant was violated, otherwise 1",
 });
+
+const isUpgrade = values.profile === "upgrade";
+
+async function simulator(): Promise<(seed: number) => Outcome> {
+  if (!isUpgrade) {
+    const alter = alteration();
+    return (seed) => simulate(seed, alter);
+  }
+  if (values.shrink || values.page !== undefined || values.swarm !== undefined) {
+    return refuse("--shrink, --page and --swarm do not apply to the upgrade profile");
+  }
+  // Imported lazily, because it evaluates the released program.
+  const { simulateUpgrade } = await import("./upgrade/simulate.ts");
+  const pods = values.nodes === undefined ? null : number("nodes", 1);
+  return (seed) => simulateUpgrade(seed, pods);
+}
 
 function alteration(): Alter {
   const { profile, swarm } = values;
@@ -86,7 +104,8 @@ async function show(outcome: Outcome): Promise<void> {
 }
 
 async function runOne(seed: number): Promise<void> {
-  const outcome = await outsideMicrotasks(() => simulate(seed, alteration()));
+  const run = await simulator();
+  const outcome = await outsideMicrotasks(() => run(seed));
   if (values.page !== undefined) {
     // Imported lazily, because loading the bundler is slow.
     const { writePlayground } = await import("../../playground/build.ts");
@@ -137,7 +156,7 @@ async function runMany(first: number, count: number, minutes: number): Promise<v
     first,
     count,
     untilMs: startedAtMs + minutes * 60_000,
-    alter: alteration(),
+    simulate: await simulator(),
     twice: values.twice,
     onOutcome: (outcome, runningTotals) => {
       if (outcome.violation !== null) {
@@ -156,7 +175,9 @@ async function runMany(first: number, count: number, minutes: number): Promise<v
   const { counters, failedSeeds } = totals;
   const counts = (names: readonly (keyof typeof counters)[]): string =>
     names.map((name) => `${name} ${counters[name]}`).join(", ");
-  console.log(`faults: ${counts(FAULT_COUNTERS)}\ncoverage: ${counts(COVERAGE_COUNTERS)}`);
+  console.log(
+    `faults: ${counts(FAULT_COUNTERS)}\ncoverage: ${counts(isUpgrade ? UPGRADE_COUNTERS : COVERAGE_COUNTERS)}`,
+  );
   for (const [rule, seeds] of failedSeeds) console.log(`violated: ${rule}: seeds ${seeds.join(", ")}`);
   if (values.twice) console.log(`each of ${totals.seeds} seeds had the same trace twice`);
   console.log(`commit ${commit()}, profile ${values.profile}, seeds ${first} to ${first + totals.seeds - 1}`);

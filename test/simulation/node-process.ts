@@ -4,11 +4,13 @@
  */
 import { AssertionError } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
-import { memberId } from "../../src/base/types.ts";
+import { type Member, memberId } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeOperator } from "../../src/node/services/operator.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
+import { type PeerMessage, REVISION } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/raft/core.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
 import type { CoreView } from "../../src/raft/view.ts";
@@ -41,6 +43,7 @@ const CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set([
 ]);
 
 export class NodeProcess {
+  readonly revision = REVISION;
   readonly machine: Machine;
   readonly clock: SimulatedClock;
   readonly storage: SimulatedStorage;
@@ -49,10 +52,14 @@ export class NodeProcess {
   readonly node: TenureNode;
   readonly application: NodeApplication;
   readonly locks: NodeLocks;
+  /** Null in seeds without operator commands. */
+  readonly operator: NodeOperator | null;
   readonly #env: Environment;
   /** Whether a graceful shutdown has begun. */
   leaving = false;
   ended = false;
+  /** The number of operator requests in progress. */
+  operatorRequests = 0;
   core: Core | null = null;
   mirror: LogMirror | null = null;
   /** The most recent view of the core. */
@@ -100,6 +107,7 @@ export class NodeProcess {
     });
     this.application = new NodeApplication(this.node);
     this.locks = new NodeLocks(this.node, this.application);
+    this.operator = swarm.operatorEveryMs > 0 ? new NodeOperator(this.node) : null;
     this.application.onChange(() => machine.poll());
   }
 
@@ -145,6 +153,11 @@ export class NodeProcess {
       return;
     }
     this.machine.onExit();
+  }
+
+  onSend(to: Member, message: PeerMessage): PeerMessage {
+    this.#env.checks.onSend(this, to, message);
+    return { ...message };
   }
 
   /** Starts tracking the node's core if it is new. Its initial log is the one on disk. */

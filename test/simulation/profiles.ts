@@ -128,6 +128,7 @@ export const PROFILES = {
       templates: [],
       fastRecovery: true,
       legacyMember: 0,
+      operatorEveryMs: swarm.operatorEveryMs * scale * RECOVERY_RARITY,
       // Waiting for the grace period of named locks costs more than the recovery itself.
       awaitRecovery: hasClients ? 0.9 : 0,
       bootstrapFault: swarm.bootstrapFault / 5,

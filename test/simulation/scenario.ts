@@ -67,7 +67,8 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   const endsWithQuorumLoss = prng.happens(0.3);
   // Jobs need free locks. A small table is transferred in parts, and still has room for the keep times of other locks.
   const maxJobs = scenario.maxLocks === 0 && prng.happens(0.4) ? prng.pick([32, 128, 8_192]) : 0;
-  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss, maxJobs };
+  const operatorEveryMs = prng.happens(0.3) ? paceMs * prng.logUniform(0.5, 5) : 0;
+  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss, maxJobs, operatorEveryMs };
 }
 
 /** The settings of a pod that is created from `template`. */

@@ -14,6 +14,8 @@ import type { NodeProcess } from "./node-process.ts";
 
 /** Half of the longest interval that the protocol allows, so that a slow clock does not exceed it. */
 const MAX_RENEWAL_INTERVAL_MS = 500;
+/** The client ID of every session starts with this. */
+export const SESSION_CLIENT_PREFIX = "process-";
 
 export interface RequestOptions {
   /** Identifies the caller to the invariant checks, which thereby also separate the callers of one process. */
@@ -146,7 +148,7 @@ export class SessionProcess {
     const connection: Connection = { sidecar, session: null, unread: [] };
     this.#connection = connection;
     this.#deliver(connection, () => {
-      connection.session = sidecar.locks.openSession(`process-${this.#pod}`, (event) => {
+      connection.session = sidecar.locks.openSession(`${SESSION_CLIENT_PREFIX}${this.#pod}`, (event) => {
         if (this.#connection === connection) this.#onEvent(event, sidecar);
       });
     });

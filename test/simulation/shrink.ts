@@ -45,6 +45,7 @@ const STEPS: readonly ShrinkStep[] = [
       "maxLocks",
       "maxJobs",
       "tokenHeadroom",
+      "operatorEveryMs",
     ] as const
   ).map(
     (key): ShrinkStep =>

@@ -9,6 +9,7 @@ import { checkLockLiveness } from "./lock-liveness.ts";
 import { LockUser } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
+import { scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { withScenario } from "./scenario.ts";
 import { ShareUser } from "./share-user.ts";
@@ -58,6 +59,7 @@ export function play(world: World): LivenessResult {
       for (const client of clients) client.start();
       world.begin();
       jobs?.start();
+      scheduleOperatorCommands(env);
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
       for (const client of clients) scheduler.after(0, () => client.finish());

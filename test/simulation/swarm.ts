@@ -128,9 +128,26 @@ export const COVERAGE_COUNTERS = [
   "recoveryOfLargerGroup",
   "recoveryTimed",
   "ticketWaived",
+  "revokedFromPoller",
+  "revokedFromSession",
+  "transferredRemotely",
 ] as const;
 export type CoverageCounter = (typeof COVERAGE_COUNTERS)[number];
-export type Counters = Record<FaultCounter | CoverageCounter, number>;
+
+/** The coverage counters of the upgrade simulation. A group is mixed while both versions are running. */
+export const UPGRADE_COUNTERS = [
+  "upgradedByReplacement",
+  "upgradedInPlace",
+  "rolledBackByReplacement",
+  "rolledBackInPlace",
+  "rolloutAbandoned",
+  "upgradeWithPair",
+  "rollbackWithTickets",
+  "mixedGrantOnCurrent",
+  "mixedGrantOnPrevious",
+  "bootstrapWhileMixed",
+] as const;
+export type Counters = Record<FaultCounter | CoverageCounter | (typeof UPGRADE_COUNTERS)[number], number>;
 
 /** The timing settings that a rollout changes. */
 export interface PodTemplate {
@@ -204,6 +221,8 @@ export interface Swarm {
   /** The capacity of the job table, or 0 if no jobs are scheduled. */
   readonly maxJobs: number;
   readonly tokenHeadroom: number;
+  /** The mean interval between `revoke` and `transfer` commands; 0 disables them. */
+  readonly operatorEveryMs: number;
   /** The shortest pledge for a recovery ticket; 0: the default. */
   readonly minPledgeMs: number;
   readonly fastRecovery: boolean;
@@ -257,7 +276,8 @@ export interface Swarm {
 }
 
 export function newCounters(): Counters {
-  return Object.fromEntries([...FAULT_COUNTERS, ...COVERAGE_COUNTERS].map((name) => [name, 0])) as Counters;
+  const names = [...FAULT_COUNTERS, ...COVERAGE_COUNTERS, ...UPGRADE_COUNTERS];
+  return Object.fromEntries(names.map((name) => [name, 0])) as Counters;
 }
 
 export const MAX_WALL_ERROR_MS = 1_000;
@@ -272,6 +292,7 @@ export const NO_SCENARIO = {
   maxLocks: 0,
   maxJobs: 0,
   tokenHeadroom: 0,
+  operatorEveryMs: 0,
   minPledgeMs: 0,
   fastRecovery: true,
   legacyMember: 0,

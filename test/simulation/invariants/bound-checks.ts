@@ -20,7 +20,7 @@ const MAX_TIMERS = 11;
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  onStep({ machine, clock, mirror, core }: NodeProcess, { effects, view }: ObservedStep): void {
+  onStep({ machine, clock, mirror, core, operatorRequests }: NodeProcess, { effects, view }: ObservedStep): void {
     for (const { message } of effects.send) {
       if (message.kind !== "appendRequest") continue;
       const { length } = message.entries;
@@ -37,6 +37,8 @@ export class BoundChecks {
       "bounds",
       () => `n${machine.position} has a log of ${entries} entries, of which all but a few are committed`,
     );
-    check(clock.timers <= MAX_TIMERS, "bounds", () => `n${machine.position} has ${clock.timers} timers`);
+    // An operator request has a timer for each member that it is calling.
+    const maxTimers = MAX_TIMERS + operatorRequests * (voters + view.configuration.learners.length + 1);
+    check(clock.timers <= maxTimers, "bounds", () => `n${machine.position} has ${clock.timers} timers`);
   }
 }

@@ -75,7 +75,11 @@ export class NamedLockChecks {
   }
 
   get isAnyActive(): boolean {
-    return [...this.#locks.values()].some(({ hold }) => this.isActive(hold));
+    return this.activeHolds.length > 0;
+  }
+
+  get activeHolds(): readonly Hold[] {
+    return [...this.#locks.values()].map(({ hold }) => hold).filter((hold) => this.isActive(hold));
   }
 
   isActive(hold: Hold): boolean {

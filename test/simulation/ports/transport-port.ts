@@ -18,14 +18,33 @@ import {
   type PeerMessage,
   type Transport,
   type TransportHandlers,
-  REVISION,
 } from "../../../src/ports/transport.ts";
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
-import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 
 const PROBE_TIMEOUT_MS = 1_000;
+
+/** The process that a transport belongs to. */
+export interface TransportOwner {
+  /** The revision of the peer protocol that the process implements. */
+  readonly revision: number;
+  readonly ended: boolean;
+  readonly machine: {
+    readonly position: number;
+    readonly address: string;
+    readonly paused: boolean;
+    whenAwake(sidecar: TransportOwner, action: () => void): void;
+    mayFailInStep(): boolean;
+  };
+  /** Returns the message as a peer with that revision receives it, or null if that peer does not support it. */
+  onSend(to: Member, message: PeerMessage, revision: number): PeerMessage | null;
+}
+
+type TransportEnvironment = Pick<
+  Environment,
+  "scheduler" | "prng" | "swarm" | "counters" | "network" | "listeners" | "spectator" | "isFaultPhase"
+>;
 
 interface Connection {
   readonly peer: Member;
@@ -35,9 +54,9 @@ interface Connection {
 }
 
 export class SimulatedTransport implements Transport {
-  readonly sidecar: NodeProcess;
+  readonly sidecar: TransportOwner;
   readonly address: string;
-  readonly #env: Environment;
+  readonly #env: TransportEnvironment;
   readonly #position: number;
   readonly #connections = new Map<string, Connection>();
   readonly #dialling = new Set<string>();
@@ -47,7 +66,7 @@ export class SimulatedTransport implements Transport {
   #handlers: TransportHandlers | null = null;
   #epoch = 0;
 
-  constructor(sidecar: NodeProcess, env: Environment) {
+  constructor(sidecar: TransportOwner, env: TransportEnvironment) {
     this.sidecar = sidecar;
     this.#env = env;
     this.#position = sidecar.machine.position;
@@ -234,7 +253,7 @@ export class SimulatedTransport implements Transport {
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
-    handlers.connected(peer, groupId, other.version, REVISION);
+    handlers.connected(peer, groupId, other.version, to.sidecar.revision);
     to.#afterLatency(() => to.#onInbound(this));
     return true;
   }
@@ -248,14 +267,14 @@ export class SimulatedTransport implements Transport {
   #transmit(connection: Connection, message: PeerMessage): boolean {
     const local = this.#local;
     if (local === null) return false;
-    const { machine } = this.sidecar;
-    this.#env.checks.onSend(this.sidecar, connection.peer, message);
-    const copy = { ...message };
+    const { machine, revision } = this.sidecar;
+    const copy = this.sidecar.onSend(connection.peer, message, connection.to.sidecar.revision);
+    if (copy === null) return false;
     const from = { ...local.self, address: this.address };
     const to = connection.to.#position;
     const send = (): void => {
       const arrivalMs = this.#env.network.send(this.#position, to, () => {
-        this.#env.listeners[to]?.receive(from, copy, connection);
+        this.#env.listeners[to]?.receive(from, copy, revision, connection);
       });
       this.#env.spectator.onSend(this.#position, to, message, arrivalMs);
     };
@@ -265,13 +284,13 @@ export class SimulatedTransport implements Transport {
     return true;
   }
 
-  receive(from: Member, message: PeerMessage, { peer, groupId, to, toEpoch }: Connection): void {
+  receive(from: Member, message: PeerMessage, revision: number, { peer, groupId, to, toEpoch }: Connection): void {
     if (this.#local === null || peer.id !== this.#local.self.id) return;
     const isOther = to !== this || toEpoch !== this.#epoch;
     if (isOther && this.#env.network.settings.ordered) return;
     if (groupId !== null && groupId !== this.#local.groupId) return;
     if (isOther) this.#env.counters.acrossRestarts += 1;
-    this.sidecar.machine.whenAwake(this.sidecar, () => this.#handlers?.message(from, message, groupId, REVISION));
+    this.sidecar.machine.whenAwake(this.sidecar, () => this.#handlers?.message(from, message, groupId, revision));
   }
 }
 

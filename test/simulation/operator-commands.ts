@@ -1,0 +1,48 @@
+/**
+ * An operator who runs `revoke` and `transfer` in random pods during the fault phase. The clients ignore a revocation
+ * as they ignore any other loss, so the mutual exclusion checks cover these commands.
+ */
+import { TenureError } from "../../src/base/errors.ts";
+import type { Operator } from "../../src/ports/operator.ts";
+import type { Environment } from "./environment.ts";
+import { SESSION_CLIENT_PREFIX } from "./session-process.ts";
+import { isChecked, Violation } from "./violation.ts";
+
+/** The documented errors of the two commands. */
+const EXPECTED: ReadonlySet<string> = new Set(["not_holder", "unknown_target", "pod_unavailable", "too_many_waiters"]);
+
+export function scheduleOperatorCommands(env: Environment): void {
+  const { scheduler, prng, swarm, machines } = env;
+  if (swarm.operatorEveryMs === 0) return;
+  scheduler.after(prng.exponential(swarm.operatorEveryMs), () => {
+    if (!env.isFaultPhase) return;
+    scheduleOperatorCommands(env);
+    const { sidecar, paused, position } = prng.pick(machines);
+    if (sidecar === null || sidecar.operator === null || paused) return;
+    const command = prng.happens(0.85) ? revoke : transfer;
+    sidecar.operatorRequests += 1;
+    const finished = command(env, sidecar.operator, position).finally(() => (sidecar.operatorRequests -= 1));
+    finished.catch((error: unknown) => {
+      if (sidecar.ended || (error instanceof TenureError && EXPECTED.has(error.code))) return;
+      if (isChecked("refusal")) env.fail(new Violation("refusal", `n${position}: ${String(error)}`, { cause: error }));
+    });
+  });
+}
+
+/** Revokes a lock or a partition that is in use. */
+async function revoke(env: Environment, operator: Operator, position: number): Promise<void> {
+  const { scheduler, prng, checks, transcript, counters } = env;
+  const hold = prng.pickOrUndefined(checks.namedLocks.activeHolds);
+  if (hold === undefined) return;
+  transcript.add(scheduler.nowMs, position, hold.lock.length, () => `an operator revokes ${hold.lock}`);
+  const { client } = await operator.revoke(hold.lock, prng.happens(0.5) ? hold.token : null);
+  counters[client?.startsWith(SESSION_CLIENT_PREFIX) === true ? "revokedFromSession" : "revokedFromPoller"] += 1;
+}
+
+async function transfer(env: Environment, operator: Operator, position: number): Promise<void> {
+  const { scheduler, prng, machines, transcript, counters } = env;
+  const to = prng.happens(0.5) ? null : prng.pick(machines).name;
+  transcript.add(scheduler.nowMs, position, 0, () => `an operator transfers leadership to ${to ?? "any pod"}`);
+  const { from } = await operator.transfer(to);
+  if (from !== machines[position]?.name) counters.transferredRemotely += 1;
+}

@@ -1,0 +1,168 @@
+/**
+ * A slot for one pod at a time. Its application polls for leadership and for every named lock, and works until the last
+ * deadline that it received, even if the sidecar has exited or the pod has been deleted.
+ */
+import type { LockResponse } from "../../../src/ports/named-locks.ts";
+import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
+import type { MachineClock } from "../clocks.ts";
+import { addressAt } from "../dns.ts";
+import type { TransportOwner } from "../ports/transport-port.ts";
+import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
+import { PREVIOUS, type Release } from "./releases.ts";
+import { Sidecar } from "./sidecar.ts";
+import type { UpgradeWorld } from "./world.ts";
+
+export const NAMED_LOCKS = ["lock-0", "lock-1"] as const;
+const POLL_MS = 600;
+const GRACE_PERIOD_MS = 30_000;
+
+export class Pod {
+  readonly position: number;
+  readonly name: string;
+  readonly clock: MachineClock;
+  readonly #world: UpgradeWorld;
+  /** The version of the next sidecar process. */
+  image: Release = PREVIOUS;
+  /** Counts the pods in this slot. Each has its own UID, address and disk. */
+  generation = 1;
+  disk = new CrashDisk();
+  sidecar: Sidecar | null = null;
+  /** The number of active faults that disconnect the pod from the API server. */
+  apiCuts = 0;
+  #pauses = 0;
+  readonly #deferred: (() => void)[] = [];
+  /** By lock: the holds that the application has not released. */
+  readonly #holds = new Map<string, Hold>();
+
+  constructor(position: number, clock: MachineClock, world: UpgradeWorld) {
+    this.position = position;
+    this.name = `app-${position}`;
+    this.clock = clock;
+    this.#world = world;
+    this.#pollLater();
+  }
+
+  get address(): string {
+    return addressAt(this.position, this.generation);
+  }
+
+  get paused(): boolean {
+    return this.#pauses > 0;
+  }
+
+  get isReady(): boolean {
+    return this.sidecar?.services.application.ready() ?? false;
+  }
+
+  start(): void {
+    if (this.sidecar !== null || this.position >= this.#world.directory.size) return;
+    this.#world.log(this.position, `starts with version ${this.image.version}`);
+    const sidecar = new Sidecar(this, this.image, this.#world);
+    this.sidecar = sidecar;
+    sidecar.services.application.onChange(() => this.#request(DEFAULT_LOCK));
+    sidecar.services.node.start().catch((error: unknown) => sidecar.fatal(error));
+  }
+
+  /** Ends the sidecar. A deleted pod also loses its disk and its application. */
+  kill(pod: "kept" | "deleted"): void {
+    this.#world.log(this.position, `exits, and the pod is ${pod}`);
+    this.sidecar?.end();
+    this.sidecar = null;
+    this.disk = pod === "kept" ? this.disk.afterPowerLoss(EVERYTHING_SURVIVES) : new CrashDisk();
+    if (pod === "kept") return;
+    this.generation += 1;
+    this.#holds.clear();
+  }
+
+  /** Sends SIGTERM. Calls `onExit` once, when the sidecar has shut down or the grace period has ended. */
+  terminate(onExit: () => void): void {
+    const { scheduler, swarm } = this.#world;
+    const { sidecar } = this;
+    if (sidecar === null) return onExit();
+    let hasExited = false;
+    const exit = (): void => {
+      if (!hasExited) onExit();
+      hasExited = true;
+    };
+    scheduler.after(GRACE_PERIOD_MS, exit);
+    this.whenAwake(sidecar, () => {
+      const { node } = sidecar.services;
+      this.#world.log(this.position, "receives SIGTERM");
+      node
+        .leave(swarm.drainTimeoutMs)
+        .then(() => node.close())
+        .then(exit, (error: unknown) => sidecar.fatal(error));
+    });
+  }
+
+  pause(): void {
+    this.#pauses += 1;
+  }
+
+  resume(): void {
+    this.#pauses -= 1;
+    if (this.paused) return;
+    this.#request(DEFAULT_LOCK);
+    for (const action of this.#deferred.splice(0)) action();
+  }
+
+  whenAwake(sidecar: TransportOwner, action: () => void): void {
+    if (sidecar.ended) return;
+    if (this.paused) this.#deferred.push(() => this.whenAwake(sidecar, action));
+    else action();
+  }
+
+  /** Processes fail only between events here. */
+  mayFailInStep(): boolean {
+    return false;
+  }
+
+  get #client(): string {
+    return `${this.name}.${this.generation}`;
+  }
+
+  #pollLater(): void {
+    const { scheduler, prng } = this.#world;
+    scheduler.after(prng.between(0, 2 * POLL_MS), () => {
+      this.#pollLater();
+      const isDraining = this.#request(DEFAULT_LOCK)?.reason === "draining";
+      if (prng.happens(isDraining ? 0.5 : 0.02)) this.#release(DEFAULT_LOCK);
+      for (const lock of NAMED_LOCKS) {
+        this.#request(lock);
+        if (prng.happens(0.1)) this.#release(lock);
+      }
+    });
+  }
+
+  #request(lock: string): LockResponse | null {
+    if (this.sidecar === null || this.paused) return null;
+    const { scheduler, holds } = this.#world;
+    const { application, requestLock } = this.sidecar.services;
+    const client = this.#client;
+    const response = lock === DEFAULT_LOCK ? application.leader() : requestLock({ name: lock, client, wants: "lock" });
+    const { isLeader, token, deadlineMonotonicNs } = response;
+    if (!isLeader || token === null || deadlineMonotonicNs === null) return response;
+    const untilMs = this.clock.whenMonotonic(Number(deadlineMonotonicNs) / 1e6, scheduler.nowMs);
+    try {
+      const hold = holds.onGrant({ lock, client, token, untilMs }, scheduler.nowMs);
+      if (hold !== this.#holds.get(lock)) this.#world.onAcquired(this.sidecar, describe(hold));
+      this.#holds.set(lock, hold);
+    } catch (error) {
+      this.#world.fail(error);
+    }
+    return response;
+  }
+
+  /** Stops working, and resigns. The sidecar refuses if the lock has been lost or no other pod can lead. */
+  #release(lock: string): void {
+    const { sidecar } = this;
+    const hold = this.#holds.get(lock);
+    if (hold === undefined || sidecar === null || this.paused) return;
+    this.#holds.delete(lock);
+    hold.untilMs = Math.min(hold.untilMs, this.#world.scheduler.nowMs);
+    const { application, locks } = sidecar.services;
+    const resign = async (): Promise<void> =>
+      lock === DEFAULT_LOCK ? application.resign(null, hold.token) : locks.resign(lock, hold.client, hold.token, 0);
+    resign().catch((error: unknown) => error instanceof sidecar.release.TenureError || sidecar.fatal(error));
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * One sidecar process of either version. Its messages, its data directory and its Lease pass through that version's own
+ * encoders and schemas, so the other version sees exactly the bytes that it would see in production.
+ */
+import type { ErrorCode } from "../../../src/base/errors.ts";
+import { type Member, memberId, monotonicMs } from "../../../src/base/types.ts";
+import type { Clock } from "../../../src/ports/clock.ts";
+import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
+import type { Storage } from "../../../src/ports/storage.ts";
+import type { PeerMessage } from "../../../src/ports/transport.ts";
+import { HEADER_BYTES } from "../../../src/transport/frame.ts";
+import { SimulatedTransport, type TransportOwner } from "../ports/transport-port.ts";
+import { Violation } from "../violation.ts";
+import type { Pod } from "./pod.ts";
+import { CURRENT, PREVIOUS, type Release, type Services } from "./releases.ts";
+import type { UpgradeWorld } from "./world.ts";
+
+/** Prevents an endless loop in which rounding wakes a node slightly too early. */
+const TIMER_STEP_MS = 0.02;
+const API_TIMEOUT_MS = 3_000;
+const WALL_EPOCH_MS = Date.UTC(2025, 0, 1);
+
+export class Sidecar implements TransportOwner {
+  readonly machine: Pod;
+  readonly release: Release;
+  readonly clock: Clock;
+  readonly services: Services;
+  readonly #world: UpgradeWorld;
+  readonly #transport: SimulatedTransport;
+  ended = false;
+
+  constructor(pod: Pod, release: Release, world: UpgradeWorld) {
+    const { prng, swarm, directory, timing } = world;
+    this.machine = pod;
+    this.release = release;
+    this.#world = world;
+    this.clock = this.#createClock();
+    this.#transport = new SimulatedTransport(this, world);
+    const seed = (): number => prng.below(2 ** 32);
+    const id = (): string => Array.from({ length: 4 }, () => seed().toString(16).padStart(8, "0")).join("");
+    this.services = release.createServices({
+      group: "simulated",
+      name: pod.name,
+      podUid: `${pod.name} ${pod.generation}`,
+      timing,
+      priority: 0,
+      drainTimeoutMs: swarm.drainTimeoutMs,
+      applicationTimeoutMs: 0,
+      groupLeaseDurationMs: swarm.groupLeaseMs,
+      fastRecovery: swarm.fastRecovery,
+      version: release.version,
+      clock: this.clock,
+      storage: this.#createStorage(),
+      transport: this.#transport,
+      groupLease: this.#createGroupLease(),
+      addresses: () => directory.addresses(),
+      entropy: { id: () => memberId(id()), seed },
+      observer: { observe: (event) => world.onEvent(this, event) },
+      fatal: (error) => this.fatal(error),
+    });
+  }
+
+  get revision(): number {
+    return this.release.revision;
+  }
+
+  end(): void {
+    this.ended = true;
+    this.#transport.end();
+  }
+
+  /** No disk fault is injected, so every fatal error fails the seed. */
+  fatal(error: unknown): void {
+    if (this.ended) return;
+    const detail = `n${this.machine.position} (${this.release.version}): ${String(error)}`;
+    this.#world.fail(new Violation("assertion", detail, { cause: error }));
+  }
+
+  onSend(_to: Member, message: PeerMessage, revision: number): PeerMessage | null {
+    const downgraded = this.release.downgradeMessage(revision, message);
+    if (downgraded === null) return null;
+    const receiver = revision === CURRENT.revision ? CURRENT : PREVIOUS;
+    const frame = receiver.decodeDiallerFrame(this.release.encode(downgraded).subarray(HEADER_BYTES));
+    return frame.kind === "unknown" || frame.kind === "ping" || frame.kind === "refusal" ? null : frame;
+  }
+
+  /** Runs the action after a delay in true time: late if the process is paused, and never if it has exited. */
+  after(delayMs: number, action: () => void): void {
+    this.#world.scheduler.after(delayMs, () => this.machine.whenAwake(this, action));
+  }
+
+  #createClock(): Clock {
+    const { scheduler } = this.#world;
+    const { clock } = this.machine;
+    const monotonic = () => monotonicMs(clock.monotonic(scheduler.nowMs));
+    return {
+      now: () => ({ monotonicMs: monotonic(), holderMs: clock.holder(scheduler.nowMs) }),
+      monotonic,
+      toMonotonicNs: (instant) => BigInt(Math.floor(instant * 1e6)),
+      wallSeconds: () => clock.wallSeconds(scheduler.nowMs),
+      wakeAt: (at, callback) => {
+        let isCancelled = false;
+        const delayMs = clock.whenMonotonic(at, scheduler.nowMs) - scheduler.nowMs + TIMER_STEP_MS;
+        if (delayMs < Infinity) this.after(delayMs, () => isCancelled || callback());
+        return () => void (isCancelled = true);
+      },
+    };
+  }
+
+  /** The process may crash before a write, or between the write and its completion. */
+  #createStorage(): Storage {
+    const { prng } = this.#world;
+    const observer = { synced: () => undefined, tornWriteTruncated: () => undefined };
+    const storage = new this.release.DiskStorage(this.machine.disk.open(), observer, () => Promise.resolve());
+    const delay = (): Promise<void> => new Promise((resolve) => this.after(prng.exponential(2), resolve));
+    const slowly = async <T>(operation: () => Promise<T>): Promise<T> => {
+      await delay();
+      const result = await operation();
+      await delay();
+      return result;
+    };
+    return {
+      load: () => slowly(() => storage.load()),
+      saveIdentity: (identity) => slowly(() => storage.saveIdentity(identity)),
+      saveSnapshot: (snapshot) => slowly(() => storage.saveSnapshot(snapshot)),
+      append: (batch) => slowly(() => storage.append(batch)),
+      wipe: () => slowly(() => storage.wipe()),
+      close: () => slowly(() => storage.close()),
+    };
+  }
+
+  #createGroupLease(): GroupLeaseStore {
+    const { lease } = this.#world;
+    const write = (method: "create" | "patch") => (_path: string, body: object) => {
+      const text = JSON.stringify(body);
+      return this.#request(() => lease[method](text));
+    };
+    const get = () => this.#request(() => lease.get());
+    const api = { namespace: "default", get, create: write("create"), patch: write("patch") };
+    const store = new this.release.KubernetesGroupLease(api, "app-peers", "app");
+    const wallMs = (): number => WALL_EPOCH_MS + 1_000 * this.clock.wallSeconds();
+    return {
+      read: () => store.read(),
+      write: (record, version) => withDate(wallMs(), () => store.write(record, version)),
+      close: () => store.close(),
+    };
+  }
+
+  /** A request may be lost, lose its response, or take effect after it has timed out. */
+  #request(handle: () => object | ErrorCode): Promise<unknown> {
+    const { scheduler, prng, swarm, isFaultPhase, counters } = this.#world;
+    const isFaulty = isFaultPhase && prng.happens(swarm.apiFault);
+    const fault = isFaulty ? prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const) : null;
+    if (fault !== null) counters[fault] += 1;
+    const isLost = fault === "apiLost" || this.machine.apiCuts > 0 || this.ended;
+    return new Promise((resolve, reject) => {
+      const fail = (code: ErrorCode): void => reject(new this.release.TenureError(code, "simulated API server"));
+      if (isLost || fault !== null) this.after(API_TIMEOUT_MS, () => fail("kubernetes_unreachable"));
+      if (isLost) return;
+      scheduler.after(fault === "apiLate" ? API_TIMEOUT_MS + prng.exponential(10_000) : prng.exponential(20), () => {
+        const result = handle();
+        if (fault !== null) return;
+        this.after(prng.exponential(20), () => (typeof result === "string" ? fail(result) : resolve(result)));
+      });
+    });
+  }
+}
+
+/** The stores take `renewTime` from `new Date()`, and compare it to detect a write of the previous version (G8). */
+function withDate<T>(wallMs: number, action: () => T): T {
+  const RealDate = Date;
+  globalThis.Date = new Proxy(RealDate, { construct: () => new RealDate(wallMs) });
+  try {
+    return action();
+  } finally {
+    globalThis.Date = RealDate;
+  }
+}

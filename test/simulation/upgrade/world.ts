@@ -1,0 +1,97 @@
+/** The shared state of one seed of the upgrade simulation. The seed determines the whole run. */
+import type { LeaseTiming } from "../../../src/lease/timing.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
+import { MachineClock } from "../clocks.ts";
+import { SimulatedDns } from "../dns.ts";
+import { drawRate } from "../faults.ts";
+import { drainMicrotasks } from "../microtasks.ts";
+import { Network } from "../network.ts";
+import type { SimulatedTransport } from "../ports/transport-port.ts";
+import type { Prng } from "../prng.ts";
+import { Scheduler } from "../scheduler.ts";
+import { NO_SPECTATOR } from "../spectator.ts";
+import { type Counters, newCounters, type Swarm } from "../swarm.ts";
+import { Transcript } from "../transcript.ts";
+import { Holds } from "./holds.ts";
+import { LeaseServer } from "./lease-server.ts";
+import { Pod } from "./pod.ts";
+import { CURRENT } from "./releases.ts";
+import type { Sidecar } from "./sidecar.ts";
+
+export class UpgradeWorld {
+  readonly scheduler = new Scheduler(() => this.#afterEvent());
+  readonly transcript = new Transcript();
+  readonly counters: Counters = newCounters();
+  readonly spectator = NO_SPECTATOR;
+  readonly lease = new LeaseServer();
+  readonly holds = new Holds();
+  readonly listeners: (SimulatedTransport | null)[] = [];
+  readonly prng: Prng;
+  readonly swarm: Swarm;
+  readonly timing: LeaseTiming;
+  readonly network: Network;
+  readonly directory: SimulatedDns;
+  /** One slot for each replica, and one for a surge pod. */
+  readonly machines: readonly Pod[];
+  isFaultPhase = false;
+  elections = 0;
+  #annotations: object | null = null;
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(prng: Prng, swarm: Swarm, timing: LeaseTiming) {
+    const slots = swarm.replicas + 1;
+    this.prng = prng;
+    this.swarm = swarm;
+    this.timing = timing;
+    this.network = new Network(slots, swarm.healthyLink, this.scheduler, prng, this.counters);
+    this.machines = Array.from({ length: slots }, (_, position) => {
+      const clock = new MachineClock(0, prng.between(0, swarm.clockOffsetMs), drawRate(this));
+      clock.wallErrorMs = prng.between(-swarm.wallErrorMs, swarm.wallErrorMs);
+      return new Pod(position, clock, this);
+    });
+    this.directory = new SimulatedDns(slots, prng, swarm, this.counters);
+    this.directory.isTerminating = (position) => (this.machines[position]?.sidecar ?? null) !== null;
+    this.directory.podAt = (position) => this.machines[position]?.generation ?? 1;
+  }
+
+  /** The pods that the workload should have now. */
+  get pods(): readonly Pod[] {
+    return this.machines.slice(0, this.directory.size);
+  }
+
+  get isMixed(): boolean {
+    return new Set(this.machines.flatMap(({ sidecar }) => sidecar?.release ?? [])).size > 1;
+  }
+
+  log(position: number, text: string): void {
+    this.transcript.add(this.scheduler.nowMs, position, text.length, () => text);
+  }
+
+  /** The seed fails after the current event. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+  }
+
+  /** Events serve only the transcript and the counters. Those used here have the same form in both versions. */
+  onEvent({ machine, ended }: Sidecar, event: NodeEvent): void {
+    if (ended || event.kind === "renewed") return;
+    if (event.kind === "roleChanged" && event.role === "leader") this.elections += 1;
+    if (event.kind === "founded" && this.isMixed) this.counters.bootstrapWhileMixed += 1;
+    this.transcript.add(this.scheduler.nowMs, machine.position, event.kind.length, () => `* ${JSON.stringify(event)}`);
+  }
+
+  onAcquired({ machine, release }: Sidecar, hold: string): void {
+    this.log(machine.position, `acquires ${hold}`);
+    if (this.isMixed) this.counters[release === CURRENT ? "mixedGrantOnCurrent" : "mixedGrantOnPrevious"] += 1;
+  }
+
+  #afterEvent(): void {
+    drainMicrotasks();
+    const { annotations } = this.lease;
+    if (annotations !== this.#annotations && "tenure/group" in annotations) {
+      this.transcript.add(this.scheduler.nowMs, -1, 0, () => `Lease ${JSON.stringify(annotations)}`);
+    }
+    this.#annotations = annotations;
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+}
