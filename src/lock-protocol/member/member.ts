@@ -22,6 +22,7 @@ import {
   type MonotonicMs,
   type Now,
 } from "../../base/types.ts";
+import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
@@ -196,6 +197,7 @@ export class LockMember {
     const session = this.#sessionFor(firstRound);
     if (session === null || !session.onUpdate(update)) return;
     if (graceMs !== null) this.#priorGrants.recordAnnouncement(update.term, monotonicMs(now.monotonicMs + graceMs));
+    this.#tombstones.coverTtl(namedLockTtlMs(view.largestPromiseMs));
     for (const row of update.rows) this.#applyRow(row, update, session, now, outbox);
     this.shares.applyUpdate(update, outbox);
     session.renewals.add(until);
@@ -383,10 +385,11 @@ export class LockMember {
  *
  * A leader that has missed a release regards this pod as the holder until one TTL after its last update, which it may
  * send up to one lease duration after it last received a message from this pod. Allowing for the drift of both clocks,
- * that is less than two TTLs.
+ * that is less than two TTLs. The TTL is the leader's, which can be longer than this pod's during a rollout.
  */
 class Tombstones {
-  readonly #ttlMs: number;
+  /** The longest TTL of this pod and of any leader that it has received an update from. */
+  #ttlMs: number;
   /** Oldest first. */
   readonly #locks = new Set<LocalLock>();
   /** When this member last lost its leader without knowing a successor, if ever. */
@@ -394,6 +397,10 @@ class Tombstones {
 
   constructor(ttlMs: number) {
     this.#ttlMs = ttlMs;
+  }
+
+  coverTtl(ttlMs: number): void {
+    this.#ttlMs = Math.max(this.#ttlMs, ttlMs);
   }
 
   add(lock: LocalLock): void {

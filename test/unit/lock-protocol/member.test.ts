@@ -125,6 +125,22 @@ describe("a hold", () => {
     expect(fixture.holds(backAt + 2, "b")).toBe(false);
   });
 
+  it("leaves a tombstone for the leader's TTL if that is longer than the member's own (N7)", () => {
+    const fixture = new LockFixture();
+    fixture.setView({ largestPromiseMs: 4 * D });
+    fixture.step(0, { kind: "request", interest: lockOf("a") });
+    fixture.receive(1, LEADER, updateOf(0, GRANT));
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    fixture.setView({ leader: null });
+    fixture.step(20);
+    const backAt = 20 + 4 * (TTL + D);
+    fixture.step(backAt - 1);
+    fixture.setView({ leader: LEADER });
+    fixture.step(backAt, { kind: "request", interest: lockOf("b") });
+    fixture.receive(backAt + 1, LEADER, updateOf(backAt, GRANT));
+    expect(fixture.holds(backAt + 2, "b")).toBe(false);
+  });
+
   it("leaves its token in the member's reports for one TTL (N7)", () => {
     const fixture = holding();
     const release = reportsOf(fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
