@@ -92,9 +92,11 @@ function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | nul
  * Removes a member that has reached the eviction timeout, or whose pod has returned as a new incarnation that has
  * caught up. A stopping leader waits only one lease duration, because only the last member can release the group.
  */
-function removeLost({ view, others, voters, timing }: Group): MemberChange | null {
+function removeLost({ view, self, others, voters, timing }: Group): MemberChange | null {
+  const liveVoters = [self, ...voters.filter(({ isCaughtUp }) => isCaughtUp).map(({ member }) => member)];
   const lost = others.find((other) => {
-    const isReplaced = newestLearner(others, other)?.isCaughtUp === true;
+    const hasLiveVoter = liveVoters.some(({ name }) => name === other.member.name);
+    const isReplaced = hasLiveVoter || newestLearner(others, other)?.isCaughtUp === true;
     const isEvictedEarly = other.sinceContactMs > timing.leaseDurationMs && (isReplaced || view.leaving);
     return (isEvictedEarly || other.sinceContactMs > evictionTimeoutMs(timing)) && canDrop(voters, other);
   });

@@ -192,6 +192,16 @@ describe("nextChange: lost members", () => {
       "remove b, promote b1",
     ],
     [
+      "removes a dead learner whose pod has become a voter, because it would delay the recovery tickets",
+      { voters: "a b c1", learners: "c", peers: { c: noContactFor(D + 1) } },
+      "remove c",
+    ],
+    [
+      "removes a dead learner whose pod has become the leader",
+      { voters: "a b c", learners: "a1", peers: { a1: noContactFor(D + 1) } },
+      "remove a1",
+    ],
+    [
       "changes nothing if the newer incarnation is the unresponsive one",
       { voters: "a", learners: "b b1", peers: { b1: noContactFor(D + 1) } },
     ],
