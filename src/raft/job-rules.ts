@@ -58,7 +58,8 @@ export function isKeptAt(record: JobRecord, wallMs: number): boolean {
 export function isDuplicate(record: JobRecord, claim: JobClaim): boolean {
   if (hasOccurrenceStarted(record, claim)) return true;
   if (isRepeated(record, claim) || (claim.dueAt !== null && record.dueAt !== null)) return false;
-  return isKeptAt(record, claim.calledAt);
+  const { calledAt } = claim;
+  return isKeptAt(record, calledAt) || (calledAt < (record.earlierKeepUntil ?? 0) && isCredible(record, calledAt));
 }
 
 /** Whether the record prevents the operation. The keep time of a lock never replaces one that ends later. */
@@ -124,7 +125,14 @@ function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod: string
   const history = current === undefined ? NO_HISTORY : credibleHistory(current, claim);
   const keepUntil = keepMs === 0 ? 0 : calledAt + keepMs;
   const added: readonly Occurrence[] = dueAt === null ? [] : [[dueAt, run]];
-  return { name, run, pod, startedAt, keepUntil, dueAt, ...withOccurrences(history, added) };
+  const earlier = current === undefined ? 0 : lastKeepEndBy(current, calledAt);
+  const record = { name, run, pod, startedAt, keepUntil, dueAt, ...withOccurrences(history, added) };
+  return earlier === 0 ? record : { ...record, earlierKeepUntil: earlier };
+}
+
+/** The latest keep time in the record that has ended by this wall-clock time, or 0 if there is none. */
+function lastKeepEndBy({ keepUntil, earlierKeepUntil = 0 }: JobRecord, wallMs: number): number {
+  return Math.max(0, ...[keepUntil, earlierKeepUntil].filter((end) => end <= wallMs));
 }
 
 function afterAmendment(current: JobRecord, run: number, keepUntil: number): JobRecord {

@@ -18,6 +18,8 @@ export interface JobRecord {
   readonly startedAt: number;
   /** The end of the keep time, or 0 if there is none. */
   readonly keepUntil: number;
+  /** The end of an earlier run's keep time. It still denies a delayed call if the last run is withdrawn (J3). */
+  readonly earlierKeepUntil?: number;
   /** The occurrence of the last run, if it named one. */
   readonly dueAt: number | null;
   /** The latest occurrences that have started, in ascending order. At most MAX_JOB_OCCURRENCES. */

@@ -115,6 +115,7 @@ export const jobRecord: Schema<JobRecord> = v.object({
   pod: nameSchema,
   startedAt: jobTime,
   keepUntil: jobTime,
+  earlierKeepUntil: v.exactOptional(jobTime),
   dueAt: v.nullable(jobTime),
   occurrences: list(v.strictTuple([jobTime, count]), 0, MAX_JOB_OCCURRENCES),
   floor: v.nullable(jobTime),

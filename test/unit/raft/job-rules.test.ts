@@ -92,6 +92,12 @@ describe("keep times (J3)", () => {
     expect(recordOf(claim(1), claim(2, { keepMs: 9 }), amend(1, 0)).keepUntil).toBe(T + 9);
   });
 
+  it("still deny a delayed call after later claims have been withdrawn", () => {
+    const withdrawn = (run: number): JobOperation[] => [claim(run, { calledAt: T + 50, keepMs: 9 }), amend(run, 0)];
+    const record = recordOf(claim(1, { keepMs: 9 }), ...withdrawn(2), ...withdrawn(3));
+    expect([8, 9].map((ms) => isDuplicate(record, claim(4, { calledAt: T + ms })))).toEqual([true, false]);
+  });
+
   it("of a lock neither shorten a job's nor erase its occurrences", () => {
     const job = claim(1, { keepMs: 1_000, dueAt: T });
     const keep = (keepMs: number): JobOperation => ({ kind: "keep", name: "report", keepMs });

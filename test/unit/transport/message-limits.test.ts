@@ -112,6 +112,7 @@ const jobRecords = (count: number): JobRecord[] =>
     pod: memberAt(at).name,
     startedAt: MAX,
     keepUntil: MAX,
+    earlierKeepUntil: MAX,
     dueAt: MAX,
     occurrences: Array.from({ length: MAX_JOB_OCCURRENCES }, () => [MAX, MAX]),
     floor: MAX,
