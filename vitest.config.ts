@@ -52,7 +52,10 @@ export default defineConfig({
           ...SETTINGS,
         },
       },
-      { test: { name: "computing", include: [...COMPUTING], ...SETTINGS } },
+      {
+        // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.
+        test: { name: "computing", include: [...COMPUTING], ...SETTINGS, experimental: { viteModuleRunner: false } },
+      },
       {
         test: {
           name: "process",

@@ -16,13 +16,15 @@ const [START = "", EXPLORE = ""] = [...PAGE.matchAll(/^```sh\n(.*?)^```$/gmsu)].
 const [, START_GROUP = ""] = /`(npm run dev -- .*?)`/u.exec(PAGE) ?? [];
 
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-/** Runs each terminal's commands in a separate shell, and queries the sidecars as the page describes. */
+/** Runs each terminal's commands in a separate shell. Their output goes to stderr too, which a failure shows. */
 const TERMINALS = `
   ip link set lo up || exit
-  answers() { until curl -s "http://127.0.0.1:$1/cluster" | grep "$2"; do sleep 0.1; done; }
-  sh -c "$START_GROUP" >"$TMPDIR/output" &
-  until grep -q Ready "$TMPDIR/output"; do sleep 0.1; done
-  until [ "$(answers 4040 members | grep -o '"voter":true' | wc -l)" = 3 ]; do sleep 0.1; done
+  sh -c "$START_GROUP" | tee "$TMPDIR/output" >&2 &
+  until grep -qs Ready "$TMPDIR/output"; do sleep 0.1; done
+  until [ "$(curl -sS http://127.0.0.1:4040/cluster | grep -o '"voter":true' | wc -l)" = 3 ]; do
+    echo "waiting for three voters" >&2
+    sleep 0.5
+  done
   sh -ec "$EXPLORE"
 `;
 

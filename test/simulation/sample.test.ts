@@ -6,8 +6,8 @@ import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts
 import { simulate } from "./simulate.ts";
 import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 
-/** The sample takes under three minutes on one core, but a busy machine may be many times slower. */
-const TIMEOUT_MS = 1_200_000;
+/** The sample needs about nine minutes of CPU time, and in CI it shares two cores with the cluster tests. */
+const TIMEOUT_MS = 1_800_000;
 
 /** The number of seeds for each profile and group size. */
 const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: number | null])[] = [
