@@ -21,24 +21,23 @@ export function deadlineOf(expiresAt: HolderMs, now: Now): Deadline {
   return { deadline: monotonicMs(now.monotonicMs + leftMs), remainingMs: Math.floor(leftMs) };
 }
 
-/** The latest of the deadlines that have been issued for one lock. Instances are immutable. */
+/** The latest of the deadlines that have been issued for one lock. */
 export class IssuedDeadline {
-  static readonly NONE = new IssuedDeadline(null);
+  /** Always a number, which V8 updates in place. A session renews thousands of deadlines at a time. */
+  #latest = -Infinity;
 
   /** Null if no deadline has been issued, in which case no work can be running under the lock. */
-  readonly until: MonotonicMs | null;
-
-  private constructor(until: MonotonicMs | null) {
-    this.until = until;
+  get until(): MonotonicMs | null {
+    return this.#latest === -Infinity ? null : monotonicMs(this.#latest);
   }
 
-  /** Returns the value after `deadline` has been issued too. An earlier deadline does not shorten it. */
-  extendedTo(deadline: MonotonicMs): IssuedDeadline {
-    return this.until !== null && this.until >= deadline ? this : new IssuedDeadline(deadline);
+  /** Records that `deadline` has been issued. An earlier deadline does not shorten the record. */
+  record(deadline: MonotonicMs): void {
+    this.#latest = Math.max(this.#latest, deadline);
   }
 
   /** Whether the application may still be acting on an issued deadline. */
   isOutstanding(now: Now): boolean {
-    return this.until !== null && now.monotonicMs < this.until;
+    return now.monotonicMs < this.#latest;
   }
 }

@@ -32,7 +32,7 @@ export interface Hold {
   /** The expiry that the hold had reached when it was last confirmed. */
   until: HolderMs;
   keptUntil: MonotonicMs | null;
-  issued: IssuedDeadline;
+  readonly issued: IssuedDeadline;
   /** The share to which the lock belongs, or null if it was requested by name. */
   readonly share: LocalShare | null;
   /** The leader has requested the release of the lock, to rebalance its set. */
@@ -208,7 +208,7 @@ export class LocalLock {
       return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...common };
     }
     const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now);
-    hold.issued = hold.issued.extendedTo(deadline);
+    hold.issued.record(deadline);
     return { isLeader: true, token: this.token, remainingMs, deadline, reason: "holder", ...common };
   }
 
@@ -219,7 +219,7 @@ export class LocalLock {
     const expiresAt = expiryOf(hold);
     if (now.holderMs >= expiresAt) return null;
     const { deadline } = deadlineOf(expiresAt, now);
-    hold.issued = hold.issued.extendedTo(deadline);
+    hold.issued.record(deadline);
     return deadline;
   }
 
@@ -228,7 +228,7 @@ export class LocalLock {
     const initial = {
       since: now.monotonicMs,
       keptUntil: null,
-      issued: IssuedDeadline.NONE,
+      issued: new IssuedDeadline(),
       isWanted,
       isDraining: false,
     };
@@ -323,7 +323,7 @@ export class LocalShare {
     if (held.length === 0) return this.statusWithoutLocks(isEligible);
     const expiresAt = held.reduce((earliest, { hold }) => Math.min(earliest, expiryOf(hold)), Infinity);
     const { deadline, remainingMs } = deadlineOf(holderMs(expiresAt), now);
-    for (const { hold } of held) hold.issued = hold.issued.extendedTo(deadline);
+    for (const { hold } of held) hold.issued.record(deadline);
     const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isWanted }));
     return { locks, remainingMs, deadline, reason: "holder", isAnswered: true };
   }

@@ -118,7 +118,7 @@ function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
 /** Tracks until when the application may act, and which of its processes owns the token. */
 export class DeadlineIssuer {
   readonly #sessions: ClientSessions;
-  #issued = IssuedDeadline.NONE;
+  #issued = new IssuedDeadline();
   #owner: Owner | null = null;
 
   constructor(sessions: ClientSessions) {
@@ -137,7 +137,7 @@ export class DeadlineIssuer {
 
   /** Forgets the deadline once the application has stopped. */
   clear(): void {
-    this.#issued = IssuedDeadline.NONE;
+    this.#issued = new IssuedDeadline();
   }
 
   /**
@@ -154,7 +154,7 @@ export class DeadlineIssuer {
       // Do not extend the deadline for a dead owner, or anonymous requests would keep the lock from the next process.
       return capDeadline(this.until, status, now);
     }
-    this.#issued = this.#issued.extendedTo(deadline);
+    this.#issued.record(deadline);
     return { ...status, client: name };
   }
 

@@ -10,14 +10,18 @@ it("deadlineOf converts between the clocks, and rounds the remaining time down",
 });
 
 describe("IssuedDeadline", () => {
-  const issued = IssuedDeadline.NONE.extendedTo(monotonicMs(200));
+  const issued = (...deadlines: readonly number[]): IssuedDeadline => {
+    const record = new IssuedDeadline();
+    for (const ms of deadlines) record.record(monotonicMs(ms));
+    return record;
+  };
 
   it("is extended by a later deadline, and not shortened by an earlier one", () => {
-    expect([100, 300].map((ms) => issued.extendedTo(monotonicMs(ms)).until)).toEqual([200, 300]);
+    expect([100, 300].map((ms) => issued(200, ms).until)).toEqual([200, 300]);
   });
 
   it("is outstanding until the deadline, and never if none was issued", () => {
-    expect([199, 200].map((ms) => issued.isOutstanding(nowOf(ms)))).toEqual([true, false]);
-    expect(IssuedDeadline.NONE.isOutstanding(nowOf(0))).toBe(false);
+    expect([199, 200].map((ms) => issued(200).isOutstanding(nowOf(ms)))).toEqual([true, false]);
+    expect([issued().isOutstanding(nowOf(0)), issued().until]).toEqual([false, null]);
   });
 });
