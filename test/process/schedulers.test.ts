@@ -1,13 +1,12 @@
 /**
- * Runs the five scheduler examples in three pods, with default sidecar settings and one occurrence per second, while
- * sidecars and applications are killed, paused and replaced. No occurrence may start twice, and an occurrence that a
- * scheduler has requested must start unless a process was killed or terminated with that request open.
+ * Runs the five scheduler examples in three pods with default sidecar settings, while sidecars and applications are
+ * killed, paused and replaced. Every occurrence must start exactly once, unless its claimant was killed or terminated.
  *
- * A scheduler that waits for one occurrence during a failover does not fire the following ones, just as if its job were
- * slow. Those occurrences never reach tenure, and are counted separately. So are those that were overtaken by more
- * occurrences than a job record lists (J2), which requires an outage of 8 periods and therefore a very busy machine.
+ * The default period of one second is shorter than a failover, which permits two more outcomes. A scheduler that waits
+ * for one occurrence does not fire the following ones, just as if its job were slow. An occurrence can also be
+ * overtaken by more occurrences than a job record lists (J2). Neither is permitted if the period outlasts every fault.
  *
- * OCCURRENCES=200 selects a longer run. Every run lasts until each fault has been injected at least once.
+ * OCCURRENCES=200 PERIOD_SECONDS=10 selects the full run. Every run injects each fault at least once.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -31,8 +30,16 @@ const DEFAULT_SETTINGS = {
 };
 /** Faults are injected within this time after a due time, while the claims are in flight. */
 const CLAIM_WINDOW_MS = 40;
+/** Longer than any fault delays an occurrence: a failover, or the wait of 7 s for a holder that has crashed. */
+const LONGEST_DELAY_MS = 10_000;
 
 type Outcome = "startedOnce" | "startedTwice" | "claimantDied" | "overtaken" | "dropped" | "notFired";
+
+const PERMITTED: ReadonlySet<Outcome> = new Set([
+  "startedOnce",
+  "claimantDied",
+  ...(PERIOD_MS < LONGEST_DELAY_MS ? (["notFired", "overtaken"] as const) : []),
+] as const);
 
 const skipReasons = new Map<SchedulerExample, string>();
 let directory: TemporaryDirectory;
@@ -84,14 +91,24 @@ function wasInterrupted({ endedAt, denial }: JobRequest, stoppedAt: number): boo
 function outcomeOf(due: number, starts: readonly number[], processes: readonly SchedulerProcess[]): Outcome {
   const count = starts.filter((dueAt) => dueAt === due).length;
   if (count > 0) return count === 1 ? "startedOnce" : "startedTwice";
-  const requests = processes.flatMap((each) => each.requests.filter(({ dueAt }) => dueAt === due));
-  if (requests.length === 0) return "notFired";
-  const diedWaiting = ({ stoppedAt, requests: own }: SchedulerProcess): boolean =>
-    stoppedAt !== null && own.some((request) => request.dueAt === due && wasInterrupted(request, stoppedAt));
-  if (processes.some(diedWaiting)) return "claimantDied";
-  const wasOvertaken = ({ denial, endedAt }: JobRequest): boolean =>
-    denial === "already-ran" && (endedAt ?? 0) >= due + MAX_JOB_OCCURRENCES * PERIOD_MS;
-  return requests.every(wasOvertaken) ? "overtaken" : "dropped";
+  const interrupted: JobRequest[] = [];
+  const completed: JobRequest[] = [];
+  for (const { requests, stoppedAt } of processes) {
+    for (const request of requests.filter(({ dueAt }) => dueAt === due)) {
+      (stoppedAt !== null && wasInterrupted(request, stoppedAt) ? interrupted : completed).push(request);
+    }
+  }
+  // The only valid reason for a surviving process not to start the job is that the group had recorded a claim.
+  if (completed.some(({ denial }) => denial !== "already-ran")) return "dropped";
+  if (interrupted.some(({ grantedAt }) => grantedAt !== null || completed.length > 0)) return "claimantDied";
+  if (completed.length === 0) return processes.some((each) => wasWaiting(each, due)) ? "notFired" : "dropped";
+  const overtakenAt = due + MAX_JOB_OCCURRENCES * PERIOD_MS;
+  return completed.every(({ endedAt }) => (endedAt ?? 0) >= overtakenAt) ? "overtaken" : "dropped";
+}
+
+/** Whether the process was busy with an earlier occurrence. A scheduler needs some time to resume after a call. */
+function wasWaiting({ requests, stoppedAt }: SchedulerProcess, due: number): boolean {
+  return requests.some(({ dueAt, endedAt }) => dueAt < due && (endedAt ?? stoppedAt ?? Infinity) > due - PERIOD_MS / 2);
 }
 
 beforeAll(
@@ -108,7 +125,7 @@ beforeAll(
       failure = error;
     }
   },
-  4 * INSTALL_TIMEOUT_MS + OCCURRENCES * PERIOD_MS,
+  4 * INSTALL_TIMEOUT_MS + (OCCURRENCES + 20) * PERIOD_MS,
 );
 
 afterAll(async () => {
@@ -124,12 +141,13 @@ it.for(SCHEDULER_EXAMPLES)(
     const processes = pods?.processesOf(example) ?? [];
     const starts = processes.flatMap((each) => each.starts);
     const outcomes = Object.groupBy(dueTimes, (due) => outcomeOf(due, starts, processes));
+    const missed = dueTimes.filter((due) => !PERMITTED.has(outcomeOf(due, starts, processes)));
     const counts = Object.entries(outcomes).map(([outcome, { length }]) => `${outcome} ${length}`);
     console.info(`${example.name}: ${dueTimes.length} occurrences; ${counts.join(", ")}`);
     context.onTestFailed(() => {
       for (const { pod, program, requests } of processes) {
-        const affected = requests.filter(({ dueAt }) => outcomes.dropped?.includes(dueAt));
-        console.error(`--- ${pod}, requests for dropped occurrences: ${JSON.stringify(affected)}\n${program.output}`);
+        const affected = requests.filter(({ dueAt }) => missed.includes(dueAt) || missed.includes(dueAt + PERIOD_MS));
+        console.error(`--- ${pod}, requests at and before the misses: ${JSON.stringify(affected)}\n${program.output}`);
       }
     });
 
@@ -138,7 +156,7 @@ it.for(SCHEDULER_EXAMPLES)(
     expect(unscheduled, "requests or starts without a scheduled due time").toEqual([]);
     const repeated = starts.filter((dueAt, index) => starts.indexOf(dueAt) !== index);
     expect(repeated, "occurrences that started more than once").toEqual([]);
-    expect(outcomes.dropped ?? [], "occurrences that were requested but never started").toEqual([]);
+    expect(missed, "occurrences that never started").toEqual([]);
     expect(failure).toBeNull();
     expect(dueTimes.length).toBeGreaterThanOrEqual(OCCURRENCES);
   },

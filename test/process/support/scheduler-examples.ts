@@ -1,6 +1,6 @@
 /**
  * The scheduler examples. Each installs its scheduler from its language's package registry, as a user would. The tests
- * run copies that are due every second and have distinct job names, so that all of them can share one group.
+ * run copies that are due every PERIOD_MS and have distinct job names, so that all of them can share one group.
  */
 import { execFile, execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -12,7 +12,12 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "examples");
 const run = promisify(execFile);
 
-export const PERIOD_MS = 1_000;
+const PERIOD_SECONDS = Number(process.env["PERIOD_SECONDS"] ?? 1);
+if (!Number.isInteger(PERIOD_SECONDS) || PERIOD_SECONDS < 1 || 30 % PERIOD_SECONDS !== 0) {
+  throw new Error("PERIOD_SECONDS must be a divisor of 30, so that a cron expression can space the runs evenly");
+}
+export const PERIOD_MS = PERIOD_SECONDS * 1_000;
+const CRON_SECONDS = `*/${PERIOD_SECONDS}`;
 
 export interface SchedulerExample {
   readonly name: string;
@@ -41,7 +46,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       const source = join(directory, "examples", "gocron");
       cpSync(join(EXAMPLES, "gocron"), source, { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
-      edit(join(source, "main.go"), { "*/2": "*", '"report"': '"gocron"' });
+      edit(join(source, "main.go"), { "*/2": CRON_SECONDS, '"report"': '"gocron"' });
       execFileSync("go", ["build", "-trimpath", "-o", program, "."], { cwd: source });
       return [program];
     },
@@ -57,7 +62,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       cpSync(join(EXAMPLES, "typescript"), join(directory, "examples", "typescript"), { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
       const program = join(directory, "examples", "typescript", "cron.mjs");
-      edit(program, { "*/2": "*", '"report"': '"node-cron"' });
+      edit(program, { "*/2": CRON_SECONDS, '"report"': '"node-cron"' });
       return [process.execPath, program];
     },
   },
@@ -69,7 +74,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       for (const part of ["clients", "examples"]) {
         cpSync(join(ROOT, part, "java"), join(directory, part), { recursive: true });
       }
-      edit(join(directory, "examples/src/main/java/jobs/Jobs.java"), { "*/2": "*", '"report"': '"spring"' });
+      edit(join(directory, "examples/src/main/java/jobs/Jobs.java"), { "*/2": CRON_SECONDS, '"report"': '"spring"' });
       const modules = ["clients", "examples"].map((path) => `<module>${path}</module>`);
       writeFileSync(
         join(directory, "pom.xml"),
@@ -103,7 +108,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       const pip = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-build-isolation", `--target=${directory}`];
       execFileSync(pythonWith(CELERY), [...pip, client]);
       cpSync(join(EXAMPLES, "python", "beat.py"), join(directory, "beat.py"));
-      edit(join(directory, "beat.py"), { '"schedule": 2': '"schedule": 1' });
+      edit(join(directory, "beat.py"), { '"schedule": 2': `"schedule": ${PERIOD_SECONDS}` });
       const path = `PYTHONPATH=${directory}`;
       const beat = ["-m", "celery", "-A", "beat", "beat", "-S", "tenure", "-l", "info", "--pidfile="];
       return ["env", "CELERY_BROKER_URL=memory://", path, pythonWith(CELERY), ...beat];
@@ -116,7 +121,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     command: (directory) => {
       const program = join(directory, "scheduler.py");
       cpSync(join(EXAMPLES, "python", "scheduler.py"), program);
-      edit(program, { "*/2": "*", '"report"': '"apscheduler"' });
+      edit(program, { "*/2": CRON_SECONDS, '"report"': '"apscheduler"' });
       const path = `PYTHONPATH=${join(ROOT, "clients", "python", "src")}`;
       return ["env", path, pythonWith(APSCHEDULER), program];
     },

@@ -2,11 +2,13 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { waitFor } from "../../support/timeout.ts";
-import { PERIOD_MS, type SchedulerExample } from "./scheduler-examples.ts";
+import type { SchedulerExample } from "./scheduler-examples.ts";
 import { SchedulerProcess } from "./scheduler-process.ts";
 
 /** Long enough to start three Spring applications on a busy machine. */
 const START_MS = 120_000;
+/** Each check parses the output of every process. */
+const POLL_MS = 250;
 /** Longer than the leader lease, so that a paused leader is replaced. */
 const LEADER_PAUSE_MS = 2_500;
 /** Longer than the lease of a named lock, so that a grant expires before the process reads it. */
@@ -83,7 +85,7 @@ export class SchedulerPods {
         }
       },
       START_MS,
-      PERIOD_MS / 4,
+      POLL_MS,
     );
   }
 
