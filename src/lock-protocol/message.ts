@@ -63,6 +63,8 @@ export interface LockReportRow {
   readonly looks: boolean;
   /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
   readonly seat?: Assignee;
+  /** Revision 4. The client has released the lock, and the member holds it only until its keep time has ended. */
+  readonly retained?: true;
 }
 
 /** Sent by the leader to a member in response to a report or a heartbeat reply, or to grant a lock. */
@@ -151,6 +153,8 @@ export interface LockTableHolder {
   readonly token: FencingToken;
   /** Revision 3. Null if the lock was requested by name, and absent if the sender does not know. */
   readonly seat?: Assignee | null;
+  /** Revision 4. See `LockReportRow.retained`. */
+  readonly retained?: true;
 }
 
 export type LockMessage = LockReport | LockUpdate | LockTableChunk;

@@ -22,7 +22,7 @@ export interface Entropy {
 
 /** Capacities that tests and the simulator lower so that they are reached. They are not user settings. */
 export interface CapacityLimits {
-  /** Locks of the group that are held, kept or requested. The leader enforces it. Default: MAX_LOCKS. */
+  /** Locks of the group that are held or requested. The leader enforces it. Default: MAX_LOCKS. */
   readonly maxLocks: number;
   /** Pairs of a client and a lock or share that one pod tracks. Default: twice `maxLocks`. */
   readonly maxLockRequests: number;

@@ -31,6 +31,7 @@ import { timestamp, durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();
+const optionalTrue = v.exactOptional(v.literal(true));
 /** The empty string stands for clients without an ID. */
 const CLIENT_ID = new RegExp(`^[\\w.-]{0,${MAX_CLIENT_LENGTH}}$`, "u");
 const ttlMs = durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS));
@@ -65,6 +66,7 @@ const reportRow: Schema<LockReportRow> = v.object({
   waitedMs: v.nullable(waitedMs),
   looks: flag,
   seat: v.exactOptional(assignee),
+  retained: optionalTrue,
 });
 
 const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
@@ -86,7 +88,7 @@ const updateRow: Schema<LockUpdateRow> = v.object({
   token: v.nullable(token),
   refused: flag,
   seat: v.exactOptional(assignee),
-  wanted: v.exactOptional(v.literal(true)),
+  wanted: optionalTrue,
 });
 
 const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
@@ -109,7 +111,9 @@ const tablePeer: Schema<LockTablePeer> = v.object({ member: memberSchema, life: 
 
 const tableRow: Schema<LockTableRow> = v.object({
   name,
-  holder: v.nullable(v.object({ peer: count, token, seat: v.exactOptional(v.nullable(assignee)) })),
+  holder: v.nullable(
+    v.object({ peer: count, token, seat: v.exactOptional(v.nullable(assignee)), retained: optionalTrue }),
+  ),
   kept: v.nullable(v.object({ by: nameSchema, forMs: keepMs })),
   waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_TRANSFERRED_WAITERS),
 });

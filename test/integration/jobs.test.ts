@@ -313,4 +313,70 @@ describe("a short keep time", () => {
     await pods.world.run(keepMs);
     expect(await fromAhead()).toBe("started");
   });
+
+  it("makes a denied call count as a duplicate, unlike a previous run that outlasts it", async () => {
+    const pods = await JobPods.start(3);
+    const outcomes = () =>
+      pods.world.events.flatMap(({ event }) => (event.kind === "jobRequested" ? event.outcome : []));
+    await pods.run(0, { keepMs: 10 * D });
+    await pods.run(1, { keepMs: 10 * D });
+    await pods.run(0, { keepMs: 10 * D, calledAt: pods.now() + MINUTE_MS });
+    expect(outcomes()).toEqual(["started", "duplicate", "duplicate"]);
+    await pods.run(0, { lock: "slow", keepMs: 1, workMs: D });
+    await pods.run(1, { lock: "slow", keepMs: 1 });
+    expect(outcomes().slice(3)).toEqual(["started", "busy"]);
+  });
+});
+
+describe("retained locks", () => {
+  const limits = { maxLocks: 2, maxJobs: 4 };
+  const names = ["a", "b", "c", "d"];
+  const keepMs = 20_000;
+
+  /** Returns how many more locks the group grants, and releases them again. */
+  async function freeCapacity(pods: JobPods, pod: number): Promise<number> {
+    const held: string[] = [];
+    try {
+      for (;;) {
+        const name = `mutex-${held.length}`;
+        expect(await tryLock(pods, pod, name)).toMatchObject({ isLeader: true });
+        held.push(name);
+      }
+    } catch (error) {
+      expect(error).toMatchObject({ code: "too_many_locks" });
+    }
+    for (const name of held) pods.locks(pod).resign(name, "legacy", null, 0);
+    return held.length;
+  }
+
+  const events: Record<string, (pods: JobPods, leader: number, runner: number) => Promise<unknown>> = {
+    "a heartbeat": ({ world }) => world.run(D / 2),
+    "a handover": ({ world }, leader) => world.stop(leader),
+    "a failover": async ({ world }, leader) => {
+      await world.kill(leader, "lost");
+      await world.run(4 * D);
+    },
+    "the shutdown of their pod": ({ world }, _, runner) => world.stop(runner),
+  };
+
+  it.each(Object.entries(events))("stay unavailable but leave the lock limit free after %s", async (_, event) => {
+    const pods = await JobPods.start(3, { limits });
+    const [leader = 0, runner = 1, other = 2] = pods.byRole;
+    for (const lock of names) expect(await pods.run(runner, { lock, keepMs })).toBe("started");
+    expect(await pods.run(runner, { lock: "e", keepMs })).toBe("too_many_jobs");
+    await pods.world.run(D / 2);
+    await event(pods, leader, runner);
+    expect(await freeCapacity(pods, other)).toBe(limits.maxLocks);
+    for (const lock of names)
+      expect(await pods.run(other, { lock, calledAt: pods.now() + MINUTE_MS })).toBe("follower");
+    await pods.world.run(keepMs);
+    expect(await freeCapacity(pods, other)).toBe(limits.maxLocks);
+  });
+
+  it("count towards the lock limit once there are more of them than job records", async () => {
+    const pods = await JobPods.start(3, { limits });
+    for (const name of [...names, "e"]) await runWithoutSession(pods, 1, name, keepMs);
+    await pods.world.run(D / 2);
+    expect(await freeCapacity(pods, 2)).toBe(limits.maxLocks - 1);
+  });
 });

@@ -13,4 +13,6 @@ export interface RecordedKeeps {
   keepOf(name: string, now: Now): Keep | null;
   /** Includes every lock for which `keepOf` returns a keep time. */
   readonly keptNames: readonly string[];
+  /** The limit on job records, and therefore on the recorded keep times that can be running at once. */
+  readonly maxRecords: number;
 }

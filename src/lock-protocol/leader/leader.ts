@@ -76,7 +76,7 @@ export class LockLeader {
   constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {
     const { leaseDurationMs } = options.timing;
     this.#options = options;
-    this.#table = new LockTable(options.maxLocks);
+    this.#table = new LockTable(options.maxLocks, options.recordedKeeps?.maxRecords ?? 0);
     this.#bootId = view.bootId;
     this.term = view.term;
     this.firstRound = leading.firstRound;

@@ -22,6 +22,8 @@ export interface LockEntry {
   /** See `partitionOf`. */
   readonly partition: number;
   holder: Allocation | null;
+  /** Whether the holder only retains the lock for a keep time. */
+  isRetained: boolean;
   /** The token of the current or previous holder, or null if this table has seen none. */
   token: FencingToken | null;
   /** The log index behind `token`, if this leadership has granted it. */

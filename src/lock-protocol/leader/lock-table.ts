@@ -17,6 +17,7 @@ import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock
 
 export class LockTable {
   readonly #maxLocks: number;
+  readonly #maxReleased: number;
   readonly #locks = new Map<string, LockEntry>();
   readonly #sets = new Map<string, LockSet>();
   /** The sets whose requests or holders have changed, so that their partition count must be checked. */
@@ -30,13 +31,17 @@ export class LockTable {
   /** The locks that have waiters but no holder. */
   readonly #awaited = new Set<LockEntry>();
   readonly #kept = new DeadlineQueue<LockEntry>();
+  /** The locks that their clients have released, but that need an entry until their keep time has ended. */
+  readonly #released = new Set<LockEntry>();
   /**
    * The locks that are not in use, oldest first. They are retained for their tokens, to recognize stale reports (N7).
    */
   readonly #idle = new Map<LockEntry, MonotonicMs>();
 
-  constructor(maxLocks: number) {
+  /** @param maxReleased how many released locks may wait out a keep time without counting towards `maxLocks`. */
+  constructor(maxLocks: number, maxReleased: number) {
     this.#maxLocks = maxLocks;
+    this.#maxReleased = maxReleased;
   }
 
   get locks(): Iterable<LockEntry> {
@@ -83,6 +88,7 @@ export class LockTable {
       set,
       partition: partitionOf(name),
       holder: null,
+      isRetained: false,
       token: null,
       index: null,
       isKnown: false,
@@ -122,6 +128,7 @@ export class LockTable {
       this.setHolder(lock, { session, recipient: decodeRowRecipient(row) }, token, null);
       hasChanged = true;
     }
+    this.#learnRetention(lock, session, row);
     this.#learnRecipient(lock, session, row);
     this.#reindex(lock, now);
     return hasChanged;
@@ -137,7 +144,14 @@ export class LockTable {
     grantee.session.holds.add(lock);
     this.#awaited.delete(lock);
     this.#kept.delete(lock);
+    this.#released.delete(lock);
     this.#idle.delete(lock);
+  }
+
+  /** Records that the holder's client has released the lock, and that the holder retains it for a keep time. */
+  retain(lock: LockEntry): void {
+    lock.isRetained = true;
+    this.#released.add(lock);
   }
 
   /** Frees and returns the locks of a session whose lease has expired (N4). */
@@ -154,6 +168,7 @@ export class LockTable {
   expireKeepTimes(now: Now): void {
     for (const lock of this.#kept.takeDue(now.monotonicMs)) {
       lock.kept = null;
+      this.#released.delete(lock);
       this.#reindex(lock, now);
     }
   }
@@ -162,6 +177,7 @@ export class LockTable {
   keep(lock: LockEntry, by: string, until: MonotonicMs, isRecorded = false): void {
     lock.kept = { by, until, isRecorded };
     this.#kept.add(lock, until);
+    if (!isRecorded) this.#released.add(lock);
   }
 
   /** When the next keep time ends; null if no lock is kept. */
@@ -270,9 +286,15 @@ export class LockTable {
     const { holder, set } = lock;
     if (holder === null) return;
     lock.holder = null;
+    lock.isRetained = false;
+    this.#released.delete(lock);
     holder.session.holds.delete(lock);
     set.release(lock, holder);
     this.#onHolderChange(set);
+  }
+
+  #learnRetention(lock: LockEntry, session: MemberSession<LockEntry>, { retained, token }: LockReportRow): void {
+    if (retained === true && lock.holder?.session === session && token === lock.token) this.retain(lock);
   }
 
   /** A table from version 0.3.0 does not show whether a lock is part of a share. The holder's report does. */
@@ -294,9 +316,10 @@ export class LockTable {
     if (!set.isSizeResolved) this.#unresolved.add(set);
   }
 
-  /** How many more locks may be in use. Idle locks do not count. */
+  /** How many more locks may be in use. Idle locks do not count, and released ones have a separate allowance. */
   get #freeCapacity(): number {
-    return this.#maxLocks - (this.#locks.size - this.#idle.size);
+    const uncounted = this.#idle.size + Math.min(this.#released.size, this.#maxReleased);
+    return this.#maxLocks - (this.#locks.size - uncounted);
   }
 
   #isInUse(name: string): boolean {

@@ -41,7 +41,7 @@ function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk,
     indexes.set(session, index);
     return index;
   };
-  const rows = locks.map(({ name, holder, token, kept, interests }): LockTableRow => {
+  const rows = locks.map(({ name, holder, isRetained, token, kept, interests }): LockTableRow => {
     const waiting = [...interests].flatMap(([session, since]) => (since === null ? [] : [{ session, since }]));
     const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
     return {
@@ -49,7 +49,12 @@ function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk,
       holder:
         holder === null || token === null
           ? null
-          : { peer: indexOf(holder.session), token, ...encodeTableRecipient(holder.recipient) },
+          : {
+              peer: indexOf(holder.session),
+              token,
+              ...encodeTableRecipient(holder.recipient),
+              ...(isRetained && { retained: true }),
+            },
       // The successor has its own copy of a recorded keep time.
       kept: kept === null || kept.isRecorded ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
       waiting: longest.map(({ session, since }) => ({ peer: indexOf(session), waitedMs: now.monotonicMs - since })),
@@ -98,6 +103,7 @@ export function decodeTable(
       if (holder !== null) {
         const grantee = { session: sessionAt(holder.peer), recipient: decodeTableRecipient(holder) };
         table.setHolder(lock, grantee, holder.token, null);
+        if (holder.retained === true) table.retain(lock);
       }
       if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
       for (const { peer, waitedMs } of waiting) {

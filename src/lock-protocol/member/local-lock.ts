@@ -192,6 +192,7 @@ export class LocalLock {
       waitedMs: since === undefined ? null : now.monotonicMs - since,
       looks: this.hasSubscribers,
       ...(hold !== null && hold.share !== null && encodeRowRecipient({ kind: "share", ...hold.share.id })),
+      ...(hold?.client === null && { retained: true }),
     };
   }
 

@@ -127,6 +127,7 @@ export class LockMember {
     lock.hold.client = null;
     lock.hold.keptUntil = monotonicMs(now.monotonicMs + keepMs);
     this.#kept.add(lock, lock.hold.keptUntil);
+    this.#session?.enqueueDeferred(lock);
     this.#markChanged(lock, outbox);
   }
 
@@ -262,12 +263,14 @@ export class LockMember {
   }
 
   /**
-   * Held locks are reported first, because they expire unless the new leader renews them in time. A release that a
-   * leader has acknowledged is in no later table, so it is not repeated.
+   * Held locks are reported first, because they expire unless the new leader renews them in time, and those that a
+   * client is using precede the retained ones. A release that a leader has acknowledged is in no later table, so it is
+   * not repeated.
    */
   #openSession(session: LeaderSession<ReportItem>): void {
     this.#saveUnreported();
     this.#session = session;
+    for (const lock of this.#held) if (lock.hold?.client !== null) session.enqueue(lock);
     for (const lock of this.#held) session.enqueue(lock);
     for (const lock of this.#locks.values()) if (lock.hasSubscribers) session.enqueue(lock);
     this.shares.requeue(session);

@@ -87,6 +87,10 @@ export class JobDriver implements JobReplica, RecordedKeeps {
     return this.#options.core.jobs.records.filter(({ run }) => run === null).map(({ name }) => name);
   }
 
+  get maxRecords(): number {
+    return this.#options.maxJobs;
+  }
+
   send(to: Member, message: JobRequest | JobReply): void {
     const { self, send } = this.#options;
     if (to.id === self.id) this.onMessage(self, message);

@@ -1,4 +1,8 @@
-/** Applies job records to plain lock requests: those of the HTTP API, and those in a session that name no job (J3). */
+/**
+ * How a keep time is enforced (J3). The job record is the primary mechanism: it denies claims (raft/job-rules.ts) and
+ * tries (`jobKeepOf`), and delays grants (`JobDriver.keepOf`). Where a record is not enough, the pod also retains the
+ * lock. `needsRetention` alone decides that, for jobs and for plain locks.
+ */
 import { MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -6,10 +10,25 @@ import { isKeptAt } from "../../raft/job-rules.ts";
 import type { PodState } from "../pod-state.ts";
 import { unixMs } from "./wall-clock.ts";
 
+export interface RecordedKeep {
+  readonly keepMs: number;
+  /** Whether the run named an occurrence, which identifies a duplicate without comparing clocks. */
+  readonly hasOccurrence: boolean;
+  /** Whether the group has a member that ignores records (J9). */
+  readonly isMixed: boolean;
+}
+
 /**
- * Releases a lock that must stay unavailable for `keepMs`. The pod retains the lock until the group has recorded the
- * keep time. The pod retains the lock for the whole keep time if that is at most MAX_RETAINED_KEEP_MS, if the group
- * cannot record it, or if a member would ignore the record.
+ * Whether the pod must retain a released lock until its keep time has elapsed on the monotonic clock, although the
+ * group has recorded that keep time. Records compare wall clocks, and an offset would cancel much of a short keep time.
+ */
+export function needsRetention({ keepMs, hasOccurrence, isMixed }: RecordedKeep): boolean {
+  return isMixed || (!hasOccurrence && keepMs <= MAX_RETAINED_KEEP_MS);
+}
+
+/**
+ * Releases a plain lock that must stay unavailable for `keepMs`. The pod retains the lock at least until the group has
+ * recorded the keep time.
  */
 export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, hold: LocalHold, keepMs: number): void {
   lockRequests.release(hold, keepMs);
@@ -19,7 +38,7 @@ export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, 
   jobs.submit(
     () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
     ({ kind, isMixed }) => {
-      if (kind !== "recorded" || isMixed || keepMs <= MAX_RETAINED_KEEP_MS) return;
+      if (kind !== "recorded" || needsRetention({ keepMs, hasOccurrence: false, isMixed })) return;
       lockRequests.driver?.step({ kind: "endKeep", name, token });
     },
   );

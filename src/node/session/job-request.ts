@@ -5,12 +5,13 @@
  * The times in a claim derive from the client's `calledAt`, so the sidecar's own wall clock does not affect a record.
  */
 import { TenureError } from "../../base/errors.ts";
-import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES, MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
+import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import { isLockName } from "../../lock-protocol/name.ts";
 import type { JobRequestOutcome } from "../../ports/observer.ts";
 import type { JobRun, Obstacle } from "../../ports/session.ts";
 import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../raft/job-rules.ts";
+import { needsRetention } from "../jobs/lock-keep.ts";
 import type { JobOutcome } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { SessionHost } from "./context.ts";
@@ -93,6 +94,18 @@ export class JobRequest {
     return this.#mayBeClaimed || (this.#claim.dueAt !== null && this.#host.pod.jobs.driver?.isMixed !== true);
   }
 
+  /**
+   * Ends a request that has been denied. A request that finds the lock taken never reaches its claim, so it counts as a
+   * duplicate if this pod retains the lock, or if the record shows that the claim would have been denied.
+   */
+  deny({ reason }: Obstacle): void {
+    if (reason === "already-ran") return this.finish("duplicate");
+    const record = this.#host.pod.jobs.driver?.latest(this.#claim.name);
+    const isKept = reason === "kept" || (record !== undefined && isDuplicate(record, this.#claim));
+    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome: isKept ? "duplicate" : "busy" });
+    this.cancel();
+  }
+
   /** The sidecar has decided the request. A claim that does not lead to a start is withdrawn (J4). */
   finish(outcome: JobRequestOutcome): void {
     if (this.#validationError !== null) return this.detach();
@@ -115,8 +128,7 @@ export class JobRequest {
 
   /**
    * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given. Returns the time
-   * for which the pod must retain the lock: the rest of a short keep time of a run without an occurrence (J3), or of
-   * any keep time if the group has a member that ignores records (J9).
+   * for which the pod must retain the lock.
    */
   release(keepMs: number | undefined): number {
     const { jobs } = this.#host.pod;
@@ -124,8 +136,8 @@ export class JobRequest {
     const wallMs = this.#clientWallMs();
     if (keepMs !== undefined) jobs.amend(name, run, keepMs === 0 ? 0 : Math.ceil(wallMs + keepMs));
     const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
-    const isShort = this.#claim.dueAt === null && (keepMs ?? this.#claim.keepMs) <= MAX_RETAINED_KEEP_MS;
-    if (!isMixed && !isShort) return 0;
+    const hasOccurrence = this.#claim.dueAt !== null;
+    if (!needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, hasOccurrence, isMixed })) return 0;
     return Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
   }
 

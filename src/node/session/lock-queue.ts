@@ -161,7 +161,7 @@ export class LockQueue extends Target {
       job?.finish("failed");
       this.context.reject(id, refusal);
     } else {
-      job?.finish(refusal.reason === "already-ran" ? "duplicate" : "busy");
+      job?.deny(refusal);
       this.context.send({ event: "denied", id, ...refusal });
     }
     this.#end(id);
