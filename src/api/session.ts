@@ -7,7 +7,6 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import { StringDecoder } from "node:string_decoder";
 import { TenureError } from "../base/errors.ts";
 import {
   HTTP_CLOSE_GRACE_MS,
@@ -129,7 +128,7 @@ class SessionConnection {
   readonly #socket: Duplex;
   readonly #onClose: () => void;
   readonly #session: Session;
-  /** Complete lines that have not been processed. */
+  /** Complete lines that have not been processed. Input is kept as Latin-1, so that lengths are byte counts. */
   #lines: string[] = [];
   #partialLine = "";
   #output = "";
@@ -140,9 +139,8 @@ class SessionConnection {
     this.#socket = socket;
     this.#onClose = onClose;
     this.#session = open((event) => this.#send(event));
-    const decoder = new StringDecoder("utf8");
     socket.on("data", (chunk: Buffer) => {
-      this.#read(decoder.write(chunk));
+      this.#read(chunk.toString("latin1"));
       if (this.hasInput) onInput();
       if (this.hasInput) socket.pause();
     });
@@ -165,9 +163,9 @@ class SessionConnection {
     const messages: ClientMessage[] = [];
     let error: TenureError | null = null;
     for (const line of lines) {
-      const isTooLong = line.length > MAX_SESSION_MESSAGE_BYTES;
-      if (!isTooLong && line.trim() === "") continue;
-      const parsed = isTooLong ? tooLong() : parseClientMessage(line);
+      const text = line.length > MAX_SESSION_MESSAGE_BYTES ? null : Buffer.from(line, "latin1").toString("utf8");
+      if (text?.trim() === "") continue;
+      const parsed = text === null ? tooLong() : parseClientMessage(text);
       if (parsed instanceof TenureError) {
         error = parsed;
         break;
@@ -219,7 +217,8 @@ class SessionConnection {
 
   #flush(): void {
     if (this.#isClosed) return;
-    this.#socket.write(this.#output);
+    // For a string, `writableLength` would count UTF-16 code units instead of bytes.
+    this.#socket.write(Buffer.from(this.#output));
     this.#output = "";
     if (this.#socket.writableLength <= MAX_SESSION_OUTPUT_BYTES) return;
     this.#socket.destroy();

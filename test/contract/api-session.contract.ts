@@ -79,6 +79,20 @@ describe("a message", () => {
     expect(await connection.ended()).toMatch(new RegExp(`renewed.*\n.*"message_invalid".*${expected}.*\n$`, "u"));
     expect(locks.calls.at(-1)).toBe("session a closed");
   });
+
+  it.each([
+    ["complete", "\n"],
+    ["unfinished", ""],
+  ])("is limited in bytes, not in characters, if it is %s", async (_, ending) => {
+    const { api } = await startApiFixture();
+    const renewalOfSize = (bytes: number): string => {
+      const message = `{"op":"renew","at":1,"padding":"${"€".repeat(80_000)}"}`;
+      return message + " ".repeat(bytes - Buffer.byteLength(message));
+    };
+    const input = `${renewalOfSize(MAX_SESSION_MESSAGE_BYTES)}\n${renewalOfSize(MAX_SESSION_MESSAGE_BYTES + 1)}`;
+    const connection = await openRawConnection(api.port, head() + input + ending);
+    expect(await connection.ended()).toMatch(/hello.*\n.*renewed.*\n.*"message_invalid".*longer than.*\n$/u);
+  });
 });
 
 describe("a session", () => {
