@@ -6,12 +6,12 @@ import { request } from "node:http";
 import * as v from "valibot";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
 import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
-import { type Environment, readEnvironment } from "../config/environment.ts";
-import { VARIABLES } from "../config/variables.ts";
+import type { Environment } from "../config/environment.ts";
 import { exchange } from "../net/exchange.ts";
 import type { ClusterResponse, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../ports/named-locks.ts";
 import type { ClusterLocksResponse, RevokeResponse, TransferResponse } from "../ports/operator.ts";
+import { sidecarAddress } from "./address.ts";
 
 interface Responses {
   readonly "/cluster": ClusterResponse;
@@ -62,26 +62,19 @@ export async function callSidecar<Path extends keyof Responses>(
       `commands require Node.js 22 or later; found ${process.versions.node}`,
     );
   }
-  // Read only the address settings, so that commands work even if other settings are invalid.
-  const { given } = readEnvironment(env);
-  const { httpHost, httpPort } = VARIABLES;
-  const host = given.get("httpHost") ?? httpHost.default.display;
-  const port = given.get("httpPort") ?? httpPort.default.display;
-  // With port 0 the sidecar chose a free port, which the CLI cannot discover.
-  const socketPath = port === "0" ? given.get("httpSocket") : undefined;
-  const location = socketPath === undefined ? `${host}, port ${port}` : `the socket ${socketPath}`;
+  const { target: address, variable } = sidecarAddress(env);
+  const location = "host" in address ? `${address.host}, port ${address.port}` : `the socket ${address.socketPath}`;
   let value: unknown;
   try {
     const signal = body === undefined ? { signal: AbortSignal.timeout(COMMAND_TIMEOUT_MS) } : {};
     const headers = { "Content-Type": "application/json" };
-    const address = socketPath === undefined ? { host, port } : { socketPath };
     const method = body === undefined ? "GET" : "POST";
     const target = query === undefined ? path : `${path}?${query.toString()}`;
     const options = { ...address, path: target, method, headers, agent: false, ...signal };
     value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_RESPONSE_BYTES)).text);
   } catch (error) {
     const reason = error instanceof Error && error.name === "AbortError" ? "the request timed out" : messageOf(error);
-    const hint = `check that it is running and that ${httpPort.name} is correct`;
+    const hint = `check that it is running and that ${variable} is correct`;
     const message = `cannot reach the sidecar at ${location}: ${reason}; ${hint}`;
     throw new TenureError("sidecar_unreachable", message, { cause: error });
   }

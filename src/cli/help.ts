@@ -25,6 +25,8 @@ usage: ${PROGRAM}            run the sidecar with the settings below
   copy-run DIRECTORY   copy tenure-run into DIRECTORY for the application's container
   help, --version
 
+Outside the sidecar's container, TENURE_URL sets the address that the commands call.
+
 Exit status: 0 success or graceful shutdown; 1 error; 2 invalid command or configuration;
 3 no leader is known.
 

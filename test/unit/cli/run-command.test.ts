@@ -187,6 +187,13 @@ describe("connecting to the sidecar", () => {
     expect(await runAt(api.port, "status")).toEqual({ status: 1, out: "", err });
   });
 
+  it("uses TENURE_URL, and names it if the sidecar is unreachable", async () => {
+    const { api } = await holding();
+    expect((await run({ TENURE_URL: `http://127.0.0.1:${api.port}` }, "status")).out).toContain(`token ${TOKEN}`);
+    const { status, err } = await run({ TENURE_URL: `127.0.0.1:${await reserveDeadPort()}` }, "locks");
+    expect([status, err]).toEqual([1, expect.stringContaining("that TENURE_URL is correct")]);
+  });
+
   it("uses the configured address even if other settings are invalid", async () => {
     const { api } = await holding();
     const env = { TENURE_HTTP_PORT: String(api.port), TENURE_ODD: "1", TENURE_HTTP_HOST: "localhost" };
