@@ -99,6 +99,7 @@ export class FakePolling {
     const body = JSON.parse(json || "{}") as Exchange["body"];
     const exchange = { socket, query, client: this.ignoresClientIds ? "" : client, body, response };
     if (method === "POST") return this.#resign(this.#state.lock(name), exchange);
+    if (query.get("try") === "0ms") return this.#leaveQueue(this.#state.lock(name), exchange);
     const code = this.#state.takeRejection();
     if (code !== null) {
       this.#state.requests += 1;
@@ -135,6 +136,13 @@ export class FakePolling {
     for (const { lock } of this.#queue.filter(matches)) if (lock.isAvailable) lock.index += 1;
     this.#queue = this.#queue.filter((waiter) => !matches(waiter));
     this.#state.notify();
+  }
+
+  /** A try without any wait is not a new request: clients send it to leave the queue, and ignore its result. */
+  #leaveQueue(lock: FakeLock, { client, response }: Exchange): void {
+    check(lock.name !== null, "the default lock has no queue");
+    this.#dequeue((waiter) => waiter.lock === lock && waiter.client === client);
+    this.#send(response, 503, { isLeader: false, name: lock.holder, reason: "waiting", index: lock.index });
   }
 
   async #pollLock(lock: FakeLock, exchange: Exchange): Promise<void> {

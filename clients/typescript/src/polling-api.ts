@@ -73,6 +73,20 @@ export class PollingApi {
     }
   }
 
+  /**
+   * A 0.5.0 sidecar keeps a disconnected waiter in the queue for 2 s, but removes one whose try fails. The try can also
+   * succeed, so a release must follow. Returns false if the sidecar does not respond.
+   */
+  async leaveQueue(): Promise<boolean> {
+    const path = `${this.#path}&try=0ms`;
+    try {
+      await sendOnce(this.#url, { method: "PUT", path, body: undefined, timeoutMs: RESPONSE_TIMEOUT_MS });
+      return true;
+    } catch (error) {
+      return error instanceof SidecarError;
+    }
+  }
+
   /** Without a token, the client ID selects the hold. That works only for named locks. */
   async resign(name: string | undefined, token?: number, keepMs = 0): Promise<"released" | "not held" | "failed"> {
     const path = name === undefined ? "/resign" : `/locks/${encodeName(name)}/resign?client=${this.#client}`;

@@ -146,7 +146,8 @@ class PollingRequest implements LockRequest, GrantOwner {
     const entry = this.#entries.get(name);
     const keepMs = entry?.grant.wasUsed === true ? this.#remainingKeepMs() : 0;
     if (entry?.needsResign === true && (await this.#api.resign(name, entry.grant.token, keepMs)) !== "not held") return;
-    if (this.#mayBeGranted) await this.#api.resign(name, undefined, keepMs);
+    if (!this.#mayBeGranted || (isQueued(this.#spec) && !(await this.#api.leaveQueue()))) return;
+    await this.#api.resign(name, undefined, keepMs);
   }
 
   async #releaseShare(): Promise<void> {

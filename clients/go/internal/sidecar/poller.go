@@ -394,9 +394,16 @@ func (p *poller) releaseAll(hasStarted bool) {
 		return
 	}
 	// The default lock is not released by client ID, so a request without a token could affect another process.
-	if name != "" {
+	if name != "" && (p.request.IsTry() || p.leaveQueue()) {
 		_ = p.resign(backend.Grant{Name: name}, keep)
 	}
+}
+
+// leaveQueue reports whether the sidecar responded. A 0.5.0 sidecar keeps a disconnected waiter in the queue for 2 s,
+// but removes one whose try fails. The try can also succeed, so a release must follow.
+func (p *poller) leaveQueue() bool {
+	_, err := p.poll(context.Background(), oneShot, "&try=0ms", 0, false)
+	return err == nil || backend.CodeOf(err) != ""
 }
 
 func (p *poller) Status() backend.Status {

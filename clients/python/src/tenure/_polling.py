@@ -297,7 +297,17 @@ class PollingChannel(Channel):
         if known_token is not None and self._resign(spec.name, known_token, keep_ms):
             return
         if self._may_be_granted:
+            if not spec.is_try:
+                self._leave_queue()
             self._resign(spec.name, None, keep_ms)
+
+    def _leave_queue(self) -> None:
+        """A 0.5.0 sidecar keeps a disconnected waiter in the queue for 2 s, but removes one whose try fails.
+
+        The try can also succeed, so a release must follow.
+        """
+        with suppress(RejectedError):
+            self._exchange_once("PUT", f"{self._target}&try=0ms", {})
 
     def _resign(self, name: str | None, token: int | None, keep_ms: int = 0) -> bool:
         """Returns whether there was anything to release. Without a token, the client ID selects the hold."""

@@ -360,7 +360,19 @@ final class Poller implements Transport.Request {
         }
         Grant grant = grants.get(spec.name());
         if (grant != null && grant.needsRelease && sendRelease(spec.name(), grant.lease.token(), keepMs)) return;
-        if (mayHoldUnreadGrant) sendRelease(spec.name(), 0, keepMs);
+        if (!mayHoldUnreadGrant) return;
+        if (!spec.isTry()) leaveQueue();
+        sendRelease(spec.name(), 0, keepMs);
+    }
+
+    /**
+     * A 0.5.0 sidecar keeps a disconnected waiter in the queue for 2 s, but removes one whose try fails. The try can
+     * also succeed, so a release must follow.
+     */
+    private void leaveQueue() throws IOException {
+        try (HttpConnection fresh = new HttpConnection(address)) {
+            fresh.send("PUT", pathOf(spec.name()) + "/leader" + clientQuery + "&try=0ms", "", 0);
+        }
     }
 
     /** With token 0, the client ID selects the hold. Returns false if this client has no such hold. */
