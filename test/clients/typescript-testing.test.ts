@@ -226,3 +226,38 @@ describe("runCoordinator", () => {
     await until(() => sidecar.held().length === 0);
   });
 });
+
+describe("a misspelled option", () => {
+  /** The compiler rejects these options in a literal, but nothing checks a JavaScript caller. */
+  const unchecked = (options: unknown): object => options as object;
+
+  it("makes withLock fail instead of waiting", async () => {
+    sidecar.deny("export");
+    await expect(withLock("export", noop, unchecked({ timeout: 5 }))).rejects.toMatchObject({
+      code: "invalid_argument",
+      message:
+        'tenure: withLock() has no option "timeout"; ' +
+        "the valid options are maxHoldMs, permits, signal, stopMs, timeoutMs, url",
+    });
+    await expect(withLock("export", noop, unchecked(5))).rejects.toThrow("an options object, but received a number");
+  });
+
+  it("makes elect fail", () => {
+    expect(() => elect(unchecked({ name: "a", onLost: noop }))).toThrow(/no option "name" or "onLost";.* onRevoked/u);
+    expect(() => elect(unchecked("a"))).toThrow("an options object, but received a string");
+  });
+
+  it("is logged once by the calls of 0.5.0, which still run", async () => {
+    const logged = vi.spyOn(console, "error").mockImplementation(noop);
+    const work = (hold: Hold): Promise<string> => hold.step(() => "done", unchecked({ atLeast: 1 }));
+    for (const job of ["a", "b"]) {
+      expect(await run(work, unchecked({ name: "a" }))).toBe("done");
+      expect(await tryRun(job, work, unchecked({ keep: 1 }))).toBe(true);
+    }
+    expect(logged.mock.calls.map(([, message]: unknown[]) => message)).toEqual([
+      expect.stringMatching(/^run\(\) has no option "name";.* lock,/u),
+      'step() has no option "atLeast"; the valid options are atLeastMs',
+      expect.stringMatching(/^tryRun\(\) has no option "keep";.* keepMs,/u),
+    ]);
+  });
+});

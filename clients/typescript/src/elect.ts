@@ -2,6 +2,7 @@ import { describeError } from "./errors.ts";
 import type { ActiveHold, Hold, HoldOptions } from "./hold.ts";
 import { serveLock } from "./leader-loop.ts";
 import { log } from "./log.ts";
+import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { checkLockName, checkPositiveDuration } from "./validation.ts";
 import { Condition, onAbort } from "./waiting.ts";
@@ -18,6 +19,8 @@ export interface ElectOptions extends HoldOptions, SidecarOptions {
   readonly onRevoked?: (() => unknown) | undefined;
 }
 
+const OPTIONS: OptionNames<ElectOptions> = { ...COMMON_OPTIONS, lock: true, onElected: true, onRevoked: true };
+
 export interface Election {
   /** Whether this process is the leader. Every read compares the deadline with the clock. */
   readonly isLeader: boolean;
@@ -27,6 +30,7 @@ export interface Election {
 
 /** Campaigns for leadership in the background until the election is closed. It installs no signal handlers. */
 export function elect(options: ElectOptions = {}): Election {
+  rejectUnknownOptions("elect", options, OPTIONS);
   const { lock, stopMs, maxHoldMs, onElected, onRevoked } = options;
   if (lock !== undefined) checkLockName(lock);
   checkPositiveDuration("maxHoldMs", maxHoldMs);

@@ -2,6 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
+import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { lastResumeMs, watchPauses } from "./pauses.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
 
@@ -20,6 +21,8 @@ export interface StepOptions {
   /** Waits until the step would have at least this much time. */
   readonly atLeastMs?: number | undefined;
 }
+
+const STEP_OPTIONS: OptionNames<StepOptions> = { atLeastMs: true };
 
 /** A held lock. */
 export interface Hold {
@@ -134,7 +137,9 @@ export class ActiveHold implements Hold {
     return this.#isLost;
   }
 
-  async step<T>(work: (step: Step) => T | Promise<T>, { atLeastMs = 0 }: StepOptions = {}): Promise<T> {
+  async step<T>(work: (step: Step) => T | Promise<T>, options?: StepOptions): Promise<T> {
+    if (options !== undefined) warnOfUnknownOptions("step", options, STEP_OPTIONS);
+    const atLeastMs = options?.atLeastMs ?? 0;
     while (!this.isHeld || !this.#grant.hasTime(atLeastMs)) {
       this.#check();
       if (this.#isLost) throw this.lost.reason;

@@ -2,6 +2,7 @@ import { Acquisition } from "./acquisition.ts";
 import { LockLostError, LockTimeoutError, LockUnknownError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { ActiveHold, type Hold, type HoldOptions, unwrap } from "./hold.ts";
+import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { type RequestSpec, type Transport, TRY_TIMEOUT_MS } from "./transport.ts";
 import { checkLockName, checkLockSet, checkPositiveDuration, invalidArgument } from "./validation.ts";
@@ -21,6 +22,8 @@ export interface LockOptions extends HoldOptions, SidecarOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+const OPTIONS: OptionNames<LockOptions> = { ...COMMON_OPTIONS, timeoutMs: true, permits: true, signal: true };
+
 /**
  * Acquires the named lock, calls `work` once, and releases the lock. Resolves with the result of `work`, or rejects
  * with its error. The lock is not reentrant.
@@ -34,6 +37,7 @@ export async function withLock<T>(
   work: (hold: Hold) => T | Promise<T>,
   options: LockOptions = {},
 ): Promise<T> {
+  rejectUnknownOptions("withLock", options, OPTIONS);
   const { timeoutMs = Infinity, permits = 1, maxHoldMs, stopMs, signal } = options;
   const slots = slotNames(name, permits);
   if (!(timeoutMs >= 0)) throw invalidArgument(`timeoutMs is ${timeoutMs}; expected 0 or more milliseconds`);

@@ -1,6 +1,7 @@
 import { type Hold, type HoldOptions, unwrap } from "./hold.ts";
 import { serveLock, serveShare } from "./leader-loop.ts";
 import { log } from "./log.ts";
+import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { onShutdown } from "./shutdown.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import type { Transport } from "./transport.ts";
@@ -25,6 +26,15 @@ export interface RunOptions extends HoldOptions, SidecarOptions {
   readonly onOverrun?: (() => void) | undefined;
 }
 
+const OPTIONS: OptionNames<RunOptions> = {
+  ...COMMON_OPTIONS,
+  lock: true,
+  share: true,
+  of: true,
+  signal: true,
+  onOverrun: true,
+};
+
 /** The locks and shares for which `run` is active, per sidecar. */
 const activeRuns = new WeakMap<Transport, Set<string>>();
 
@@ -36,6 +46,7 @@ const activeRuns = new WeakMap<Transport, Set<string>>();
  * Rejects if `work` throws while the lock is held. In each case, the lock has been released.
  */
 export async function run<T>(work: (hold: Hold) => T | Promise<T>, options: RunOptions = {}): Promise<T | undefined> {
+  warnOfUnknownOptions("run", options, OPTIONS);
   const { lock, share, of, stopMs, maxHoldMs } = options;
   checkOptions(options);
   const transport = transportFor(options.url);

@@ -3,6 +3,7 @@ import { Acquisition } from "./acquisition.ts";
 import { LockUnknownError } from "./errors.ts";
 import { ActiveHold, type Hold, type HoldOptions, unwrap } from "./hold.ts";
 import { log } from "./log.ts";
+import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { type Job, RETRY_MS } from "./transport.ts";
 import { checkLockName, checkPositiveDuration, invalidArgument } from "./validation.ts";
@@ -29,6 +30,15 @@ export interface TryOptions extends HoldOptions, SidecarOptions {
   readonly onOverrun?: (() => void) | undefined;
 }
 
+const OPTIONS: OptionNames<TryOptions> = {
+  ...COMMON_OPTIONS,
+  due: true,
+  periodMs: true,
+  keepMs: true,
+  signal: true,
+  onOverrun: true,
+};
+
 /** Options for scheduler integrations. */
 export interface JobOptions extends TryOptions {
   /** The name under which runs are recorded, if it differs from the name of the lock. */
@@ -44,6 +54,7 @@ export interface JobOptions extends TryOptions {
  * @throws LockUnknownError if the sidecar gave no result in time or rejected the request
  */
 export function tryRun(lock: string, work: (hold: Hold) => unknown, options: TryOptions = {}): Promise<boolean> {
+  warnOfUnknownOptions("tryRun", options, OPTIONS);
   return runJob(lock, work, options);
 }
 
