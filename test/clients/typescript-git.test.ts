@@ -1,0 +1,76 @@
+/** Installs the TypeScript client from a local Git repository, with the commands in its README. */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { missingProgram } from "../support/example-worker.ts";
+import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..");
+const PACKAGE_MANAGERS = "pnpm@12.30.1 @yarnpkg/cli-dist@4.19.0";
+/** Yarn does not accept file URLs, so Git redirects this placeholder to the local repository. */
+const PLACEHOLDER_URL = "https://git.example.com/team/tenure.git";
+const TIMEOUT_MS = 300_000;
+const PROGRAM = `require("tenure-client/testing").FakeSidecar.install();
+require("tenure-client").withLock("a", ({ token }) => console.log("token " + token));
+`;
+
+describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a Git URL (needs git)", () => {
+  let directory: TemporaryDirectory;
+  let commit = "";
+  const pathOf = (...parts: readonly string[]): string => join(directory.path, ...parts);
+
+  const runIn = (name: string, script: string): string => {
+    const env = {
+      ...process.env,
+      PATH: [pathOf("tools", "node_modules", ".bin"), process.env["PATH"]].join(delimiter),
+      GIT_CONFIG_GLOBAL: pathOf("gitconfig"),
+      PNPM_HOME: pathOf("pnpm-home"),
+      YARN_GLOBAL_FOLDER: pathOf("yarn-home"),
+      YARN_ENABLE_TELEMETRY: "0",
+    };
+    return execFileSync("sh", ["-ec", script], { cwd: pathOf(name), env, encoding: "utf8", timeout: TIMEOUT_MS });
+  };
+  const createProject = (name: string): void => {
+    mkdirSync(pathOf(name));
+    writeFileSync(pathOf(name, "package.json"), '{ "name": "app", "private": true }');
+  };
+
+  beforeAll(async () => {
+    directory = await createTemporaryDirectory();
+    const config = ["[user]", "name = test", "email = test@example.com"];
+    config.push(`[url "file://${pathOf("tenure")}"]`, `insteadOf = ${PLACEHOLDER_URL}`);
+    // Git must not contact the example host, even if the redirect does not match.
+    config.push("[protocol]", "allow = never", '[protocol "file"]', "allow = always");
+    writeFileSync(pathOf("gitconfig"), `${config.join("\n")}\n`);
+    const filter = (path: string): boolean => !/\/(?:node_modules|dist)$/u.test(path);
+    for (const path of ["clients/typescript", "package.json", "package-lock.json", "tsconfig.json"]) {
+      cpSync(join(ROOT, path), pathOf("tenure", path), { recursive: true, filter });
+    }
+    commit = runIn("tenure", "git init -q && git add . && git commit -qm client && git rev-parse HEAD").trim();
+    createProject("tools");
+    runIn("tools", `npm install --silent --no-audit ${PACKAGE_MANAGERS}`);
+  }, TIMEOUT_MS);
+  afterAll(() => directory.remove());
+
+  /** Runs the README's commands for this package manager in a new project, and then `PROGRAM`. */
+  const installAndRun = (name: string, url: string, node: string): string => {
+    const readme = readFileSync(join(ROOT, "clients/typescript/README.md"), "utf8");
+    const commands =
+      new RegExp(`^# ${name}\\n.+\\n.+`, "mu").exec(readme)?.[0] ?? expect.fail(`no commands for ${name}`);
+    createProject(name);
+    writeFileSync(pathOf(name, "main.cjs"), PROGRAM);
+    // Yarn does not read npm's configuration.
+    const registry = 'export YARN_NPM_REGISTRY_SERVER="$(npm config get registry)"';
+    runIn(name, `${registry}\n${commands.replaceAll(/URL|COMMIT/gu, (word) => (word === "URL" ? url : commit))}`);
+    return runIn(name, `${node} main.cjs`);
+  };
+
+  it("works with pnpm", { timeout: TIMEOUT_MS }, () => {
+    expect(installAndRun("pnpm", `file://${pathOf("tenure")}`, "node")).toBe("token 1\n");
+  });
+
+  it("works with Yarn", { timeout: TIMEOUT_MS }, () => {
+    expect(installAndRun("Yarn", PLACEHOLDER_URL, "yarn node")).toBe("token 1\n");
+  });
+});
