@@ -11,30 +11,35 @@ export interface Language {
   readonly earlyMs?: number;
   /** Whether the language has no way to cancel a call that is waiting. */
   readonly lacksCancellation?: boolean;
-  /** Builds the driver in this directory if necessary, and returns its command line. */
-  command(directory: string): readonly string[];
+  /**
+   * Builds the driver in this directory if necessary, and returns its command line.
+   *
+   * @param root the source tree that contains the client and its driver; by default, this repository
+   */
+  command(directory: string, root?: string): readonly string[];
 }
 
-const CLIENTS = join(import.meta.dirname, "..", "..", "clients");
-const DRIVERS = join(import.meta.dirname, "drivers");
+const ROOT = join(import.meta.dirname, "..", "..");
+
+const driverPath = (file: string, root = ROOT): string => join(root, "test", "clients", "drivers", file);
 
 export const LANGUAGES: readonly Language[] = [
-  { name: "typescript", needs: [], command: () => [process.execPath, join(DRIVERS, "driver.ts")] },
+  { name: "typescript", needs: [], command: (_, root) => [process.execPath, driverPath("driver.ts", root)] },
   // Go counts from the time of the request, so its deadline is early by the duration of a long poll.
   { name: "go", needs: ["go"], earlyMs: 700, command: compileGo },
   {
     name: "python",
     needs: ["python3"],
     lacksCancellation: true,
-    command: () => ["python3", join(DRIVERS, "driver.py")],
+    command: (_, root) => ["python3", driverPath("driver.py", root)],
   },
-  { name: "java", needs: ["javac"], command: (directory) => compileJava(directory) },
-  { name: "python asyncio", needs: ["python3"], command: () => ["python3", join(DRIVERS, "aio_driver.py")] },
+  { name: "java", needs: ["javac"], command: (directory, root) => compileJava(directory, "Driver", "", root) },
+  { name: "python asyncio", needs: ["python3"], command: (_, root) => ["python3", driverPath("aio_driver.py", root)] },
 ];
 
-function compileGo(directory: string): readonly string[] {
+function compileGo(directory: string, root = ROOT): readonly string[] {
   const driver = join(directory, "driver");
-  execFileSync("go", ["build", "-o", driver, "./internal/driver"], { cwd: join(CLIENTS, "go") });
+  execFileSync("go", ["build", "-o", driver, "./internal/driver"], { cwd: join(root, "clients", "go") });
   return [driver];
 }
 
@@ -43,12 +48,12 @@ function compileGo(directory: string): readonly string[] {
  *
  * @param shedLock the class path of ShedLock; if it is given, the ShedLock provider is compiled too
  */
-export function compileJava(directory: string, program = "Driver", shedLock = ""): readonly string[] {
-  const modules = join(CLIENTS, "java", shedLock === "" ? "client" : "*");
+export function compileJava(directory: string, program = "Driver", shedLock = "", root = ROOT): readonly string[] {
+  const modules = join(root, "clients", "java", shedLock === "" ? "client" : "*");
   const sources = globSync(join(modules, "src", "main", "java", "**", "*.java"));
   const classes = [directory, shedLock].join(delimiter);
   // Each driver runs for only a few seconds, so these options and those of the JVM minimize the startup time.
   const options = ["--release", "17", "-XDstringConcat=inline", "-d", directory, "-cp", classes];
-  execFileSync("javac", [...options, join(DRIVERS, `${program}.java`), ...sources]);
+  execFileSync("javac", [...options, driverPath(`${program}.java`, root), ...sources]);
   return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, program];
 }

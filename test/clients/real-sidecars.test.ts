@@ -1,5 +1,4 @@
 /** Tests every client library against real sidecars: handover, crashes, jobs, shares and a contended mutex. */
-import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { deadlineMs } from "../support/holder-journal.ts";
@@ -8,16 +7,23 @@ import type { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { Driver } from "./driver.ts";
 import { LANGUAGES } from "./languages.ts";
-import { expectWithin, Timeout } from "../support/timeout.ts";
+import { expectWithin } from "../support/timeout.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import {
+  areBalanced,
+  CALLS_PER_PROCESS,
+  contend,
+  findExclusionViolations,
+  findSharedPartitions,
+  type Section,
+  startShare,
+} from "./workloads.ts";
 
 retryTimeouts();
 
 const LEASE_MS = 4_000;
 /** The limit for a handover: much shorter than a lease, but long enough for a busy machine. */
 const HANDOVER_MS = LEASE_MS / 2;
-const CALLERS_PER_PROCESS = 3;
-const CALLS_PER_CALLER = 8;
 
 /** Starts a job in all pods at the same time, and expects it to run in exactly one. */
 async function expectJobRunsOnce(members: readonly Sidecar[], program: readonly string[]): Promise<void> {
@@ -30,63 +36,6 @@ async function expectJobRunsOnce(members: readonly Sidecar[], program: readonly 
   const winner = drivers[outcomes.indexOf("held")];
   winner?.send("returns", { lock: "nightly-report" });
   expect(await winner?.next()).toEqual({ seen: "ran" });
-}
-
-/** Starts a share, and returns the live set of its partitions. A partition is released when it is wanted or lost. */
-function startShare(driver: Driver): ReadonlySet<string> {
-  const locks = new Set<string>();
-  const follow = async (): Promise<void> => {
-    for (let event = await driver.next(); event !== null && event.seen !== "exit"; event = await driver.next()) {
-      const { lock = "" } = event;
-      if (event.seen === "held") locks.add(lock);
-      else if (locks.delete(lock)) driver.send("returns", { lock });
-    }
-  };
-  driver.send("runs", { share: "orders" });
-  void follow();
-  return locks;
-}
-
-/** A critical section as the test observes it. It lies within the time for which the body really runs. */
-interface Section {
-  readonly caller: string;
-  readonly token: number;
-  readonly startMs: number;
-  endMs: number;
-}
-
-/** Runs concurrent mutex calls for one lock in a driver, and appends their critical sections in order of entry. */
-async function contend(language: string, driver: Driver, sections: Section[]): Promise<void> {
-  const total = CALLERS_PER_PROCESS * CALLS_PER_CALLER;
-  let started = 0;
-  const startCall = (): void => driver.send("locks", { lock: "orders/7", call: `c${started++}` });
-  const runBody = async (call: string, token: number): Promise<void> => {
-    const section = { caller: `${language} ${call}`, token, startMs: monotonicMs(), endMs: Infinity };
-    sections.push(section);
-    await delay(10);
-    section.endMs = monotonicMs();
-    driver.send("returns", { call });
-  };
-  for (let caller = 0; caller < CALLERS_PER_PROCESS; caller += 1) startCall();
-  for (let returned = 0; returned < total;) {
-    const event = await driver.next(60_000);
-    if (event === null) throw new Timeout(`${language} completed only ${returned} calls\n${driver.stderr}`);
-    // Events are read while a body runs, so that an overlap within one process is recorded too.
-    if (event.seen === "held") void runBody(event.call ?? "", event.token ?? 0);
-    else if (event.seen === "returned") {
-      returned += 1;
-      if (started < total) startCall();
-    } else if (event.seen !== "lost") throw new Error(`${language}: ${JSON.stringify(event)}\n${driver.stderr}`);
-  }
-}
-
-function findExclusionViolations(sections: readonly Section[]): readonly string[] {
-  return sections.flatMap(({ caller, token, startMs }, index) => {
-    const previous = sections[index - 1];
-    if (previous === undefined) return [];
-    if (startMs < previous.endMs) return [`${caller} overlapped ${previous.caller}`];
-    return token > previous.token ? [] : [`${caller} has token ${token} after ${previous.token}`];
-  });
 }
 
 describe("with real sidecars", () => {
@@ -102,17 +51,9 @@ describe("with real sidecars", () => {
       const group = await startGroup({ size: 3 });
       const drivers = group.members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
       onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
-      const shares = drivers.map(startShare);
+      const shares = drivers.map((driver) => startShare(driver));
       let running = shares;
-      checkSafetyAtEnd(() => {
-        const held = running.flatMap((share) => [...share]);
-        return held.filter((lock, index) => held.indexOf(lock) !== index).map((lock) => `two processes hold ${lock}`);
-      });
-      const areBalanced = (live: readonly ReadonlySet<string>[]): true | null => {
-        const sizes = live.map(({ size }) => size);
-        const isComplete = new Set(live.flatMap((share) => [...share])).size === 64;
-        return (isComplete && Math.max(...sizes) - Math.min(...sizes) <= 1) || null;
-      };
+      checkSafetyAtEnd(() => findSharedPartitions(running));
       await group.until("the shares to be balanced", () => areBalanced(shares));
       drivers[0]?.kill("SIGKILL");
       running = shares.slice(1);
@@ -187,6 +128,6 @@ describe("with real sidecars", () => {
       return contend(name, driver, sections);
     });
     await Promise.all(runs);
-    expect(sections).toHaveLength(languages.length * CALLERS_PER_PROCESS * CALLS_PER_CALLER);
+    expect(sections).toHaveLength(languages.length * CALLS_PER_PROCESS);
   });
 });

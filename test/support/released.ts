@@ -1,7 +1,8 @@
 /**
  * Access to the artifacts of released versions in test/compat/released: the program, a member's data directory, and
- * captured peer frames.
+ * captured peer frames. The released client libraries are in test/clients/released.
  */
+import { execFileSync } from "node:child_process";
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
@@ -22,4 +23,13 @@ export async function unpackProgram(version: Released, directory: string): Promi
 /** Copies the release's data directory, which belongs to app-0. */
 export async function copyDirectory(version: Released, to: string): Promise<void> {
   await cp(releasedPath(version, "directory"), to, { recursive: true });
+}
+
+/**
+ * Unpacks the release's client libraries and their scenario drivers into `directory`, in the layout of the repository.
+ * The archive was made from the release's commit with
+ * `git archive COMMIT clients/{go,java/client,python/src,typescript/src} test/clients/drivers`.
+ */
+export function unpackClients(version: "0.5.0", directory: string): void {
+  execFileSync("tar", ["-xzf", join(import.meta.dirname, "../clients/released", `${version}.tar.gz`), "-C", directory]);
 }
