@@ -151,7 +151,8 @@ export class FakePolling {
     const waiter = query.has("try") ? null : this.#enqueue(lock, exchange);
     if (waiter === null) await this.#waitUntil(() => lock.reason !== "waiting", parseDuration(query.get("try")));
     else await this.#longPoll(query, () => lock.index);
-    if (socket.destroyed) return;
+    // A client that has closed the connection leaves the queue slightly before its socket is destroyed.
+    if (!socket.readable) return;
     if (waiter !== null) {
       waiter.expiry = setTimeout(() => this.#dequeue((each) => each === waiter), WAITER_TIMEOUT_MS).unref();
     }
