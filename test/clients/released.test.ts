@@ -84,15 +84,6 @@ describe.each([
     await group.until("the last share to stop", () => shares.every(({ size }) => size === 0) || null);
   });
 
-  if (hasMutex) {
-    it("a mutex excludes callers in all languages, with increasing tokens", async () => {
-      const sections: Section[] = [];
-      checkSafetyAtEnd(() => findExclusionViolations(sections));
-      await Promise.all(startEachLanguage().map(([name, driver]) => contend(name, driver, sections)));
-      expect(sections).toHaveLength(programs.size * CALLS_PER_PROCESS);
-    });
-  }
-
   describe.each(LANGUAGES)("processes in $name", ({ name, needs }) => {
     const missing = missingProgram(needs);
     beforeEach((context) => context.skip(missing !== null, `needs ${missing}`));
@@ -179,5 +170,14 @@ describe.each([
       // A waiter that had only disconnected would block the slot for 2 s.
       expectWithin("acquiring the free slot", performance.now() - timedOutMs, 1_500);
     });
+  });
+
+  if (!hasMutex) return;
+
+  it("a mutex excludes callers in all languages, with increasing tokens", async () => {
+    const sections: Section[] = [];
+    checkSafetyAtEnd(() => findExclusionViolations(sections));
+    await Promise.all(startEachLanguage().map(([name, driver]) => contend(name, driver, sections)));
+    expect(sections).toHaveLength(programs.size * CALLS_PER_PROCESS);
   });
 });
