@@ -6,7 +6,7 @@ import { unreachable } from "../../src/base/assert.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
-import { ticketOwners } from "./quorum-loss.ts";
+import { ticketOwners } from "./liveness.ts";
 import type { Environment } from "./environment.ts";
 import { drawTiming, type RiskyMoment, type FaultKind, FAULT_KINDS } from "./swarm.ts";
 

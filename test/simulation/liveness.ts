@@ -102,10 +102,30 @@ export function checkLiveness(world: World): LivenessResult {
     rule: "liveness",
     missing: "a second holder",
   });
+  // With the shortest pledge, the lock can lapse once while a new leader revokes an unreachable voter's ticket (R4).
+  if (mustRevokeTicket(world)) {
+    world.runUntil(scheduler.nowMs + longestMs);
+    waitUntil(world, isStillHeld, { untilMs: fromMs + 3 * boundMs, stepMs, rule: "liveness", missing: "a revocation" });
+  }
   const stableSinceMs = scheduler.nowMs;
   checkStable(world, holderOf(world));
   if (world.swarm.stableLeases >= JOINED_AFTER_LEASES) checkJoined(world);
   return { waitedLeases, stableSinceMs };
+}
+
+/** Whether the Lease still has the ticket of a voter that cannot exchange messages with the holder. */
+function mustRevokeTicket(world: World): boolean {
+  const { network, env } = world;
+  const at = holderOf(world)?.position;
+  const isCutOff = ({ position }: Machine): boolean =>
+    at !== undefined && at !== position && !(network.isOpen(at, position) && network.isOpen(position, at));
+  return ticketOwners(env).some(isCutOff);
+}
+
+/** The running pods whose current ticket is in the Lease. */
+export function ticketOwners({ machines, groupLease }: Environment): readonly Machine[] {
+  const tickets = groupLease.object?.record?.tickets ?? [];
+  return machines.filter(({ sidecar }) => tickets.includes(sidecar?.node.replica?.core.ticket.id ?? ""));
 }
 
 function connect(world: World): void {

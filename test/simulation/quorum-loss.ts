@@ -1,21 +1,13 @@
 /** Liveness of recovery tickets: a healthy group publishes them, and any voter recovers from losing the rest. */
 import { recoveryTimingOf } from "../../src/node/group-lease/recovery-timing.ts";
 import { storedPodUid } from "../../src/node/replica-manager.ts";
-import type { Environment } from "./environment.ts";
-import { checkRecovery, longestLeaseMs, waitUntil } from "./liveness.ts";
-import type { Machine } from "./machine.ts";
+import { checkRecovery, longestLeaseMs, ticketOwners, waitUntil } from "./liveness.ts";
 import type { World } from "./world.ts";
 
 /** Allowance for promotions, and for the retries of requests that failed in the fault phase. */
 const PUBLISH_MS = 20_000;
 /** The interval between two reads of the Lease by a pod without a leader. */
 const READ_INTERVAL_MS = 1_000;
-
-/** The running pods whose current ticket is in the Lease. */
-export function ticketOwners({ machines, groupLease }: Environment): readonly Machine[] {
-  const tickets = groupLease.object?.record?.tickets ?? [];
-  return machines.filter(({ sidecar }) => tickets.includes(sidecar?.node.replica?.core.ticket.id ?? ""));
-}
 
 /** Call this when all pods are in one group and no fault is active. The same holds when it returns. */
 export function checkQuorumLoss(world: World): void {

@@ -13,6 +13,7 @@ import type { Machine } from "./machine.ts";
 import type { NodeProcess } from "./node-process.ts";
 
 /** Half of the longest interval that the protocol allows, so that a slow clock does not exceed it. */
+const MIN_RENEWAL_INTERVAL_MS = 50;
 const MAX_RENEWAL_INTERVAL_MS = 500;
 /** The client ID of every session starts with this. */
 export const SESSION_CLIENT_PREFIX = "process-";
@@ -61,6 +62,7 @@ export class SessionProcess {
   #lastId = 0;
   /** In true time. Later messages arrive after it. */
   #lastDeliveryMs = 0;
+  #lastTtlMs = Infinity;
   #isTicking = false;
 
   private constructor(machine: Machine, env: Environment) {
@@ -118,9 +120,12 @@ export class SessionProcess {
   }
 
   #tickLater(): void {
-    const { scheduler, swarm } = this.#env;
+    const { scheduler, swarm, isFaultPhase } = this.#env;
+    // During the fault phase, the client may be too slow for a short lease.
+    const dueMs = isFaultPhase ? Infinity : Math.max(MIN_RENEWAL_INTERVAL_MS, this.#lastTtlMs / 2);
     this.#isTicking = this.#requests.size > 0;
-    if (this.#isTicking) scheduler.after(Math.min(swarm.paceMs / 2, MAX_RENEWAL_INTERVAL_MS), () => this.#tick());
+    if (this.#isTicking)
+      scheduler.after(Math.min(swarm.paceMs / 2, MAX_RENEWAL_INTERVAL_MS, dueMs), () => this.#tick());
   }
 
   #tick(): void {
@@ -199,6 +204,7 @@ export class SessionProcess {
   #onEvent(event: SessionEvent, sidecar: NodeProcess): void {
     const { namedLocks } = this.#env.checks;
     if (event.event === "renewed" && event.ttlMs > 0) {
+      this.#lastTtlMs = event.ttlMs;
       const deadline = deadlineOf(event, sidecar);
       for (const { renewed } of this.#requests.values()) {
         for (const [hold, isConfirmed] of renewed) if (isConfirmed) namedLocks.onGrant({ ...hold, deadline });
