@@ -122,7 +122,7 @@ serviceAccount:
   # creates an account, or uses `default` when `inject` is true.
   name: ""
   # Existing Secret with a long-lived token for that account, which the sidecar then uses instead of a pod-bound token.
-  # Lets force-deleted pods release the group reliably; see docs/operations/troubleshooting.md#force-deleted-pods.
+  # It stays valid when the pod is force-deleted; see docs/operations/troubleshooting.md#force-deleted-pods.
   tokenSecret: ""
 
 leaderService:

@@ -269,7 +269,7 @@ export class Replica {
   /** The state of this group, as input to the group-lease policy. */
   localGroup(now: Now): LocalGroup {
     const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, recoveryTiming } = this;
-    const { node } = this.#options;
+    const { node, self } = this.#options;
     const { configuration, ticket } = core;
     const needsProbe = configuration.voters.length > 2 && configuration.tickets !== undefined;
     const { role, leader, isLeaseValid, groupLeaseEnd, current } = core.lockView(now);
@@ -282,6 +282,7 @@ export class Replica {
       wantedTokenCeiling,
       isShortOfTokens,
       role: isLeader ? "leader" : isFollower ? "follower" : "leaderless",
+      isVoter: configuration.voters.some(({ id }) => id === self.id),
       expiresAt: groupLeaseEnd,
       leader: isLeader ? this.#transport.address : (leaderMember?.address ?? null),
       holder: current === null ? null : { name: current.holder.name, token: current.token },

@@ -45,7 +45,8 @@ function handOverWhenDue(
   const { claim, to, issuedDeadline, startedAt, stepsDownAt } = resignation;
   const { leaseDurationMs, heartbeatIntervalMs } = state.timing;
   if (stepsDownAt !== null) {
-    if (now.monotonicMs >= stepsDownAt) becomeFollower(state, state.term, null, now, out);
+    resignation.stepsDownAt = monotonicMs(Math.max(stepsDownAt, neededUntil(state, leadership, startedAt, now)));
+    if (now.monotonicMs >= resignation.stepsDownAt) becomeFollower(state, state.term, null, now, out);
     return;
   }
   const haveTenuresEnded =
@@ -61,6 +62,18 @@ function handOverWhenDue(
   if (claim !== null && haveTenuresEnded) appendRelease(state, claim, out);
   openRound(state, leadership, now, out);
   resignation.stepsDownAt = monotonicMs(now.monotonicMs + heartbeatIntervalMs);
+}
+
+/**
+ * Until when a resigned leader without a successor postpones stepping down. Only a leader can remove the members that
+ * are leaving and release the group (G7), and force-deleted pods are killed before an election could end.
+ */
+function neededUntil(state: CoreState, leadership: Leadership, resignedAt: number, now: Now): number {
+  const { leaseDurationMs, heartbeatIntervalMs } = state.timing;
+  const others = trackedMembers(state, leadership);
+  if (state.leaving && others.every(({ leaving }) => leaving)) return now.monotonicMs + heartbeatIntervalMs;
+  // This pod may be about to receive SIGTERM too. If it is not, the lock is waiting for the election.
+  return others.some(({ leaving }) => leaving) ? resignedAt + leaseDurationMs : -Infinity;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Groups recover automatically from force-deleted pods, scaling, and deletion of their Lease. */
+/** Groups recover automatically from a force-deleted leader, scaling, and deletion of their Lease. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Group } from "./support/group.ts";
 import { clusterSkipReason } from "./support/kubernetes.ts";
@@ -9,15 +9,6 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const reason = clusterSkipReason();
-/** Shorter than the shortest default group lease, so only a released group is replaced in time. */
-const RELEASED_MS = 80_000;
-/** A pod-bound token becomes invalid when its pod is force-deleted, and the release would then depend on chance. */
-const TOKEN_SECRET = {
-  apiVersion: "v1",
-  kind: "Secret",
-  type: "kubernetes.io/service-account-token",
-  metadata: { name: "app-token", annotations: { "kubernetes.io/service-account.name": "app" } },
-};
 const PODS = ["pod", "--selector=tenure/group=app"];
 
 describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : ` (${reason})`}`, () => {
@@ -26,9 +17,8 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
 
   beforeAll(async () => {
     group = await Group.prepare("tenure-heals");
-    await group.install("StatefulSet", "--set=replicas=0", "--set=serviceAccount.tokenSecret=app-token");
-    await group.namespace.create(TOKEN_SECRET);
-    await scale(3);
+    await group.install("StatefulSet", "--set=replicas=3");
+    await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
   });
 
   afterAll(async () => {
@@ -45,13 +35,6 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
     const holder = await group.nextHolder(null);
     await kubectl("delete", "pod", holder.name, "--force", "--grace-period=0");
     await group.nextHolder(holder, 15_000);
-  });
-
-  it("releases the group when all pods are force-deleted", async () => {
-    await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
-    const holder = await group.nextHolder(null);
-    await kubectl("delete", ...PODS, "--force", "--grace-period=0");
-    expect((await group.currentHolder(RELEASED_MS)).token).toBeGreaterThan(holder.token);
     await kubectl("rollout", "status", "statefulset/app", "--timeout=2m");
   });
 
@@ -78,7 +61,7 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
 
   it("never has two holders", async () => {
     const claims = await group.claims();
-    expect(claims.length).toBeGreaterThan(3);
+    expect(claims.length).toBeGreaterThan(2);
     expectNoViolation(await group.violations());
   });
 });

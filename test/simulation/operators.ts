@@ -54,13 +54,17 @@ export class Operators {
     return this.#replicas < this.#env.machines.length && this.#scaleTemporarily(this.#replicas + 1, 20);
   }
 
-  /** Stops all pods gracefully and starts them again, as the Recreate strategy does, possibly with new settings. */
+  /**
+   * Stops all pods and starts them again, as the Recreate strategy does, possibly with new settings. Sometimes the pods
+   * are force-deleted.
+   */
   shutdown(): boolean {
     const { prng, swarm } = this.#env;
     if (this.#replicas === 0) return false;
     if (!this.#isRollingOut && prng.happens(0.5)) this.#nextTemplate();
     this.#env.onRiskyMoment("shutdown", prng.pick(this.#env.machines));
     this.resize(0);
+    if (prng.happens(0.15)) for (const machine of this.#env.machines) this.#cutShutdownShort(machine);
     this.#when(
       () => this.#replicas > 0 || this.#areAllGone(),
       () => {
@@ -207,6 +211,23 @@ export class Operators {
     };
     if (sidecar === null) kill();
     else this.#faults.undoLater(kill, prng.happens(0.15) ? 3 : gracePeriodMs / swarm.unitMs);
+  }
+
+  /** A force-deleted pod is killed soon after SIGTERM, and its token may become invalid before that. */
+  #cutShutdownShort(machine: Machine): void {
+    const { scheduler, prng, api } = this.#env;
+    const { sidecar, position } = machine;
+    if (sidecar === null) return;
+    const tokenMs = prng.between(0, 2 * MAX_SURVIVAL_MS);
+    let isRejected = false;
+    scheduler.after(tokenMs, () => {
+      isRejected = tokenMs < MAX_SURVIVAL_MS && machine.sidecar === sidecar && !api.cutOff.has(position);
+      if (isRejected) api.cutOff.add(position);
+    });
+    scheduler.after(MAX_SURVIVAL_MS, () => {
+      if (isRejected) api.cutOff.delete(position);
+      if (this.#env.isFaultPhase && machine.sidecar === sidecar) this.forceDelete([machine]);
+    });
   }
 
   #areAllGone(): boolean {

@@ -27,6 +27,7 @@ export interface LocalGroup {
   readonly isShortOfTokens: boolean;
   /** `leader`: the Raft leader, with a valid leader lease. `follower`: in recent contact with a Raft leader. */
   readonly role: "leader" | "follower" | "leaderless";
+  readonly isVoter: boolean;
   /** Until when this pod may rely on the group lease, or null if it has no expiry yet (G2). */
   readonly expiresAt: HolderMs | null;
   /** The `host:port` of the Raft leader. */
@@ -94,6 +95,12 @@ const READ: GroupLeaseAction = { kind: "read" };
 /** The read interval without a Raft leader, when a group may be released or bootstrapped at any moment. */
 const LEADERLESS_READ_INTERVAL_MS = 1_000;
 /**
+ * How long the API server caches a verified token. A force-deleted pod's token works only until then, and any voter may
+ * be the one to release the group (G7). A request does not extend the cache entry, so a voter reads just after the
+ * entry has expired, and a slightly shorter interval would leave the token uncached for half of the time.
+ */
+const TOKEN_CACHE_MS = 10_000;
+/**
  * The minimum age of the Lease before a write that is not urgent: a new holder, a longer duration or a higher token
  * ceiling.
  */
@@ -114,10 +121,15 @@ export function decide(input: PolicyInput, now: Now): Decision {
   return { action, nextDecisionAt: monotonicMs(Math.min(readAt, ...upcomingDeadlines(observedInput, now))) };
 }
 
-/** A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader (G1). */
+/**
+ * A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader. A voter
+ * also reads often enough to keep its token cached (G1).
+ */
 function nextReadAt({ group, durationMs, random, observed }: ObservedInput): MonotonicMs {
   const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
   const isLeaderless = group === null || group.role === "leaderless";
+  if (!isLeaderless && group.isVoter && tenthMs >= TOKEN_CACHE_MS)
+    return monotonicMs(observed.lastResponseAt + TOKEN_CACHE_MS);
   const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
   return monotonicMs(observed.lastResponseAt + intervalMs * (0.75 + random / 4));
 }

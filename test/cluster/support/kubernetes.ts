@@ -117,10 +117,10 @@ export class Namespace {
     await this.create({ apiVersion: "v1", kind: "Binding", metadata: { name: pod }, target: { name: node } });
   }
 
-  async create(object: object): Promise<void> {
-    const creation = run("kubectl", ["--namespace", this.name, "create", "-f", "-"], { timeout: TIMEOUT_MS });
+  async create(object: object, ...args: readonly string[]): Promise<string> {
+    const creation = run("kubectl", ["--namespace", this.name, "create", "-f", "-", ...args], { timeout: TIMEOUT_MS });
     creation.child.stdin?.end(JSON.stringify(object));
-    await creation;
+    return (await creation).stdout;
   }
 
   /** Does not wait for the pods to terminate. */

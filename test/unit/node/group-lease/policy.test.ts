@@ -37,6 +37,7 @@ const LEADER: LocalGroup = {
   ticket: "own",
   recoveryAt: monotonicMs(0),
   ticketPlan: null,
+  isVoter: true,
   probeIntervalMs: Infinity,
   isVacant: false,
 };
