@@ -28,6 +28,7 @@ export const LONGEST: readonly string[] = [
   "test/clients/packages.test.ts",
   "test/clients/real-sidecars.test.ts",
   "test/clients/scenarios.test.ts",
+  "test/clients/released.test.ts",
   "test/cluster/upgrade.test.ts",
   "test/chaos/sample.test.ts",
   "test/process/released.test.ts",
