@@ -184,7 +184,8 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	if h.loss != nil {
 		return false, h.loss
 	}
-	if h.checkLease(h.stopTime()) != nil {
+	// The default stop time fits into a whole lease, although a degraded group may renew with less for a while.
+	if h.configuredStopTime > 0 && h.checkLease(h.stopTime()) != nil {
 		return false, h.stopTimeError()
 	}
 	if time.Until(h.stopAt()) <= h.stopTime() {
