@@ -186,7 +186,7 @@ export class LockMember {
       this.#unreported.delete(lock);
     }
     this.shares.prune(this.#session);
-    this.#syncSession(view, now, outbox);
+    this.#syncSession(view, outbox);
   }
 
   onUpdate(from: Member, update: LockUpdate, view: LeadershipView, now: Now, outbox: LockOutbox): void {
@@ -245,14 +245,13 @@ export class LockMember {
   }
 
   /** Keeps the session in step with the leader that the Raft core knows. */
-  #syncSession({ leader, term, handedOverTo }: LeadershipView, now: Now, outbox: LockOutbox): void {
+  #syncSession({ leader, term, handedOverTo }: LeadershipView, outbox: LockOutbox): void {
     const isSameLeader = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
     if (isSameLeader || handedOverTo !== null) return;
     if (leader !== null) return this.#openSession(new LeaderSession(leader, term));
     if (this.#session === null) return;
     this.#saveUnreported();
     this.#session = null;
-    this.#tombstones.onLeaderLost(now);
     this.shares.clearResponses(outbox);
     for (const lock of this.#locks.values()) {
       if (!lock.isKnown || lock.hold !== null) continue;
@@ -386,17 +385,19 @@ export class LockMember {
  * Locks that no local client holds or requests. They are retained for their tokens, so that a grant is not accepted
  * twice (N7).
  *
- * A leader that has missed a release regards this pod as the holder until one TTL after its last update, which it may
- * send up to one lease duration after it last received a message from this pod. Allowing for the drift of both clocks,
- * that is less than two TTLs. The TTL is the leader's, which can be longer than this pod's during a rollout.
+ * A leader that has missed a release regards this pod as the holder, and each handover prolongs that. A token is
+ * therefore retained until a leader has acknowledged the release. An update that was sent before then remains valid for
+ * up to one TTL, so allowing for the drift of both clocks, the token is retained for two more.
  */
 class Tombstones {
-  /** The longest TTL of this pod and of any leader that it has received an update from. */
+  /** The longest TTL of this pod and of any leader that it has received an update from. They differ in a rollout. */
   #ttlMs: number;
-  /** Oldest first. */
-  readonly #locks = new Set<LocalLock>();
-  /** When this member last lost its leader without knowing a successor, if ever. */
-  #leaderLostAt: HolderMs | null = null;
+  /** The locks that were granted to this pod, oldest first. */
+  readonly #granted = new Set<LocalLock>();
+  /** The other locks, which have no token to retain. */
+  readonly #neverGranted = new Set<LocalLock>();
+  /** When this member last had no leader, or had a release that was long overdue for an acknowledgement. */
+  #outOfContactAt = -Infinity;
 
   constructor(ttlMs: number) {
     this.#ttlMs = ttlMs;
@@ -407,31 +408,38 @@ class Tombstones {
   }
 
   add(lock: LocalLock): void {
-    this.#locks.add(lock);
+    if (lock.ended === null) return void this.#neverGranted.add(lock);
+    this.#neverGranted.delete(lock);
+    this.#granted.add(lock);
   }
 
   delete(lock: LocalLock): void {
-    this.#locks.delete(lock);
-  }
-
-  onLeaderLost(now: Now): void {
-    this.#leaderLostAt = now.holderMs;
+    this.#granted.delete(lock);
+    this.#neverGranted.delete(lock);
   }
 
   /** Removes and returns the tombstones that are no longer needed. */
   evictExpired(session: LeaderSession<ReportItem> | null, now: Now): readonly LocalLock[] {
     const evicted: LocalLock[] = [];
-    for (const lock of this.#locks) {
-      // The remaining tombstones are newer.
-      if (this.#isRetained(lock, now) || lock.isBlocked(now) || session?.isSynced(lock) === false) break;
-      this.#locks.delete(lock);
+    for (const lock of this.#neverGranted) {
+      if (session?.isSynced(lock) === false) break;
       evicted.push(lock);
     }
+    if (session === null) this.#outOfContactAt = now.holderMs;
+    for (const lock of this.#granted) {
+      // The remaining tombstones are newer.
+      if (this.#isRetained(lock, now) || lock.isBlocked(now)) break;
+      if (session?.isSynced(lock) === false) {
+        this.#outOfContactAt = now.holderMs;
+        break;
+      }
+      evicted.push(lock);
+    }
+    for (const lock of evicted) this.delete(lock);
     return evicted;
   }
 
   #isRetained({ ended }: LocalLock, now: Now): boolean {
-    if (ended === null) return false;
-    return now.holderMs - Math.max(ended.at, this.#leaderLostAt ?? ended.at) < 2 * this.#ttlMs;
+    return now.holderMs - Math.max(ended?.at ?? -Infinity, this.#outOfContactAt) < 2 * this.#ttlMs;
   }
 }
