@@ -108,6 +108,7 @@ export class Replica {
   readonly #shutdown: GracefulShutdown;
   /** The policy that was last submitted to the core, if this incarnation supports tickets. */
   #ticketPolicy: TicketPolicy | undefined;
+  #isStopped = false;
 
   constructor(options: ReplicaOptions) {
     const { node, pod, self, snapshot, observe, changed, fail } = options;
@@ -333,6 +334,7 @@ export class Replica {
   /** @param keepsNamedLocks Whether clients can keep using their named locks, until `stopNamedLocks` is called. */
   stop(keepsNamedLocks = false): Promise<void> {
     const { jobs } = this.#options.pod;
+    this.#isStopped = true;
     this.lock.stop();
     this.#statusTimer.stop();
     if (!keepsNamedLocks) this.stopNamedLocks();
@@ -358,7 +360,8 @@ export class Replica {
         recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {
-          transport.send(to, message);
+          // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
+          if (!this.#isStopped) transport.send(to, message);
         },
         offer: (input) => this.offer(input),
         observe,
