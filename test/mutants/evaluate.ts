@@ -21,6 +21,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
   "src/raft/": [...CORE_TESTS, "test/integration/jobs"],
   "src/storage/": ["test/unit/storage"],
+  "src/transport/": ["test/unit/transport/retained-locks"],
   "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol"],
   "src/node/": ["test/unit/node", "test/integration"],
   "src/cli/": ["test/integration/total-loss"],

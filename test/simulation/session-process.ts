@@ -12,8 +12,8 @@ import type { Hold } from "./invariants/named-lock-checks.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeProcess } from "./node-process.ts";
 
-/** Half of the longest interval that the protocol allows, so that a slow clock does not exceed it. */
 const MIN_RENEWAL_INTERVAL_MS = 50;
+/** Half of the longest interval that the protocol allows, so that a slow clock does not exceed it. */
 const MAX_RENEWAL_INTERVAL_MS = 500;
 /** The client ID of every session starts with this. */
 export const SESSION_CLIENT_PREFIX = "process-";

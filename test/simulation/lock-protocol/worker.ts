@@ -104,6 +104,7 @@ export class Worker {
     this.#work = null;
     world.onStop(lock, this, work.token);
     const keepMs = world.prng.happens(world.options.keeps) ? 300 : 0;
+    world.onKeep(lock, keepMs);
     this.pod.stepLocks({ kind: "release", name: lock, token: work.token, keepMs });
     this.start();
   }

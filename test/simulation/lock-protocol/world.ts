@@ -9,6 +9,7 @@ import type { Message } from "../../../src/raft/message.ts";
 import { Scheduler } from "../scheduler.ts";
 import { Prng } from "../prng.ts";
 import { memberAt } from "../../support/cluster.ts";
+import { TIMING } from "../../support/timing.ts";
 import { LockPod } from "./pod.ts";
 import type { Sharer } from "./sharer.ts";
 import type { Worker } from "./worker.ts";
@@ -68,6 +69,8 @@ export class LockWorld {
   /** The largest violation of FIFO order: how much longer a client had waited than the one that acquired the lock. */
   overtakenMs = 0;
   readonly #activeHolds = new Map<string, ActiveHold>();
+  /** By lock: the end of its last keep time, on the slowest clock. */
+  readonly #keptUntilMs = new Map<string, number>();
   readonly #tokens = new Map<string, FencingToken>();
   readonly #blockedLinks = new Set<string>();
   readonly #arrivals = new Map<string, number>();
@@ -128,11 +131,16 @@ export class LockWorld {
     if (hold?.program === program && hold.token === token) this.#activeHolds.delete(lock);
   }
 
+  onKeep(lock: string, keepMs: number): void {
+    this.#keptUntilMs.set(lock, this.agenda.nowMs + keepMs / (1 - TIMING.clockDrift));
+  }
+
   /** The locks that are free although a client has waited for longer than `sinceMs`. */
   starvedLocks(sinceMs: number): readonly string[] {
     const names = Array.from({ length: this.options.locks }, (_, at) => `lock-${at}`);
     return names.filter((name) => {
-      const isFree = (this.#activeHolds.get(name)?.untilMs ?? 0) <= this.agenda.nowMs;
+      const busyUntilMs = Math.max(this.#activeHolds.get(name)?.untilMs ?? 0, this.#keptUntilMs.get(name) ?? 0);
+      const isFree = busyUntilMs <= this.agenda.nowMs;
       return isFree && this.workers.some((worker) => (worker.waitedMs(name) ?? 0) > sinceMs);
     });
   }
