@@ -163,7 +163,7 @@ func (r *request) explain() string {
 	case problem != nil && r.err != errDenied:
 		return problem.Error()
 	case r.status.Holder != "":
-		return fmt.Sprintf("it is held by %s (%s)", r.status.Holder, r.status.Reason)
+		return fmt.Sprintf("it is held by %s (reason: %s)", r.status.Holder, r.status.Reason)
 	case r.status.Reason != "":
 		return fmt.Sprintf("the sidecar reported %q", r.status.Reason)
 	default:

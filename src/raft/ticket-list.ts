@@ -35,7 +35,7 @@ const UNRESPONSIVE_HEARTBEATS = 1.9;
  * Without it, a slow disk would make the leader list and unlist the owner's ticket forever. The value is just below
  * UNRESPONSIVE_HEARTBEATS at the default timing, so it matters only with more frequent heartbeats or a smaller drift.
  */
-const SYNC_SHARE = 0.45;
+const SYNC_REVOCATION_FRACTION = 0.45;
 
 /** The listed tickets that may still be usable. */
 function outstandingTickets(state: CoreState, { revoked }: Leadership): readonly OwnedTicket[] {
@@ -77,7 +77,7 @@ function isUnresponsive({ self, timing, log }: CoreState, leadership: Leadership
   // The first reply after a sync acknowledges a round from before the sync, so `ackedAt` lags until the next reply.
   const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
   const isSyncing = match < log.configurationIndex || hasJustReplied;
-  const syncMs = isSyncing ? SYNC_SHARE * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
+  const syncMs = isSyncing ? SYNC_REVOCATION_FRACTION * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
   const timeoutMs = Math.max(UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs);
   return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
 }

@@ -37,7 +37,7 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
       await waitFor(async () => {
         expect(await field("lease/app-peers", ".spec.holderIdentity")).toBe(holder.name);
       }, TIMEOUT_MS);
-      expect(await group.namespace.helm("test", "app", "--logs")).toContain("1 of 3 pods that answered hold the lock");
+      expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 3 responding pods");
     });
 
     it("announces the leader in an Event and routes the leader Service to it", SEQUENTIAL, async () => {

@@ -56,7 +56,7 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
   it("scales down to one pod and then up to five", async () => {
     await scale(1);
     await scale(5);
-    expect(await group.namespace.helm("test", "app", "--logs")).toContain("1 of 5 pods that answered hold the lock");
+    expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 5 responding pods");
   });
 
   it("never has two holders", async () => {

@@ -138,16 +138,16 @@ describe("the rendered chart", () => {
     const all = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
     const good = test(all);
     expect(await good.exited, good.output()).toBe(0);
-    expect(good.output()).toContain("1 of 3 pods that answered hold the lock");
-    expect(good.output()).toContain(`holds, token ${acted(first.name)[0]}`);
+    expect(good.output()).toContain("leaders: 1 of 3 responding pods");
+    expect(good.output()).toContain(`leader, token ${acted(first.name)[0]}`);
     // The test must fail if a pod does not respond, or if none of the queried pods is the leader.
     const [silent, standby] = [
       test([...all, "127.0.0.4"], "0"),
       test([`127.0.0.${first.name === "app-0" ? 2 : 1}`], "0"),
     ];
     expect([await silent.exited, await standby.exited]).toEqual([1, 1]);
-    expect(silent.output()).toContain("127.0.0.4  no answer (ECONNREFUSED)");
-    expect(standby.output()).toContain("0 of 1 pods");
+    expect(silent.output()).toContain("127.0.0.4  no response (ECONNREFUSED)");
+    expect(standby.output()).toContain("leaders: 0 of 1 responding pods");
 
     const [token = 0] = acted(first.name);
     first.child.kill("SIGKILL");

@@ -89,6 +89,7 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
 
   expect(await run("status")).toEqual([1, "", expect.stringContaining("no pod in this namespace")]);
   expect(await run("status", "-n", "shop", "--all")).toEqual([2, "", expect.stringContaining("no such flag: --all")]);
+  expect(await run("locks", "orders/")).toEqual([2, "", expect.stringContaining("use --prefix orders/")]);
   expect(await run("statsu", "-n", "shop")).toEqual([2, "", expect.stringContaining("no such command: statsu")]);
 });
 

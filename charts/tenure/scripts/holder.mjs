@@ -44,9 +44,9 @@ async function scrapeAll() {
 }
 
 function formatResult({ address, holds, token, idleSeconds, failure }) {
-  if (holds === null) return `  ${address}  no answer (${failure})`;
+  if (holds === null) return `  ${address}  no response (${failure})`;
   const lastPoll = idleSeconds === null ? "" : `; its application polled ${Math.round(idleSeconds)} s ago`;
-  return `  ${address}  ${holds === 1 ? `holds, token ${token}` : "standby"}${lastPoll}`;
+  return `  ${address}  ${holds === 1 ? `leader, token ${token}` : "standby"}${lastPoll}`;
 }
 
 const deadlineMs = performance.now() + Number(DEADLINE_SECONDS) * 1_000;
@@ -55,7 +55,7 @@ for (;;) {
   const responded = results.filter(({ holds }) => holds !== null).length;
   const holders = results.filter(({ holds }) => holds === 1).length;
   for (const result of results) console.log(formatResult(result));
-  console.log(`${holders} of ${responded} pods that answered hold the lock`);
+  console.log(`leaders: ${holders} of ${responded} responding pods`);
   // Scrapes on both sides of a handover can show two leaders or none, so retry until the deadline.
   if (responded === results.length && holders === 1) break;
   if (performance.now() > deadlineMs) {

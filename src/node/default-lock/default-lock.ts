@@ -217,6 +217,9 @@ export class DefaultLock {
   /** Throws `unknown_target` unless the named pod, or any pod if `to` is null, can take over. */
   #requireTarget(to: string | null, now: Now): void {
     if (this.#core.transferTarget(to, now) !== null) return;
+    if (to !== null && to === this.status(now).name) {
+      throw new TenureError("unknown_target", `"${to}" is already the leader`);
+    }
     const problem = to === null ? "there is no other voter" : `"${to}" is not another voter`;
     throw new TenureError("unknown_target", `${problem} that is connected and eligible`);
   }

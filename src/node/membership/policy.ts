@@ -14,7 +14,7 @@ import { allMembers } from "../../raft/entry.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
 /** A fraction of the usable lease, chosen to be just below three heartbeat intervals at the default timing. */
-const SYNC_SHARE = 0.7;
+const SYNC_TIMEOUT_FRACTION = 0.7;
 
 export interface MembershipInput {
   /** The view of a Raft leader that is currently allowed to change the membership. */
@@ -188,7 +188,10 @@ function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }:
  */
 function syncTimeoutMs(timing: LeaseTiming): number {
   const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
-  return Math.max(responseTimeoutMs(timing), Math.min(SYNC_SHARE * usableMs, usableMs - timing.heartbeatIntervalMs));
+  return Math.max(
+    responseTimeoutMs(timing),
+    Math.min(SYNC_TIMEOUT_FRACTION * usableMs, usableMs - timing.heartbeatIntervalMs),
+  );
 }
 
 /** Scales with the lease duration, because longer leases have longer heartbeat intervals. */

@@ -134,7 +134,7 @@ class Request:
         self.changed.notify()
 
     def on_waiting(self, holder: str | None, reason: str) -> None:
-        self._status = f"it is held by {holder} ({reason})" if holder else f"the sidecar reports {reason!r}"
+        self._status = f"it is held by {holder} (reason: {reason})" if holder else f"the sidecar reports {reason!r}"
 
     def on_denied(self, holder: str | None, reason: str) -> None:
         self.on_waiting(holder, reason)
