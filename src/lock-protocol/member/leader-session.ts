@@ -20,9 +20,7 @@ export class LeaderSession<Item> {
   readonly renewals = new RenewalExpiries();
   /** Cumulative acknowledgement: the contents of all updates up to this sequence number have been received. */
   receivedSeq = 0;
-  /**
-   * The highest sequence number among the non-empty updates received. It exceeds `receivedSeq` while there is a gap.
-   */
+  /** The highest sequence number received. It exceeds `receivedSeq` while there is a gap. */
   #highestSeq = 0;
   /** The value of `receivedSeq` in the last report. */
   #ackedSeq = 0;
@@ -104,11 +102,10 @@ export class LeaderSession<Item> {
   onUpdate(update: LockUpdate): boolean {
     const { number: seq, since: baseSeq, heard: ackedReportAt, rows, shares = [] } = update;
     const rowCount = rows.length + shares.length;
-    // An empty update only renews the lease, and repeats the previous sequence number.
-    if (rowCount > 0) {
-      if (seq <= this.#highestSeq) return false;
-      this.#highestSeq = seq;
-    }
+    if (rowCount > 0 && seq <= this.#highestSeq) return false;
+    // An empty update repeats the previous sequence number. It may acknowledge a release, so it too makes all earlier
+    // rows stale (N7).
+    this.#highestSeq = Math.max(this.#highestSeq, seq);
     // An update that follows a gap is applied but not acknowledged, which makes the leader retransmit.
     if (baseSeq <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, seq);
     if (rowCount === MAX_LOCK_ROWS) this.#mustAckNow = true;

@@ -386,8 +386,8 @@ export class LockMember {
  * twice (N7).
  *
  * A leader that has missed a release regards this pod as the holder, and each handover prolongs that. A token is
- * therefore retained until a leader has acknowledged the release. An update that was sent before then remains valid for
- * up to one TTL, so allowing for the drift of both clocks, the token is retained for two more.
+ * therefore retained until a leader has acknowledged the release, after which the session rejects earlier updates. A
+ * new session does not, so the token is also retained for two TTLs, which outlasts a delayed update on any clock.
  */
 class Tombstones {
   /** The longest TTL of this pod and of any leader that it has received an update from. They differ in a rollout. */

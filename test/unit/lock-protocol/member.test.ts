@@ -141,6 +141,19 @@ describe("a hold", () => {
     expect(fixture.holds(backAt + 2, "b")).toBe(false);
   });
 
+  it("is not revived by a delayed grant once an empty update has acknowledged its release (N7)", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    const ackedAt = 2 * TTL;
+    fixture.step(ackedAt - 2);
+    // Update 2 repeats the grant and is delayed. Update 3 frees the lock and is lost.
+    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, null, { number: 3, since: 3 }));
+    fixture.step(ackedAt + 20);
+    fixture.step(ackedAt + 21, { kind: "request", interest: lockOf("b") });
+    fixture.receive(ackedAt + 22, LEADER, updateOf(ackedAt - 5, GRANT, { number: 2, since: 1 }));
+    expect(fixture.holds(ackedAt + 23, "b")).toBe(false);
+  });
+
   it("leaves its token in the member's reports for one TTL (N7)", () => {
     const fixture = holding();
     const release = reportsOf(fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
