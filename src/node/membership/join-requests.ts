@@ -48,7 +48,7 @@ export class JoinRequests {
    * that state, only a timeout can require a change.
    */
   #settledUntilMs = 0;
-  #lastProposal: { readonly change: MemberChange; readonly lastIndex: number } | null = null;
+  #lastProposal: { readonly change: MemberChange; readonly lastIndex: number; readonly atMs: number } | null = null;
 
   constructor(options: JoinRequestsOptions) {
     this.#options = options;
@@ -95,7 +95,7 @@ export class JoinRequests {
       wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
     const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;
     if (change !== null && core.isChangeBlocked(change)) return null;
-    if (change !== null && !this.#isRepeated(change, view.lastIndex)) {
+    if (change !== null && !this.#isRepeated(change, view.lastIndex, now)) {
       if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
       return change;
     }
@@ -118,14 +118,18 @@ export class JoinRequests {
     return monotonicMs(Math.max(this.#voterCount.since, leaderSeenAt ?? nowMs));
   }
 
-  /** Whether the core already rejected this change for the same log. Proposing it again would cause a busy loop. */
-  #isRepeated(change: MemberChange, lastIndex: number): boolean {
+  /**
+   * Whether the core has just rejected this change for the same log. Proposing it again at once would cause a busy
+   * loop. It is retried after a heartbeat interval, because the obstacle can pass without a new entry.
+   */
+  #isRepeated(change: MemberChange, lastIndex: number, { monotonicMs: nowMs }: Now): boolean {
     const { id } = change.kind === "addLearner" ? change.member : change;
     const last = this.#lastProposal;
     const lastId = last?.change.kind === "addLearner" ? last.change.member.id : last?.change.id;
     const isRepeated = last?.lastIndex === lastIndex && last.change.kind === change.kind && lastId === id;
-    this.#lastProposal = { change, lastIndex };
-    return isRepeated;
+    if (isRepeated && nowMs < last.atMs + this.#options.timing.heartbeatIntervalMs) return true;
+    this.#lastProposal = { change, lastIndex, atMs: nowMs };
+    return false;
   }
 
   #recordAdded(id: MemberId, at: MonotonicMs): void {

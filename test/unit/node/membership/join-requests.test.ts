@@ -274,3 +274,11 @@ describe("JoinRequests.reconcile", () => {
     advance(fixture, MEMBER_EVICTION_TIMEOUT_MS - H);
   });
 });
+
+it("a change that the core has rejected is proposed again after a heartbeat, even if the log is unchanged", () => {
+  const fixture = leading(ALONE);
+  const startMs = fixture.node.nowMs;
+  fixture.request(memberAt(1));
+  const proposals = [0, H - 1, H].map((afterMs) => fixture.reconcile(startMs + afterMs)?.kind ?? null);
+  expect(proposals).toEqual(["addLearner", null, "addLearner"]);
+});
