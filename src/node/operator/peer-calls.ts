@@ -81,7 +81,9 @@ export class PeerCalls {
   }
 
   #send(to: Member, message: OperatorMessage): void {
-    if (this.#node.peers.isConnected(to)) this.#node.options.transport.send(to, message);
+    const { replica, peers, options } = this.#node;
+    // A call can outlast this pod's incarnation, which must not send anything once it has left its group.
+    if (replica !== null && peers.isConnected(to)) options.transport.send(to, message);
   }
 }
 
