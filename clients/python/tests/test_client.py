@@ -125,6 +125,17 @@ class ThreadTest(unittest.TestCase):
         self.assertEqual(self.sidecar.held, {})
         self.assertIs(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
 
+    def test_sigterm_stops_a_run_if_another_thread_receives_it(self) -> None:
+        was_stopped: list[bool] = []
+
+        def terminate(hold: tenure.Hold) -> None:
+            time.sleep(0.1)  # The main thread must be waiting by now.
+            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+            was_stopped.append(hold.wait(TIMEOUT))
+
+        tenure.run(terminate, share="orders", of=1)
+        self.assertEqual(was_stopped, [True])
+
     def test_a_failing_callback_ends_the_term(self) -> None:
         events: Queue[object] = Queue()
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator
 from contextlib import suppress
 from functools import partial
 from math import inf
-from threading import TIMEOUT_MAX, Lock
+from threading import TIMEOUT_MAX, Lock, current_thread, main_thread
 from time import monotonic
 from typing import NamedTuple, TypeVar, cast
 
@@ -70,6 +70,19 @@ def until(notifier: Notifier, condition: Condition, deadline: float = inf) -> Op
     return True
 
 
+#: A signal that reaches another thread, or arrives just before a wait, does not interrupt the main thread. Python runs
+#: its handler only when the main thread wakes up, so that thread waits at most this long at a time, in seconds.
+_SIGNAL_CHECK_INTERVAL = 0.2
+
+
+def _acquire_by(gate: Lock, deadline: float) -> bool:
+    longest = _SIGNAL_CHECK_INTERVAL if current_thread() is main_thread() else TIMEOUT_MAX
+    while not gate.acquire(timeout=max(0, min(deadline - monotonic(), longest))):
+        if monotonic() >= deadline:
+            return False
+    return True
+
+
 def block(operation: Operation[T]) -> T:
     while True:
         with mutex:
@@ -82,7 +95,7 @@ def block(operation: Operation[T]) -> T:
             notifier.subscribe(condition, gate.release)
         is_notified = False
         try:
-            is_notified = gate.acquire(timeout=max(0, min(deadline - monotonic(), TIMEOUT_MAX)))
+            is_notified = _acquire_by(gate, deadline)
         finally:
             if not is_notified:
                 with mutex:
