@@ -13,7 +13,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 const ROOT = join(import.meta.dirname, "..", "..");
 const PAGE = readFileSync(join(ROOT, "docs", "getting-started", "local-development.md"), "utf8");
 const [START = "", EXPLORE = ""] = [...PAGE.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, commands = ""]) => commands);
-const [, START_GROUP = ""] = /`(npm run dev -- .*?)`/u.exec(PAGE) ?? [];
+const [, START_GROUP = ""] = /`(npm run dev -- --replicas .*?)`/u.exec(PAGE) ?? [];
 
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** Runs each terminal's commands in a separate shell. Their output goes to stderr too, which a failure shows. */

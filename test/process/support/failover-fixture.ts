@@ -1,4 +1,5 @@
 /** A fixture with three sidecars for testing singleton programs. It subjects the leader to each kind of failure. */
+import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
@@ -84,11 +85,13 @@ export async function startFailoverFixture(
   return { group, urls: NAMES.map((name) => `http://127.0.0.1:${ports.get(name)}`), journal, next, breakSidecars };
 }
 
+/** Stays below the ephemeral range, from which the kernel could assign the port while its sidecar is not running. */
 async function freePort(): Promise<number> {
+  const port = randomInt(20_000, 32_000);
   const server = createServer();
-  await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
-  const address = server.address();
-  await new Promise<void>((resolve) => void server.close(() => resolve()));
-  if (address === null || typeof address === "string") throw new Error("no port is free");
-  return address.port;
+  const isFree = await new Promise<boolean>((resolve) => {
+    server.once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => void server.close(() => resolve(true)));
+  });
+  return isFree ? port : freePort();
 }
