@@ -6,9 +6,6 @@
  */
 import type { ClusterResponse } from "../ports/application.ts";
 
-/** The command that starts this program, both in the image (whose working directory contains `dist`) and in a clone. */
-export const PROGRAM = "node dist/main.js";
-
 export interface Diagnosis {
   /** A note describes a state that is intentional or temporary. */
   readonly kind: "trouble" | "note";
@@ -19,15 +16,31 @@ export interface Diagnosis {
 /** More hints than this would bury the rest of the output. */
 const MAX_HINTED_PODS = 3;
 
+/** How the API server names the caller in a 403 response. */
+const DENIED_USER = /\b403, .*User "(?<user>system:serviceaccount:[a-z\d.:-]+)"/u;
+
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
-  return [checkPeers, checkConnectivity, checkVacancy, checkGroupLease, checkThisPod, checkVersions].flatMap(
-    (check) => check(cluster) ?? [],
-  );
+  return [
+    checkPeers,
+    checkConnectivity,
+    checkVacancy,
+    checkGroupLease,
+    checkBootstrapWait,
+    checkThisPod,
+    checkVersions,
+  ].flatMap((check) => check(cluster) ?? []);
 }
 
 /** The command that shows the pod's latest log lines. */
 function logsCommand(pod: string): string {
   return `kubectl logs ${pod} -c tenure --tail=20`;
+}
+
+/** The commands that show why the API server rejected a request, or null if `problem` is not such a rejection. */
+function authorizationHints(problem: string): readonly string[] | null {
+  if (/: 401, /u.test(problem)) return ["kubectl get serviceaccounts"];
+  const user = DENIED_USER.exec(problem)?.groups?.["user"];
+  return user === undefined ? null : [`kubectl auth can-i --list --as=${user}`, "kubectl get roles,rolebindings"];
 }
 
 /** Persistent peer errors. They are listed first, because they may cause the other problems. */
@@ -53,7 +66,8 @@ function checkVacancy({ holder, leader, trouble, members, self, standing }: Clus
   // A Raft leader of version 0.3.0 or older does not share the members' eligibility.
   if (leader !== self && members.some(({ eligible }) => eligible === null)) {
     const text = `no pod holds the lock. Only ${leader} knows which pods are eligible:`;
-    return { kind: "trouble", text, hints: [`kubectl exec ${leader} -c tenure -- ${PROGRAM} status`] };
+    // Its image does not have the `tenure` command either.
+    return { kind: "trouble", text, hints: [`kubectl exec ${leader} -c tenure -- node dist/main.js status`] };
   }
   return null;
 }
@@ -65,7 +79,7 @@ function checkConnectivity({ trouble, members, self, standing }: ClusterResponse
       .slice(0, MAX_HINTED_PODS)
       .flatMap((name) => [`kubectl get pod ${name} -o wide`, logsCommand(name)]);
     const hints = pods.length > 0 ? pods : ["kubectl get pods -o wide", logsCommand(self)];
-    return { kind: "trouble", text: trouble, hints };
+    return { kind: "trouble", text: trouble, hints: authorizationHints(trouble) ?? hints };
   }
   if (disconnected.length === 0 || standing.reason === "starting") return null;
   const hints = disconnected.slice(0, MAX_HINTED_PODS).map((name) => `kubectl get pod ${name} -o wide`);
@@ -78,8 +92,17 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
   return {
     kind: "trouble",
     text: `the group lease is not being renewed: ${groupLease.trouble}`,
-    hints: [logsCommand(self)],
+    hints: authorizationHints(groupLease.trouble) ?? [logsCommand(self)],
   };
+}
+
+/** Without `--confirm`, the suggested command only explains its risk. */
+function checkBootstrapWait({ groupLease, self }: ClusterResponse): Diagnosis | null {
+  if (!groupLease.bootstrap) return null;
+  const text =
+    "a new group forms automatically after the wait shown above. If every pod of the old group has stopped, " +
+    "this command explains how to end the wait early:";
+  return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure recover`] };
 }
 
 function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
@@ -87,7 +110,7 @@ function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosi
     const text =
       "this pod is draining, and its application has not confirmed that it has stopped. The lease is kept until " +
       "the confirmation or the drain timeout. If the application has stopped, run:";
-    return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- ${PROGRAM} resign`] };
+    return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure resign`] };
   }
   if (reason !== "ineligible") return null;
   const text = 'this pod cannot become the leader until its application sends {"eligible":true} with PUT /eligibility';

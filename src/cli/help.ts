@@ -1,6 +1,5 @@
 /** The help text: the commands, followed by every setting. */
 import { KEYS, VARIABLES } from "../config/variables.ts";
-import { PROGRAM } from "./diagnose.ts";
 import { wrapText } from "./format.ts";
 
 const WIDTH = 100;
@@ -8,10 +7,12 @@ const WIDTH = 100;
 const USAGE = `tenure is a sidecar for leader election and distributed locks. The application
 uses it through an HTTP API on localhost.
 
-usage: ${PROGRAM}            run the sidecar with the settings below
-       ${PROGRAM} <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- …
-       ${PROGRAM} dev [--replicas N] [--port PORT]
-                                    run a throwaway group for local development
+usage: tenure            run the sidecar with the settings below
+       tenure <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- tenure <command>
+       tenure dev [--replicas N] [--port PORT]
+                         run a throwaway group for local development
+
+In a clone of the repository, run "node dist/main.js" instead of "tenure".
 
   status [--json]      show the leader, the members and any problems
   jobs [PREFIX]        show when and where each scheduled job last started; accepts --json

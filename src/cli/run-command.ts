@@ -17,7 +17,6 @@ import { renderJobs } from "./jobs.ts";
 import { lockWarnings, renderLocks } from "./lock-list.ts";
 import { recover } from "./recover.ts";
 import { renderStatus } from "./status.ts";
-import { PROGRAM } from "./diagnose.ts";
 import { formatJson, printable } from "./format.ts";
 
 export const EXIT = { ok: 0, failure: 1, usage: 2, noHolder: 3 } as const;
@@ -109,7 +108,7 @@ export function print(text: string): number {
 }
 
 export function usageError(problem: string): number {
-  console.error(`tenure: ${printable(problem)}\nsee ${PROGRAM} help`);
+  console.error(`tenure: ${printable(problem)}\nsee "tenure help"`);
   return EXIT.usage;
 }
 

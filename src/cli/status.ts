@@ -10,7 +10,7 @@ import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
-import { diagnose, PROGRAM } from "./diagnose.ts";
+import { diagnose } from "./diagnose.ts";
 
 const LABEL_WIDTH = 10;
 const INDENT = " ".repeat(LABEL_WIDTH);
@@ -51,7 +51,7 @@ function lockLines(response: LockListResponse): readonly string[] {
   const { locks, held, waiting, leader } = response;
   // Only the Raft leader has the complete list.
   const hasMore = locks === null && leader !== null && held.length + waiting.length > 0;
-  const more = hasMore ? [`for all named locks of the group, run: ${PROGRAM} locks`] : [];
+  const more = hasMore ? ["for all named locks of the group, run: tenure locks"] : [];
   return [...tableBelow(LOCK_HEADERS, lockRows(response)), ...more];
 }
 

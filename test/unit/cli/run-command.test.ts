@@ -204,7 +204,7 @@ describe("connecting to the sidecar", () => {
 describe("argument parsing", () => {
   it.each([["help"], ["--help"], ["-h"], ["transfer", "--help"]])("prints the help for %s %s", async (...argv) => {
     const { status, out } = await run({}, ...argv);
-    expect([status, out]).toEqual([0, expect.stringContaining("\nusage: node dist/main.js ")]);
+    expect([status, out]).toEqual([0, expect.stringContaining("\nusage: tenure ")]);
   });
 
   it("prints the version", async () => {
@@ -224,6 +224,6 @@ describe("argument parsing", () => {
     const { status, out, err } = await run({}, ...line.split(" "));
     expect([status, out]).toEqual([2, ""]);
     expect(err).toContain(problem);
-    expect(err).toContain("see node dist/main.js help\n");
+    expect(err).toContain('see "tenure help"\n');
   });
 });

@@ -102,7 +102,7 @@ app-2  follower        voter   connected  0.1.0       41
   it("lists this pod's named locks and refers to the Raft leader for the rest", () => {
     const held = [{ name: "report", token: TOKEN, client: "a" }];
     const shown = text({ locks: { leader: "app-2", held } });
-    expect(shown).toContain("report  app-1    -\nfor all named locks of the group, run: node dist/main.js locks");
+    expect(shown).toContain("report  app-1    -\nfor all named locks of the group, run: tenure locks");
   });
 
   it("shows the client that holds the lock", () => {
@@ -209,10 +209,29 @@ try       kubectl get pods -o wide
     expect(expired).toContain("group lease expired");
   });
 
+  it("suggests checking permissions when the API server rejects a request", () => {
+    const user = "system:serviceaccount:shop:app";
+    const denied = `GET lease app-peers: 403, leases "app-peers" is forbidden: User "${user}" cannot get resource`;
+    const canI = `\ntry       kubectl auth can-i --list --as=${user}\n          kubectl get roles,rolebindings\n`;
+    const groupLease = { leftMs: 1_000, trouble: denied };
+    expect(text({ cluster: { groupLease } })).toContain(canI);
+    expect(text({ cluster: { groupLease, trouble: `not in a group yet: ${denied}` } })).toContain(canI);
+    const unauthorized = { leftMs: 1_000, trouble: "GET lease app-peers: 401, Unauthorized" };
+    expect(text({ cluster: { groupLease: unauthorized } })).toContain("\ntry       kubectl get serviceaccounts\n");
+  });
+
+  it("suggests recover, without a confirmation, only while the pod waits for a lost group", () => {
+    const bootstrap = { leftMs: 235_000, overdueInMs: 40_000, version: "7" };
+    const groupLease = { leftMs: null, trouble: null };
+    const waiting = text({ cluster: { groupLease: { ...groupLease, bootstrap } } });
+    expect(waiting).toContain("\ntry       kubectl exec app-1 -c tenure -- tenure recover\n");
+    expect(text({ cluster: { groupLease: { ...groupLease, bootstrap: null } } })).not.toContain("recover");
+  });
+
   it("suggests resign during a drain", () => {
     const shown = text({ leader: { isLeader: false, reason: "draining", remainingMs: 0, token: null } });
     expect(shown).toContain("\nthis pod  app-1: draining; holds the lock until its application has stopped\n");
-    expect(shown).toContain("\ntry       kubectl exec app-1 -c tenure -- node dist/main.js resign\n");
+    expect(shown).toContain("\ntry       kubectl exec app-1 -c tenure -- tenure resign\n");
   });
 
   it("lists peer errors before their consequences, and each pod once", () => {
