@@ -19,7 +19,7 @@ const (
 )
 
 // ErrAddress says that no sidecar can ever answer at the address that Run was given.
-var ErrAddress = errors.New("the sidecar has an address such as " + defaultAddress)
+var ErrAddress = errors.New("expected an address such as " + defaultAddress)
 
 // address is where the sidecar listens. Only host and port count: "127.0.0.1", "localhost:4040" and
 // "http://127.0.0.1:4040/" are fine. A URL without a port means 80, as everywhere.
@@ -36,7 +36,7 @@ func (l *Lock) address() (string, error) {
 	port, err := strconv.Atoi(cmp.Or(parsed.Port(), noPort))
 	switch {
 	case parsed.Scheme != "http":
-		return "", fmt.Errorf("tenure: %q is not of http; %w", given, ErrAddress)
+		return "", fmt.Errorf("tenure: %q does not use the http scheme; %w", given, ErrAddress)
 	case parsed.Hostname() == "":
 		return "", fmt.Errorf("tenure: %q has no host; %w", given, ErrAddress)
 	case err != nil || port < 1 || port > 65535:

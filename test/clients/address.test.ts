@@ -32,7 +32,7 @@ describe("the client for TypeScript", () => {
 describe.skipIf(!existsSync(TENURE_RUN))("tenure-run (needs go, and npm run build)", () => {
   // The addresses derive from the test's own sidecar, so one that is accepted by mistake reaches no other server.
   it.each([
-    ["https://127.0.0.1:PORT", "is not of http"],
+    ["https://127.0.0.1:PORT", "does not use the http scheme"],
     ["127.0.0.1:PORTS", "invalid port"],
     ["127.0.0.1:9PORT", "has no port from 1 to 65535"],
   ])("rejects %s", async (given, message) => {

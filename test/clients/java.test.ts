@@ -14,7 +14,7 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const EXAMPLE = "the sidecar has an address such as http://127.0.0.1:4040";
+const EXAMPLE = "expected an address such as http://127.0.0.1:4040";
 const COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 const SHEDLOCK = `<project>
   <modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId><version>1</version>
@@ -64,8 +64,8 @@ describeWithJava.each(["session", "polling"] as const)("the client for Java, ove
     const addresses = ["https://127.0.0.1:PORT", "127.0.0.1:PORTS", "127.0.0.1:9PORT"];
     const given = addresses.map((address) => address.replace("PORT", String(sidecar.port)));
     const { out, status } = await run([...program, ...given], sidecar.url);
-    expect(out).toBe(`tenure: "${given[0]}" has no http, host and port; ${EXAMPLE}
-tenure: "${given[1]}" has no http, host and port; ${EXAMPLE}
+    expect(out).toBe(`tenure: "${given[0]}" is not a valid http address; ${EXAMPLE}
+tenure: "${given[1]}" is not a valid http address; ${EXAMPLE}
 tenure: "${given[2]}" has no port from 1 to 65535; ${EXAMPLE}
 another hold of the same thread: false
 current: true

@@ -88,9 +88,9 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
   expect((await run("status", "-n", "shop"))[1]).toContain(`\nholder    ${to} (this pod), token `);
 
   expect(await run("status")).toEqual([1, "", expect.stringContaining("no pod in this namespace")]);
-  expect(await run("status", "-n", "shop", "--all")).toEqual([2, "", expect.stringContaining("no such flag: --all")]);
+  expect(await run("status", "-n", "shop", "--all")).toEqual([2, "", expect.stringContaining("unknown flag: --all")]);
   expect(await run("locks", "orders/")).toEqual([2, "", expect.stringContaining("use --prefix orders/")]);
-  expect(await run("statsu", "-n", "shop")).toEqual([2, "", expect.stringContaining("no such command: statsu")]);
+  expect(await run("statsu", "-n", "shop")).toEqual([2, "", expect.stringContaining("unknown command: statsu")]);
 });
 
 it("list shows no holder for a Lease that has not been renewed recently", async () => {

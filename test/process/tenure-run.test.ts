@@ -115,7 +115,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     it("explains why a program that daemonizes is killed", async () => {
       const singleton = run(["sh", "-c", "setsid sleep 1000 &"]);
       expect(await singleton.exited).toBe(0);
-      expect(singleton.output).toMatch(/what it has left behind is killed: \w+\. If it goes into the background/u);
+      expect(singleton.output).toMatch(/killing the processes that it left behind: \w+\. If the program daemonizes/u);
     });
 
     it("lets a terminating program take its time while the lock is renewed", async () => {
@@ -129,7 +129,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       const singleton = run(["sh", "-c", "echo token $TENURE_TOKEN; sleep 1000; echo survived"]);
       await waitForOutput(singleton, "token ");
       await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: false } });
-      await waitForOutput(singleton, "stops ");
+      await waitForOutput(singleton, "stopping ");
       await group.member("app-0").request("PUT", "/eligibility", { body: { eligible: true } });
       const tokens = await group.until("a second start", () => {
         const found = [...singleton.output.matchAll(/^token (\d+)$/gmu)].map(([, token]) => Number(token));
@@ -137,7 +137,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       });
       expect(tokens[1]).toBeGreaterThan(tokens[0] ?? Infinity);
       expect(singleton.output).not.toContain("survived");
-      expect(singleton.output).not.toContain("kills");
+      expect(singleton.output).not.toContain("killing");
     });
 
     it("exits after losing the lock with --then exit", async () => {
@@ -160,7 +160,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(job).exited).toBe(3);
       const late = run(job);
       expect(await late.exited).toBe(0);
-      expect(late.output).toBe("tenure-run: skips /usr/bin/sh, because the lock nightly report is taken\n");
+      expect(late.output).toBe("tenure-run: skipping /usr/bin/sh because the lock nightly report is taken\n");
       expect(await run(["--keep", "0s", "--lock", "other", "--try", "true"]).exited).toBe(0);
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
@@ -197,7 +197,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
 
   it("exits on a signal while it waits, without starting the program", async () => {
     const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, ["echo", "started"]);
-    await waitFor(() => expect(singleton.output).toContain("waits"), 20_000);
+    await waitFor(() => expect(singleton.output).toContain("waiting for the lock"), 20_000);
     singleton.kill("SIGTERM");
     expect(await singleton.exited).toBe(143);
     expect(singleton.output).not.toContain("started");
@@ -206,9 +206,9 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
   it.each([
     [["no-such-program"], 127, "not found"],
     [["/etc/passwd"], 126, "permission denied"],
-    [["--then", "what", "true"], 125, '--then is wait or exit, not "what"'],
-    [["--stop-time", "-2s", "true"], 125, "--stop-time is 0s or more, not -2s"],
-    [["--try", "true"], 125, "--try needs --lock NAME"],
+    [["--then", "what", "true"], 125, '--then must be wait or exit, not "what"'],
+    [["--stop-time", "-2s", "true"], 125, "--stop-time must not be negative, but is -2s"],
+    [["--try", "true"], 125, "--try requires --lock NAME"],
     [["--lock", "x".repeat(129), "true"], 125, "a lock name must have 1 to 128 bytes, not 129"],
     [["--lock", "a\tb", "--stop-time", "1s", "true"], 125, "without control characters"],
     [["--lock", "a", "--try", "--due", "yesterday", "true"], 125, "expected an RFC 3339 time"],

@@ -29,7 +29,7 @@ func Configure(options *manager.Options) error {
 	lock := new(tenure.Lock)
 	lease, err := lock.LeaseDuration(ctx)
 	if err != nil {
-		return fmt.Errorf("the sidecar does not say how long its lease is: %w", err)
+		return fmt.Errorf("cannot read the lease duration from the sidecar: %w", err)
 	}
 	// After a renewal, the manager waits for retry, tries for renew, and needs as long as retry to end.
 	retry, renew, validity := lease/12, lease/4, lease/2

@@ -13,7 +13,7 @@ import (
 
 var (
 	errNotHeld = errors.New("this process does not hold the lock for long enough")
-	errAtWork  = errors.New("the lock was lost, and reconcilers may still be at work: this process has to end")
+	errAtWork  = errors.New("the lock was lost, and reconcilers may still be running: this process must exit")
 )
 
 // lock is a resource lock whose record is made up: the sidecars decide who leads.

@@ -42,7 +42,7 @@ func (s spreading) Add(runnable manager.Runnable) error {
 	// The type is internal to controller-runtime, but its field is not.
 	name := reflect.Indirect(reflect.ValueOf(runnable)).FieldByName("Name")
 	if name.Kind() != reflect.String || name.String() == "" {
-		return fmt.Errorf("tenure: %T has no name, so there is no lock for it", runnable)
+		return fmt.Errorf("tenure: %T has no name from which to derive a lock name", runnable)
 	}
 	return s.Manager.Add(&locked{controller, tenure.Lock{Name: s.set + "/" + name.String()}})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 )
 
-var errHeld = errors.New("tenure: another process has the lock of this job, or had it a moment ago")
+var errHeld = errors.New("tenure: another process is running this job or has just run it")
 
 // Locker is for gocron.WithDistributedLocker, and for gocron.WithDistributedJobLocker. The name of a job is that of its
 // lock.
@@ -57,7 +57,7 @@ func (l Locker) lock(ctx context.Context, job string, current occurrence) (gocro
 			return nil, errHeld
 		}
 		if ctx.Err() == nil {
-			slog.Warn("tenure: a job is skipped here: "+job, "error", err)
+			slog.Warn("tenure: skipping the job "+job, "error", err)
 		}
 		return nil, err
 	}

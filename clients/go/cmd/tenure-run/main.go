@@ -24,31 +24,31 @@ import (
 	"example.com/tenure/clients/go/internal/backend"
 )
 
-const usage = `Runs a program only while it has the lock of the tenure sidecars: of all tenure-run in all pods, one.
+const usage = `Runs a program only while holding a tenure lock, so that one instance runs across all pods.
 
   tenure-run [OPTION]... -- PROGRAM [ARGUMENT]...
 
-The program finds its fencing token in TENURE_TOKEN. When the lock is lost, the program and all that it has started
-get SIGTERM, and SIGKILL before another pod may begin. The exit status is that of the program; 125 for a fault of
-tenure-run's own, 126 if the program cannot be run, 127 if there is none.
+The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program and its descendants
+receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The exit status is that of the program, or
+125 if tenure-run itself fails, 126 if the program cannot be executed, and 127 if it is not found.
 
-  --lock NAME       takes the lock of this name, and not the one without a name, so that programs with different locks
-                    run in different pods at the same time
-  --try             for a job that a scheduler starts in each pod at the same time: runs it if the lock can be had at
-                    once, and else ends with status 0. After a loss, it ends. It needs --lock
-  --keep 20s        with --try: for so long from its start, the job keeps the lock at least, so that a pod whose clock
-                    is late does not run it again. Choose less than the time between two runs
+  --lock NAME       use this named lock instead of the default lock. Programs with different locks can run at the same
+                    time in different pods
+  --try             run the program only if the lock is free, and otherwise exit with status 0. Use it for a job that a
+                    scheduler starts in every pod. The program is not restarted if the lock is lost. Requires --lock
+  --keep 20s        with --try: keep the lock for at least this long after the job starts, so that a pod with a late
+                    clock does not run it again. Choose a value shorter than the interval between runs
   --due TIME        with --try: the time at which this occurrence was due, in RFC 3339 or Unix seconds. Each occurrence
                     runs once, however late a pod reaches it
   --period 1h       with --try: the interval of the job, from which the due time is derived. The default of --keep is
                     then at most half of the period
-  --max-hold 10m    stops the program and gives up the lock after this time, as after a loss
-  --then wait|exit  after a loss, wait for the lock and start the program again (default), or end
-  --stop-time 2s    what the program needs between the two signals after a loss; by default a tenth of the lease.
-                    This takes a lease of five times that: TENURE_LEASE_DURATION of the sidecar, or lease.duration of
-                    the chart
+  --max-hold 10m    stop the program and release the lock after this time, as if the lock had been lost
+  --then wait|exit  after losing the lock, reacquire it and restart the program (default), or exit
+  --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease). The
+                    lease must be at least five times as long: see TENURE_LEASE_DURATION, or lease.duration in the
+                    chart
 
-TENURE_URL is the address of the sidecar, http://127.0.0.1:4040 if not set.
+TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
 `
 
 const (
@@ -94,10 +94,10 @@ func run(args []string) int {
 		flags.Usage()
 		return fault
 	case *then != "wait" && *then != "exit":
-		say("--then is wait or exit, not %q", *then)
+		say("--then must be wait or exit, not %q", *then)
 		return fault
 	case *stopTime < 0:
-		say("--stop-time is 0s or more, not %v", *stopTime)
+		say("--stop-time must not be negative, but is %v", *stopTime)
 		return fault
 	case *maxHold < 0:
 		say("--max-hold must not be negative, but is %v", *maxHold)
@@ -106,7 +106,7 @@ func run(args []string) int {
 		say("--due and --period require --try")
 		return fault
 	case *isTry && *name == "":
-		say("--try needs --lock NAME: the name of the job")
+		say("--try requires --lock NAME to identify the job")
 		return fault
 	}
 	path, err := exec.LookPath(flags.Arg(0))
@@ -118,7 +118,7 @@ func run(args []string) int {
 		return cannotRun
 	}
 	if err := adopt(); err != nil {
-		say("cannot look after what the program starts: %v", err)
+		say("cannot supervise the program's child processes: %v", err)
 		return fault
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -129,13 +129,13 @@ func run(args []string) int {
 	mindTerminal()
 	go s.pass(signals)
 	if !*isTry {
-		say("waits for the lock")
+		say("waiting for the lock")
 	}
 	slog.SetDefault(slog.New(operator{}))
 	os.Args = flags.Args() // by which the client names itself to others: they want to know what runs
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
 	lock := tenure.Lock{Name: *name, Keep: keep, StopTime: 2 * *stopTime, OnOverrun: func() {
-		say("%s is still there, and another pod may begin now", path)
+		say("%s is still running, although another pod may now acquire the lock", path)
 	}}
 	lock.Due, lock.Period, lock.MaxHold = due, *period, *maxHold
 	backend.RenewAfterPause = false
@@ -144,7 +144,7 @@ func run(args []string) int {
 		run = func(ctx context.Context, work tenure.Work) error {
 			ran, err := lock.TryRun(ctx, work)
 			if err == nil && !ran {
-				say("skips %s, because the lock %s is taken", path, *name)
+				say("skipping %s because the lock %s is taken", path, *name)
 			}
 			return err
 		}
@@ -154,7 +154,7 @@ func run(args []string) int {
 		say("TENURE_URL: %s", words(err.Error()))
 		return fault
 	case errors.Is(err, tenure.ErrUnknown):
-		say("does not run %s: %s", path, words(err.Error()))
+		say("not running %s: %s", path, words(err.Error()))
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
 	case *stopTime == 0 && err != nil, errors.Is(err, tenure.ErrInvalid):
@@ -214,12 +214,12 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 		s.ended(p.status, true)
 		return nil
 	}
-	say("stops %s, because %v", s.path, context.Cause(ctx))
+	say("stopping %s because %v", s.path, context.Cause(ctx))
 	p.tell(descendants())
 	select {
 	case <-p.gone:
 	case <-time.After(time.Until(hold.Deadline()) / 2):
-		say("kills what is left of %s", s.path)
+		say("killing the remaining processes of %s", s.path)
 		p.killAll()
 	}
 	s.ended(p.status, s.once)
@@ -237,7 +237,7 @@ func (s *supervisor) letRun(ctx context.Context, p *program) bool {
 		return p.stopOrphans(ctx.Done())
 	}
 	if left := namesOf(descendants()); left != "" && p.status == 0 {
-		say("%s has ended, and what it has left behind is killed: %s. If it goes into the background, "+
+		say("%s has exited; killing the processes that it left behind: %s. If the program daemonizes, "+
 			"use its option to stay in the foreground", s.path, left)
 	}
 	p.killAll()
@@ -267,7 +267,7 @@ func (s *supervisor) start(token int64) *program {
 		s.end()
 		return nil
 	}
-	say("holds the lock with token %d: started %s", token, s.path)
+	say("acquired the lock with token %d and started %s", token, s.path)
 	s.running = p
 	return p
 }
@@ -287,7 +287,7 @@ func (s *supervisor) ended(status syscall.WaitStatus, isLast bool) {
 		s.end()
 		return
 	}
-	say("waits for the lock")
+	say("waiting for the lock")
 }
 
 // operator reads what the client has to say.

@@ -43,4 +43,4 @@ class Scheduler(CeleryScheduler):
                 name = fit_name(f"celery-beat/{entry.name}")
                 try_run(name, lambda _: super(Scheduler, self).apply_entry(entry, producer))
         except Exception as error:  # without it, the beat would end
-            logger.error("this beat does not send %s: %s", entry.name, error)
+            logger.error("not sending the task %s: %s", entry.name, error)

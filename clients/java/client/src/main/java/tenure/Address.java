@@ -13,7 +13,7 @@ record Address(String host, int port) {
     static Address of(String given) {
         String text = given == null || given.isBlank() ? DEFAULT : given.strip();
         Matcher place = PLACE.matcher(text);
-        if (!place.matches()) throw refused(text, "has no http, host and port");
+        if (!place.matches()) throw refused(text, "is not a valid http address");
         String port = place.group(3) != null ? place.group(3) : place.group(1) == null ? "4040" : "80";
         int number = Integer.parseInt(port);
         if (number < 1 || number > 65_535) throw refused(text, "has no port from 1 to 65535");
@@ -22,7 +22,7 @@ record Address(String host, int port) {
 
     private static IllegalArgumentException refused(String given, String why) {
         return new IllegalArgumentException(
-                "tenure: \"" + given + "\" " + why + "; the sidecar has an address such as " + DEFAULT);
+                "tenure: \"" + given + "\" " + why + "; expected an address such as " + DEFAULT);
     }
 
     @Override

@@ -71,7 +71,7 @@ public final class Hold implements AutoCloseable {
             work.run(step);
         } catch (Exception e) {
             if (!step.isTimeUp()) throw e;
-            TimeoutException timeout = new TimeoutException("the time of the step is up");
+            TimeoutException timeout = new TimeoutException("the step timed out");
             timeout.initCause(e);
             throw timeout;
         } finally {

@@ -5,7 +5,7 @@ public final class LockLostException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     LockLostException() {
-        super("the lock is lost, or this process is asked to stop");
+        super("the lock is lost, or the process is stopping");
     }
 
     LockLostException(String name) {

@@ -49,7 +49,7 @@ public final class TenureLock {
     public TenureLock share(String set, int of) {
         if (name != null || set == null || of < 1) {
             throw new IllegalArgumentException(
-                    "tenure: a share has a name and a size, and no lock: new TenureLock().share(\"orders\", 64)");
+                    "tenure: a share needs a name, a size and no lock name: new TenureLock().share(\"orders\", 64)");
         }
         name = set;
         this.of = of;
@@ -204,7 +204,7 @@ public final class TenureLock {
      * @throws LockUnknownException as in {@link #tryRun}, or if the thread is interrupted
      */
     public Optional<Hold> tryHold() {
-        if (name == null || of > 0) throw new IllegalStateException("tenure: a job needs a lock with a name");
+        if (name == null || of > 0) throw new IllegalStateException("tenure: a job requires a single named lock");
         return JobLock.tryHold(exclusiveOptions(), JobLock.describe(keep, due, period, calledAt), atMost);
     }
 
