@@ -12,6 +12,7 @@ import { pathOf } from "../scripts/tools.ts";
 import { type HttpResponse, prepareRequest, pauseMs } from "./http-client.ts";
 import { pidOf } from "./footprint.ts";
 
+const ETCD = process.env["BENCH_ETCD"] ?? pathOf("etcd");
 const MEMBERS = [0, 1, 2];
 const CLIENT_PORT = 23_790;
 const PEER_PORT = 23_890;
@@ -26,7 +27,7 @@ interface Leader {
 }
 
 export function hasEtcd(): boolean {
-  return existsSync(pathOf("etcd"));
+  return existsSync(ETCD);
 }
 
 /** Starts the cluster, calls `run` with the process IDs of its members, and stops the cluster. */
@@ -72,7 +73,7 @@ function leaderOf({ text }: HttpResponse): Leader {
 function startMember(member: number, directory: string): { readonly pid: number; stop(): Promise<unknown> } {
   const [client, peer] = [urlOf(CLIENT_PORT, member), urlOf(PEER_PORT, member)];
   const child = spawn(
-    pathOf("etcd"),
+    ETCD,
     [
       ["--name", `e${member}`, "--data-dir", join(directory, `e${member}`), "--log-level", "fatal"],
       ["--listen-client-urls", client, "--advertise-client-urls", client],

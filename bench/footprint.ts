@@ -26,8 +26,8 @@ export interface Footprint {
   /** Percent of one core. */
   readonly holderCpu: number;
   readonly followerCpu: number;
-  /** The highest CPU usage among the comparison processes, or null if there are none. */
-  readonly othersCpu: number | null;
+  /** The highest CPU usage and memory among the comparison processes, or null if there are none. */
+  readonly others: { readonly cpu: number; readonly residentMiB: number } | null;
 }
 
 export function pidOf(child: ChildProcess): number {
@@ -99,7 +99,10 @@ export async function measureFootprint(
       bareMiB,
       holderCpu: cpu[0] ?? Number.NaN,
       followerCpu: Math.max(...cpu.slice(1, members.length)),
-      othersCpu: others.length === 0 ? null : Math.max(...cpu.slice(all.length)),
+      others:
+        others.length === 0
+          ? null
+          : { cpu: Math.max(...cpu.slice(all.length)), residentMiB: Math.max(...others.map(residentMiB)) },
     };
   } finally {
     child.kill();

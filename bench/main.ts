@@ -19,7 +19,7 @@ const HELP = `npm run bench -- [--quick] [--only NAME]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
-\`npm run tools -- etcd\`.
+\`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary.
 
   --quick       use fewer runs (takes a few minutes)
   --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference, clients
@@ -99,9 +99,12 @@ async function footprint(): Promise<readonly Row[]> {
       scalarRow("resident memory, follower", memory(cost.followerMiB), "+26 MiB"),
       scalarRow("CPU (one core), leader", `${cost.holderCpu.toFixed(2)} %`, "0.6 %"),
       scalarRow("CPU (one core), follower", `${cost.followerCpu.toFixed(2)} %`, "0.4 %"),
-      ...(cost.othersCpu === null
+      ...(cost.others === null
         ? []
-        : [scalarRow("CPU (one core), idle etcd member", `${cost.othersCpu.toFixed(2)} %`, "")]),
+        : [
+            scalarRow("resident memory, idle etcd member", `${cost.others.residentMiB.toFixed(1)} MiB`, ""),
+            scalarRow("CPU (one core), idle etcd member", `${cost.others.cpu.toFixed(2)} %`, ""),
+          ]),
       rowOf("startup time, sidecar", starts.sidecar, "ms", "400 ms"),
       rowOf("startup time, bare node:http", starts.bare, "ms", ""),
     ];

@@ -4,6 +4,7 @@
  */
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
+import { cpuMs, residentMiB } from "../footprint.ts";
 import { outcomeOf } from "./beats.ts";
 import {
   interruptApiServer,
@@ -52,7 +53,7 @@ const PLACEMENTS: Readonly<Record<string, readonly string[]>> = {
   "node-with-leader": [FAILING_NODE, FAILING_NODE, "node-2"],
 };
 
-const ROWS = ["requests", ...LANES.flatMap(Object.keys), ...Object.keys(PLACEMENTS), "api-outage"];
+const ROWS = ["idle", ...LANES.flatMap(Object.keys), ...Object.keys(PLACEMENTS), "api-outage"];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
 const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
 
@@ -89,10 +90,17 @@ async function measure(election: Election, startMs: number): Promise<string> {
   return `${hasRecovered ? "" : "over "}${(leaderlessMs / 1_000).toFixed(1)} s${overlap}`;
 }
 
-async function requestsPerMinute({ name }: Election): Promise<string> {
-  const before = await requestCount(name);
+/** The API requests of the whole group, and the mean resource usage of a pod including its worker. */
+async function measureIdle(election: Election): Promise<string> {
+  const pods = await election.pods();
+  const processes = pods.flatMap((pod) => processesOf(pod, WHOLE_POD));
+  const perPod = (read: (id: number) => number): number =>
+    processes.reduce((sum, id) => sum + read(id), 0) / pods.length;
+  const [requestsBefore, cpuBeforeMs] = [await requestCount(election.name), perPod(cpuMs)];
   await delay(IDLE_MS);
-  return `${(await requestCount(name)) - before} per minute`;
+  const millicores = ((perPod(cpuMs) - cpuBeforeMs) / IDLE_MS) * 1_000;
+  const requests = (await requestCount(election.name)) - requestsBefore;
+  return `${requests} requests per minute, ${perPod(residentMiB).toFixed(0)} MiB, ${millicores.toFixed(0)} millicores`;
 }
 
 async function applyPodFault(election: Election, fault: PodFault): Promise<string> {
@@ -108,11 +116,11 @@ async function applyPodFault(election: Election, fault: PodFault): Promise<strin
 
 async function runLane(lane: Readonly<Record<string, PodFault>>, index: number): Promise<void> {
   const faults = Object.entries(lane).filter(isSelected);
-  const countsRequests = index === 0 && selected.includes("requests");
-  if (faults.length === 0 && !countsRequests) return;
+  const measuresIdle = index === 0 && selected.includes("idle");
+  if (faults.length === 0 && !measuresIdle) return;
   const elections = await install(`lane${index}`);
   await delay(WARM_UP_MS);
-  if (countsRequests) printRow("requests", await Promise.all(elections.map(requestsPerMinute)));
+  if (measuresIdle) printRow("idle", await Promise.all(elections.map(measureIdle)));
   for (const [row, fault] of faults) {
     printRow(row, await Promise.all(elections.map((election) => applyPodFault(election, fault))));
   }
