@@ -62,7 +62,7 @@ export async function openKubernetesGroupLease(options: KubernetesGroupLeaseOpti
   return new KubernetesGroupLease(api, options.name, options.group);
 }
 
-class KubernetesGroupLease implements GroupLeaseStore {
+export class KubernetesGroupLease implements GroupLeaseStore {
   readonly #api: KubernetesApi;
   readonly #collectionPath: string;
   readonly #name: string;

@@ -3,15 +3,13 @@
  * 0.5.0. That program is a bundle without exports, so it is evaluated with its entry point replaced by a list of its
  * classes. The adapter only renames methods.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { brotliDecompressSync } from "node:zlib";
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
-import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
+import { KubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { KubernetesApi } from "../../../src/kubernetes/api.ts";
 import { TenureNode } from "../../../src/node/node.ts";
 import type { NodeOptions } from "../../../src/node/options.ts";
@@ -50,7 +48,7 @@ export const CURRENT: Release = {
   revision: REVISION,
   TenureError,
   DiskStorage,
-  KubernetesGroupLease: await currentGroupLeaseClass(),
+  KubernetesGroupLease,
   downgradeMessage,
   encode,
   decodeDiallerFrame,
@@ -63,20 +61,6 @@ export const CURRENT: Release = {
 };
 
 export const PREVIOUS: Release = loadPrevious();
-
-/** The class is not exported, so it is taken from an instance that never sends a request. */
-async function currentGroupLeaseClass(): Promise<Release["KubernetesGroupLease"]> {
-  const root = mkdtempSync(join(tmpdir(), "tenure-upgrade-"));
-  try {
-    const account = join(root, "var/run/secrets/kubernetes.io/serviceaccount");
-    mkdirSync(account, { recursive: true });
-    for (const name of ["token", "ca.crt", "namespace"]) writeFileSync(join(account, name), "unused");
-    const store = await openKubernetesGroupLease({ name: "unused", group: "unused", root });
-    return store.constructor as Release["KubernetesGroupLease"];
-  } finally {
-    rmSync(root, { recursive: true });
-  }
-}
 
 interface Bundle extends Omit<Release, "version" | "createServices"> {
   readonly TenureNode: typeof TenureNode;
