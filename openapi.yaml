@@ -140,7 +140,7 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Error" }
-              example: { error: { code: not_holder, message: app-1 does not hold the lock } }
+              example: { error: { code: not_holder, message: "this pod does not hold the lock; no holder is known" } }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -978,7 +978,8 @@ components:
         - `follower`: Another pod is the Raft leader.
         - `waiting`: This pod has won an election and is waiting for the previous leader's lease to expire.
         - `no-quorum`: This pod has no contact with a Raft leader that has a quorum.
-        - `no-group-lease`: The group lease has expired or has not been acquired yet.
+        - `no-group-lease`: The group lease has expired or has not been acquired yet, or a lost voter's recovery ticket
+          could not be revoked.
         - `draining`: The application must finish its work and confirm with `POST /resign`, or the sidecar is shutting
           down.
         - `ineligible`: The pod was made ineligible with `PUT /eligibility`.
@@ -1383,8 +1384,8 @@ components:
             bootstrap:
               type: [object, "null"]
               description: |
-                The wait for a group without a Raft leader. Null if the pod has a Raft leader, cannot access the Lease,
-                or need not wait.
+                The countdown until this pod replaces a group that has no Raft leader. Null if the pod has a Raft
+                leader, cannot access the Lease, or need not wait.
               required: [leftMs, overdueInMs, version]
               properties:
                 leftMs:

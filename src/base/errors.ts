@@ -50,7 +50,7 @@ export const ERRORS = {
   listen_failed: { status: 0, meaning: "The sidecar cannot listen on an address, port or socket path, because it is already in use or the address is not local." },
   http_too_many: { status: 0, meaning: "The connection limit of an HTTP port was reached, so some connections were closed." },
   // Commands
-  sidecar_unreachable: { status: 0, meaning: "The command could not reach a sidecar. Run it in the sidecar's container, or set TENURE_HTTP_HOST and TENURE_HTTP_PORT." },
+  sidecar_unreachable: { status: 0, meaning: "The command could not reach a sidecar. Run it in the sidecar's container, or set TENURE_URL to the sidecar's address." },
   // API
   not_found: { status: 404, meaning: "The path does not exist." },
   method_not_allowed: { status: 405, meaning: "The path does not support this method. The Allow header lists the supported methods." },
