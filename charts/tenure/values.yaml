@@ -82,7 +82,7 @@ sidecar:
     # @schema {minimum: 1, maximum: 65535}
     ops: 9464
   # Seconds that a new pod may take to join the group before its sidecar is restarted. With a native sidecar, the
-  # application starts after the pod has joined.
+  # application starts after the pod has joined, or has found that the group is lost.
   # @schema {minimum: 10, maximum: 86400}
   startupSeconds: 600
 
@@ -98,7 +98,8 @@ lease:
   # @schema {type: [string, integer]}
   applicationTimeout: ""
   # Lets a surviving voter recover from quorum loss in about 10 s instead of 5 minutes. In return, losing a voter just
-  # as an API server outage begins stops all locks until it ends. Disable it if pods share nodes with the control plane.
+  # as an API server outage begins stops all locks until the outage ends. Disable it if one failure is likely to take
+  # down both, for example if the pods run on the same node as the only API server.
   fastRecovery: true
   # Group lease duration, in whole seconds from 2s to 1h. A longer one tolerates longer API server outages, and a shorter
   # one recovers sooner from the loss of all pods. Defaults to 5m with three or more voters, and otherwise to 110s.
@@ -132,7 +133,7 @@ leaderService:
   ports: []
   # Resource that the pods may patch to label themselves for the leader Service. A StatefulSet needs `none`. `auto` is
   # `none` for this chart's own StatefulSet and otherwise `pods/status`, which a namespace administrator cannot grant.
-  # They can grant the broader `pods`; see SECURITY.md.
+  # A namespace administrator can grant the broader `pods` instead; see SECURITY.md.
   # @schema {enum: [auto, pods/status, pods, none]}
   labelPermission: auto
 
