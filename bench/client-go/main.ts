@@ -2,6 +2,7 @@
  * Applies the same faults to tenure and to client-go's leader election at the same time, and prints one Markdown table
  * row per fault. The arguments select rows by name; the default is all rows. run.sh prepares the cluster.
  */
+import { existsSync } from "node:fs";
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { cpuMs, residentMiB } from "../footprint.ts";
@@ -33,6 +34,11 @@ const WARM_UP_MS = 70_000;
 const SETTLE_MS = 13_000;
 const RECOVERY_TIMEOUT_MS = 420_000;
 const FAILING_NODE = "node-3";
+const FORCE_DELETE_RUNS = 20;
+/** How long the API server caches a verified service account token. */
+const TOKEN_CACHE_MS = 10_000;
+/** Far longer than the replacement pods need to start, and far shorter than the wait for a lost group. */
+const RELEASE_TIMEOUT_MS = 40_000;
 
 /** The lanes run concurrently, each on its own pods, so that the waits for a lost group overlap. */
 const LANES: readonly Readonly<Record<string, PodFault>>[] = [
@@ -53,7 +59,7 @@ const PLACEMENTS: Readonly<Record<string, readonly string[]>> = {
   "node-with-leader": [FAILING_NODE, FAILING_NODE, "node-2"],
 };
 
-const ROWS = ["idle", ...LANES.flatMap(Object.keys), ...Object.keys(PLACEMENTS), "api-outage"];
+const ROWS = ["idle", ...LANES.flatMap(Object.keys), "force-delete-rate", ...Object.keys(PLACEMENTS), "api-outage"];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
 const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
 
@@ -126,6 +132,27 @@ async function runLane(lane: Readonly<Record<string, PodFault>>, index: number):
   }
 }
 
+/** Whether force-deleted pods release their group is a race, so `force-delete-all` shows only one of two outcomes. */
+async function runForceDeleteRate(): Promise<void> {
+  if (!selected.includes("force-delete-rate")) return;
+  let releases = 0;
+  for (let index = 0; index < FORCE_DELETE_RUNS; index += 1) {
+    const election = new Election("tenure", `force${index}`);
+    await election.install();
+    // Spread the deletions evenly over the lifetime of the cached token.
+    await delay(TOKEN_CACHE_MS * (0.5 + index / FORCE_DELETE_RUNS));
+    const pods = await election.pods();
+    const processes = pods.flatMap((pod) => processesOf(pod, WHOLE_POD));
+    await election.delete(pods, ...FORCE);
+    await waitUntil(() => !processes.some((id) => existsSync(`/proc/${id}`)), RELEASE_TIMEOUT_MS);
+    const stoppedMs = nowMs();
+    const hasNewLeader = (): boolean => election.beatsSince(stoppedMs).some(({ atMs }) => atMs > stoppedMs);
+    if (await waitUntil(hasNewLeader, RELEASE_TIMEOUT_MS)) releases += 1;
+    await run("kubectl", ["delete", "statefulset", election.name, "--namespace", NAMESPACE]);
+  }
+  printRow("force-delete-rate", [`released in ${releases} of ${FORCE_DELETE_RUNS} runs`, "-", "-"]);
+}
+
 async function runApiOutage(): Promise<void> {
   if (!selected.includes("api-outage")) return;
   const elections = await install("outage");
@@ -158,6 +185,7 @@ await run("kubectl", ["create", "namespace", NAMESPACE]);
 console.log("| Row | tenure | client-go, default | client-go, tuned | Load average |\n| --- | --- | --- | --- | --- |");
 await Promise.all(LANES.map(runLane));
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runForceDeleteRate();
 await runNodeFailure();
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 await runApiOutage();
