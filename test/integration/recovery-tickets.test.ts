@@ -78,6 +78,37 @@ describe.each([3, 5])("a group of %i pods", (size) => {
   });
 });
 
+it.each([
+  { size: 3, survivors: 1, hasLeader: true },
+  { size: 3, survivors: 1, hasLeader: false },
+  { size: 5, survivors: 1, hasLeader: true },
+  { size: 5, survivors: 1, hasLeader: false },
+  { size: 5, survivors: 2, hasLeader: true },
+  { size: 5, survivors: 2, hasLeader: false },
+])("a minority takes over the locks of the lost pods within 12 s and 17 s: %j", async (minority) => {
+  // The pods are lost at several points of the heartbeat interval and of the 5 s between two renewals of the Lease.
+  for (const offsetMs of [0, 1_700, 3_400, 4_950]) {
+    const world = await settled(minority.size);
+    setApi(world, TYPICAL);
+    const leader = world.leader();
+    const followers = world.ordinals().filter((pod) => pod !== leader);
+    const pods = minority.hasLeader ? [leader, ...followers] : [...followers, leader];
+    const [survivors, lost] = [pods.slice(0, minority.survivors), pods.slice(minority.survivors)];
+    await world.run(offsetMs);
+    const lostLock = lockClient(world, present(lost[0], "a pod is lost"));
+    await world.until("a pod that will be lost holds the named lock", () => lostLock().isLeader);
+    const [lostAtMs, oldToken] = [world.clock.nowMs, lostLock().token ?? Infinity];
+    for (const pod of lost) await world.kill(pod, "lost");
+    await world.until("the default lock expires", () => world.holders().length === 0);
+    await world.until("a survivor holds the default lock", () => world.holders().length === 1);
+    expect(world.clock.nowMs - lostAtMs).toBeLessThan(12_000);
+    const locks = survivors.map((pod) => lockClient(world, pod));
+    await world.until("a survivor holds the named lock", () => locks.some((lock) => (lock().token ?? 0) > oldToken));
+    expect(world.clock.nowMs - lostAtMs).toBeLessThan(17_000);
+    await world.until("every survivor is in the new group", () => survivors.every((pod) => world.isMember(pod)), 2_000);
+  }
+});
+
 it.each([2, 3, 5])("%i pods send less than half of the requests of client-go's leader election", async (size) => {
   const world = await settled(size);
   const spies = world.ordinals().flatMap((pod) => {

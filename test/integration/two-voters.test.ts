@@ -1,9 +1,9 @@
 /** Either of two voters can continue alone with its ticket (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it, vi } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
-import { lockClient, shareClient } from "./support/lock-clients.ts";
+import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
 
 /** Whether there are exactly two voters and the Lease allows either to continue alone. */
 function isPair(world: NodeWorld): boolean {
@@ -13,8 +13,8 @@ function isPair(world: NodeWorld): boolean {
   return voters.length === 2 && learners.length === 0 && world.ordinals().filter(isPublished).length === 2;
 }
 
-async function paired(): Promise<{ world: NodeWorld; holder: number; other: number }> {
-  const world = await NodeWorld.formed(2);
+async function paired(options: PodOptions = {}): Promise<{ world: NodeWorld; holder: number; other: number }> {
+  const world = await NodeWorld.formed(2, options);
   await world.until("the Lease has both tickets", () => isPair(world), 20_000);
   const [holder = -1] = world.holders();
   return { world, holder, other: 1 - holder };
@@ -138,8 +138,13 @@ describe("two voters", () => {
 });
 
 describe("the survivor of two voters (N11)", () => {
-  it.each(["dies", "pauses"])("keeps its named locks and its share when the leader %s", async (fault) => {
-    const { world, holder, other } = await paired();
+  it.each([
+    ["dies", "a short lease", {}],
+    ["pauses", "a short lease", {}],
+    ["dies", "the default lease", DEFAULTS],
+    ["pauses", "the default lease", DEFAULTS],
+  ])("keeps its named locks and its share when the leader %s, with %s", async (fault, _lease, options) => {
+    const { world, holder, other } = await paired(options);
     world.syncMs = () => 20;
     const [own, theirs] = [lockClient(world, other, "own"), lockClient(world, holder, "theirs")];
     const [share, inherited] = [shareClient(world, other, 4), lockClient(world, other, "theirs")];

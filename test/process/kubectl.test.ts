@@ -31,7 +31,10 @@ if (args.includes("leases")) {
 if (!args.includes("--namespace=shop")) process.exit(0);
 if (args.includes("pods")) {
   const asksForNames = args.some((arg) => arg.includes(".metadata.name"));
-  for (const { name } of pods) console.log(asksForNames ? name : "app");
+  const terms = [...args.join(" ").matchAll(/status[.]phase(!?)=+([A-Za-z]+)/g)];
+  for (const { name, phase = "Running" } of pods) {
+    if (terms.every(([, not, value]) => (phase === value) === (not === ""))) console.log(asksForNames ? name : "app");
+  }
 } else if (args.includes("exec") && args.includes("--context=viewer")) {
   console.error('Error from server (Forbidden): User "viewer" cannot create resource "pods/exec"');
   process.exit(1);
@@ -46,18 +49,10 @@ if (args.includes("pods")) {
 }
 `;
 
-it("status queries the leader, transfer moves the lock, and errors name their cause", async () => {
-  const group = await startGroup({ size: 3 });
-  const holder = await group.untilFormed();
-  const { directory } = group;
+/** Installs the fake kubectl. Returns a function that runs the plugin and resolves to its status, stdout and stderr. */
+function pluginFor(directory: string, pods: readonly object[]) {
   writeFileSync(join(directory, "kubectl"), KUBECTL, { mode: 0o755 });
-  const [others, gone] = [group.othersThan(holder), { name: "app-9" }];
-  const pods = [
-    gone,
-    ...others.map(({ name, ports }) => ({ name, port: ports.api })),
-    { name: holder.name, port: holder.ports.api },
-  ];
-  const run = async (...args: readonly string[]): Promise<readonly [number | null, string, string]> => {
+  return async (...args: readonly string[]): Promise<readonly [number | null, string, string]> => {
     const child = spawn("sh", [PLUGIN, ...args], {
       env: { PATH: `${directory}:${process.env["PATH"]}`, PODS: JSON.stringify(pods) },
       stdio: ["ignore", "pipe", "pipe"],
@@ -65,6 +60,19 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
     const ended = new Promise<number | null>((resolve) => void child.once("close", resolve));
     return Promise.all([ended, text(child.stdout), text(child.stderr)]);
   };
+}
+
+it("status queries the leader, transfer moves the lock, and errors name their cause", async () => {
+  const group = await startGroup({ size: 3 });
+  const holder = await group.untilFormed();
+  const { directory } = group;
+  const [others, gone] = [group.othersThan(holder), { name: "app-9" }];
+  const pods = [
+    gone,
+    ...others.map(({ name, ports }) => ({ name, port: ports.api })),
+    { name: holder.name, port: holder.ports.api },
+  ];
+  const run = pluginFor(directory, pods);
 
   const [status, seen] = await run("status", "-n", "shop");
   expect(status).toBe(0);
@@ -91,6 +99,13 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
   expect(await run("status", "-n", "shop", "--all")).toEqual([2, "", expect.stringContaining("unknown flag: --all")]);
   expect(await run("locks", "orders/")).toEqual([2, "", expect.stringContaining("use --prefix orders/")]);
   expect(await run("statsu", "-n", "shop")).toEqual([2, "", expect.stringContaining("unknown command: statsu")]);
+});
+
+it("status reaches the sidecar of a pod in Init, whose phase is still Pending", async () => {
+  const group = await startGroup({ size: 1 });
+  const { name, ports } = await group.untilFormed();
+  const run = pluginFor(group.directory, [{ name, port: ports.api, phase: "Pending" }]);
+  expect(await run("status", "-n", "shop")).toEqual([0, expect.stringContaining(`${name} (this pod)`), ""]);
 });
 
 it("list shows no holder for a Lease that has not been renewed recently", async () => {
