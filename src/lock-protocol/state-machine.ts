@@ -179,7 +179,7 @@ export class LockStateMachine {
       case "release":
         return member.release(input.name, input.token, input.keepMs, now, outbox);
       case "endKeep":
-        return member.endKeep(input.name, input.token, now, outbox);
+        return member.endKeep(input.name, input.token, outbox);
       case "endBatch":
         return;
       case "revoke":
@@ -190,7 +190,7 @@ export class LockStateMachine {
         this.#skipsGracePeriod = true;
         return;
       case "stop":
-        return member.stop(now, outbox);
+        return member.stop(outbox);
       default:
         unreachable(input);
     }

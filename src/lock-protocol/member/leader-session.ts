@@ -20,7 +20,7 @@ export class LeaderSession<Item> {
   readonly renewals = new RenewalExpiries();
   /** Cumulative acknowledgement: the contents of all updates up to this sequence number have been received. */
   receivedSeq = 0;
-  /** The highest sequence number received. It exceeds `receivedSeq` while there is a gap. */
+  /** The highest sequence number of a non-empty update. It exceeds `receivedSeq` while there is a gap. */
   #highestSeq = 0;
   /** The value of `receivedSeq` in the last report. */
   #ackedSeq = 0;
@@ -98,22 +98,27 @@ export class LeaderSession<Item> {
     return items;
   }
 
-  /** Processes an update's sequence number and acknowledgement. Returns false if the update is stale or a duplicate. */
-  onUpdate(update: LockUpdate): boolean {
+  /**
+   * Processes an update's sequence number and acknowledgement.
+   *
+   * @returns the items of the report that the update acknowledges, or null if the update is stale or a duplicate.
+   */
+  onUpdate(update: LockUpdate): readonly Item[] | null {
     const { number: seq, since: baseSeq, heard: ackedReportAt, rows, shares = [] } = update;
     const rowCount = rows.length + shares.length;
-    if (rowCount > 0 && seq <= this.#highestSeq) return false;
-    // An empty update repeats the previous sequence number. It may acknowledge a release, so it too makes all earlier
-    // rows stale (N7).
-    this.#highestSeq = Math.max(this.#highestSeq, seq);
+    // An empty update only renews the lease, and repeats the previous sequence number.
+    if (rowCount > 0) {
+      if (seq <= this.#highestSeq) return null;
+      this.#highestSeq = seq;
+    }
     // An update that follows a gap is applied but not acknowledged, which makes the leader retransmit.
     if (baseSeq <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, seq);
     if (rowCount === MAX_LOCK_ROWS) this.#mustAckNow = true;
-    if (this.#inFlight !== null && ackedReportAt !== null && ackedReportAt >= this.#inFlight.sentAt) {
-      this.#inFlight = null;
-      this.#isEstablished = true;
-    }
-    return true;
+    const report = this.#inFlight;
+    if (report === null || ackedReportAt === null || ackedReportAt < report.sentAt) return [];
+    this.#inFlight = null;
+    this.#isEstablished = true;
+    return report.items;
   }
 }
 

@@ -75,8 +75,10 @@ export class LocalLock {
   /** The latest token that this pod has received. A grant with this or a lower token is a duplicate (N7). */
   token: FencingToken | null = null;
   hold: Hold | null = null;
-  /** When the last hold ended, and the session that had confirmed it. */
-  ended: { readonly at: HolderMs; readonly confirmedBy: LeaderSession<ReportItem> } | null = null;
+  /** The session that confirmed the last grant that has ended or was declined. */
+  endedIn: LeaderSession<ReportItem> | null = null;
+  /** When this pod last received the acknowledgement of a report that contained the lock. */
+  acknowledgedAt: HolderMs | null = null;
   /** The client of an expired hold may act until its issued deadline. The pod does not request the lock before then. */
   blockedUntil: MonotonicMs | null = null;
   /** The end of a keep time that the leader must enforce, because this sidecar is shutting down. */
@@ -181,13 +183,13 @@ export class LocalLock {
   /** Builds the row for a report that is being sent now. */
   toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
     for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
-    const { name, token, hold, ended, keepUntil } = this;
+    const { name, token, hold, endedIn, keepUntil } = this;
     const since = isEligible && !this.isBlocked(now) ? this.firstWaiter?.since : undefined;
     return {
       name,
       token,
       held: hold !== null,
-      renewed: (hold ?? ended)?.confirmedBy === session,
+      renewed: (hold?.confirmedBy ?? endedIn) === session,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
       waitedMs: since === undefined ? null : now.monotonicMs - since,
       looks: this.hasSubscribers,
@@ -239,9 +241,9 @@ export class LocalLock {
     share?.holds.add(this);
   }
 
-  end({ share, confirmedBy }: Hold, now: Now): void {
+  end({ share, confirmedBy }: Hold): void {
     share?.holds.delete(this);
-    this.ended = { at: now.holderMs, confirmedBy };
+    this.endedIn = confirmedBy;
     this.hold = null;
     this.holder = null;
     this.isKnown = false;

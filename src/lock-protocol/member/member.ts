@@ -22,7 +22,6 @@ import {
   type MonotonicMs,
   type Now,
 } from "../../base/types.ts";
-import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
@@ -33,6 +32,7 @@ import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
 import { expiryOf, LocalLock, type ReportItem } from "./local-lock.ts";
 import { LocalShares } from "./local-shares.ts";
+import { Tombstones } from "./tombstones.ts";
 
 export class LockMember {
   readonly shares = new LocalShares();
@@ -122,7 +122,7 @@ export class LockMember {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null || lock.hold.client === null || lock.token !== token) return;
     outbox.emit({ kind: "lockGivenBack", name, token, heldMs: now.monotonicMs - lock.hold.since });
-    if (keepMs <= 0) return this.#end(lock, now, outbox);
+    if (keepMs <= 0) return this.#end(lock, outbox);
     lock.hold.share?.holds.delete(lock);
     lock.hold.client = null;
     lock.hold.keptUntil = monotonicMs(now.monotonicMs + keepMs);
@@ -131,9 +131,9 @@ export class LockMember {
     this.#markChanged(lock, outbox);
   }
 
-  endKeep(name: string, token: FencingToken, now: Now, outbox: LockOutbox): void {
+  endKeep(name: string, token: FencingToken, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
-    if (lock?.hold?.client === null && lock.token === token) this.#end(lock, now, outbox);
+    if (lock?.hold?.client === null && lock.token === token) this.#end(lock, outbox);
   }
 
   revoke(name: string, outbox: LockOutbox): void {
@@ -155,10 +155,10 @@ export class LockMember {
   }
 
   /** Hands the remaining keep times over to the leader. */
-  stop(now: Now, outbox: LockOutbox): void {
+  stop(outbox: LockOutbox): void {
     for (const lock of this.#kept.items) {
       lock.keepUntil = lock.hold?.keptUntil ?? null;
-      this.#end(lock, now, outbox);
+      this.#end(lock, outbox);
     }
   }
 
@@ -174,7 +174,7 @@ export class LockMember {
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
   tick(view: LeadershipView, now: Now, outbox: LockOutbox): void {
     if (this.#nextExpiry !== null && now.holderMs >= this.#nextExpiry) this.#expire(now, outbox);
-    for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, now, outbox);
+    for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
     for (const lock of this.#blocked) {
       if (lock.isBlocked(now)) continue;
       this.#blocked.delete(lock);
@@ -194,11 +194,12 @@ export class LockMember {
     // Ignore updates from another leader, and those that echo the boot ID (`life`) of an earlier process (N8).
     if (update.term !== view.term || from.id !== this.#session?.leader.id || origin.life !== view.bootId) return;
     const until = holderMs(origin.at + ttlMs);
-    if (until <= now.holderMs) return;
+    if (until <= now.holderMs || this.#tombstones.predatesEviction(origin.at)) return;
     const session = this.#sessionFor(firstRound);
-    if (session === null || !session.onUpdate(update)) return;
+    const acknowledged = session?.onUpdate(update) ?? null;
+    if (session === null || acknowledged === null) return;
+    for (const item of acknowledged) if (item instanceof LocalLock) item.acknowledgedAt = now.holderMs;
     if (graceMs !== null) this.#priorGrants.recordAnnouncement(update.term, monotonicMs(now.monotonicMs + graceMs));
-    this.#tombstones.coverTtl(namedLockTtlMs(view.largestPromiseMs));
     for (const row of update.rows) this.#applyRow(row, update, session, now, outbox);
     this.shares.applyUpdate(update, outbox);
     session.renewals.add(until);
@@ -331,7 +332,7 @@ export class LockMember {
     const isNew = lock.token === null || token > lock.token;
     if (isNew) lock.token = token;
     if (!isNew || grantee === null || !this.#isEligible || lock.isBlocked(now)) {
-      if (isNew) lock.ended = { at: now.holderMs, confirmedBy: session };
+      if (isNew) lock.endedIn = session;
       return session.enqueue(lock);
     }
     lock.acquire(grantee, wanted === true, session, now);
@@ -357,16 +358,16 @@ export class LockMember {
         this.#blocked.add(lock);
         this.shares.requeue(this.#session, setOf(name));
       }
-      this.#end(lock, now, outbox);
+      this.#end(lock, outbox);
       outbox.emit({ kind: "lockLapsed", name, token });
     }
     this.#nextExpiry = next === Infinity ? null : holderMs(next);
   }
 
-  #end(lock: LocalLock, now: Now, outbox: LockOutbox): void {
+  #end(lock: LocalLock, outbox: LockOutbox): void {
     if (lock.hold === null) return;
     if (lock.hold.share !== null) outbox.markChanged(lock.hold.share.topic);
-    lock.end(lock.hold, now);
+    lock.end(lock.hold);
     this.#held.delete(lock);
     this.#kept.delete(lock);
     this.#session?.enqueue(lock);
@@ -378,68 +379,5 @@ export class LockMember {
     if (lock.hold !== null || lock.hasSubscribers) return;
     this.#tombstones.add(lock);
     if (this.#session === null) this.#unreported.add(lock);
-  }
-}
-
-/**
- * Locks that no local client holds or requests. They are retained for their tokens, so that a grant is not accepted
- * twice (N7).
- *
- * A leader that has missed a release regards this pod as the holder, and each handover prolongs that. A token is
- * therefore retained until a leader has acknowledged the release, after which the session rejects earlier updates. A
- * new session does not, so the token is also retained for two TTLs, which outlasts a delayed update on any clock.
- */
-class Tombstones {
-  /** The longest TTL of this pod and of any leader that it has received an update from. They differ in a rollout. */
-  #ttlMs: number;
-  /** The locks that were granted to this pod, oldest first. */
-  readonly #granted = new Set<LocalLock>();
-  /** The other locks, which have no token to retain. */
-  readonly #neverGranted = new Set<LocalLock>();
-  /** When this member last had no leader, or had a release that was long overdue for an acknowledgement. */
-  #outOfContactAt = -Infinity;
-
-  constructor(ttlMs: number) {
-    this.#ttlMs = ttlMs;
-  }
-
-  coverTtl(ttlMs: number): void {
-    this.#ttlMs = Math.max(this.#ttlMs, ttlMs);
-  }
-
-  add(lock: LocalLock): void {
-    if (lock.ended === null) return void this.#neverGranted.add(lock);
-    this.#neverGranted.delete(lock);
-    this.#granted.add(lock);
-  }
-
-  delete(lock: LocalLock): void {
-    this.#granted.delete(lock);
-    this.#neverGranted.delete(lock);
-  }
-
-  /** Removes and returns the tombstones that are no longer needed. */
-  evictExpired(session: LeaderSession<ReportItem> | null, now: Now): readonly LocalLock[] {
-    const evicted: LocalLock[] = [];
-    for (const lock of this.#neverGranted) {
-      if (session?.isSynced(lock) === false) break;
-      evicted.push(lock);
-    }
-    if (session === null) this.#outOfContactAt = now.holderMs;
-    for (const lock of this.#granted) {
-      // The remaining tombstones are newer.
-      if (this.#isRetained(lock, now) || lock.isBlocked(now)) break;
-      if (session?.isSynced(lock) === false) {
-        this.#outOfContactAt = now.holderMs;
-        break;
-      }
-      evicted.push(lock);
-    }
-    for (const lock of evicted) this.delete(lock);
-    return evicted;
-  }
-
-  #isRetained({ ended }: LocalLock, now: Now): boolean {
-    return now.holderMs - Math.max(ended?.at ?? -Infinity, this.#outOfContactAt) < 2 * this.#ttlMs;
   }
 }

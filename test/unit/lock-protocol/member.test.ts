@@ -22,6 +22,13 @@ function reportsOf(sent: readonly { readonly message: LockMessage }[]): readonly
   return sent.flatMap(({ message }) => (message.kind === "lockAsk" ? [message] : []));
 }
 
+/** The member loses the leader and finds it again. */
+function reopenSession(fixture: LockFixture, at: number): void {
+  fixture.setView({ leader: null });
+  fixture.step(at);
+  fixture.setView({ leader: LEADER });
+}
+
 describe("a hold", () => {
   it("expires one TTL after the origin timestamp that the update echoes (N1)", () => {
     const fixture = new LockFixture();
@@ -125,7 +132,7 @@ describe("a hold", () => {
     expect(fixture.holds(backAt + 2, "b")).toBe(false);
   });
 
-  it("leaves a tombstone for the leader's TTL if that is longer than the member's own (N7)", () => {
+  it("leaves a tombstone until its release is acknowledged, whatever the leader's TTL (N7)", () => {
     const fixture = new LockFixture();
     fixture.setView({ largestPromiseMs: 4 * D });
     fixture.step(0, { kind: "request", interest: lockOf("a") });
@@ -152,6 +159,36 @@ describe("a hold", () => {
     fixture.step(ackedAt + 21, { kind: "request", interest: lockOf("b") });
     fixture.receive(ackedAt + 22, LEADER, updateOf(ackedAt - 5, GRANT, { number: 2, since: 1 }));
     expect(fixture.holds(ackedAt + 23, "b")).toBe(false);
+  });
+
+  it("is not revived in a new session by a grant that preceded a late acknowledgement (N7)", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    const ackedAt = 2 * TTL;
+    fixture.step(ackedAt - 2);
+    // Update 2 repeats the grant and is delayed.
+    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, { holder: null }, { number: 3, since: 2 }));
+    fixture.step(ackedAt + 20);
+    reopenSession(fixture, ackedAt + 1_200);
+    fixture.step(ackedAt + 1_300, { kind: "request", interest: lockOf("b") });
+    fixture.receive(ackedAt + 1_301, LEADER, updateOf(ackedAt - 5, GRANT, { number: 2, since: 1 }));
+    expect(fixture.holds(ackedAt + 1_302, "b")).toBe(false);
+  });
+
+  it("is not revived by a delayed grant with a long TTL after its token has been evicted (N7)", () => {
+    const fixture = holding();
+    fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
+    fixture.receive(100, LEADER, updateOf(10, { holder: null }, { number: 3, since: 2 }));
+    const evictedAt = 100 + TTL;
+    reopenSession(fixture, evictedAt);
+    const report = reportsOf(fixture.step(evictedAt + 10, { kind: "request", interest: lockOf("b") }).send);
+    expect(report[0]?.rows).toMatchObject([{ token: null }]);
+    // The leader had received a heartbeat reply at 50, but not yet the release.
+    fixture.receive(evictedAt + 11, LEADER, updateOf(50, GRANT, { number: 2, since: 1, goodForMs: 4 * TTL }));
+    expect(fixture.holds(evictedAt + 12, "b")).toBe(false);
+    const next = { ...GRANT, token: fencingToken(TOKEN + 1) };
+    fixture.receive(evictedAt + 13, LEADER, updateOf(evictedAt + 10, next, { number: 4, since: 3 }));
+    expect(fixture.holds(evictedAt + 14, "b")).toBe(true);
   });
 
   it("leaves its token in the member's reports for one TTL (N7)", () => {

@@ -1,0 +1,56 @@
+import { expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import type { LockInput } from "../../src/lock-protocol/effect.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
+import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
+
+it("a delayed grant does not revive a hold whose release was acknowledged late (N7)", async () => {
+  const world = await NodeWorld.formed(3, DEFAULTS);
+  await world.run(15_000);
+  if (world.leader() !== 0) await world.moveTo(0);
+  const locks = new NodeLocks(world.node(1), new NodeApplication(world.node(1)));
+  const request = (client: string) => locks.requestLock({ name: "report", client, wants: "lock" }).response;
+  await world.until("the first client acquires the lock", () => request("first").isLeader);
+  const token = present(request("first").token, "a holder has a token");
+  await world.run(500);
+
+  // The reports of pod 1 are lost for 9.4 s. Updates that repeat its grant are delayed.
+  const releasedAtMs = world.clock.nowMs;
+  const { transport } = world.node(1).options;
+  const send = transport.send.bind(transport);
+  vi.spyOn(transport, "send").mockImplementation((to, message) =>
+    message.kind === "lockAsk" && world.clock.nowMs < releasedAtMs + 9_400 ? true : send(to, message),
+  );
+  const driver = present(world.node(1).replica, "pod 1 is a member").namedLocks;
+  const step = driver.step.bind(driver);
+  const delayed: LockInput[] = [];
+  let late: LockInput | undefined;
+  vi.spyOn(driver, "step").mockImplementation((input, now) => {
+    if (input.kind !== "message" || input.message.kind !== "lockTell") return step(input, now);
+    if (input.message.rows.some((row) => row.token === token)) return void delayed.push(input);
+    if (late !== undefined && input.from.name === "app-2") {
+      step(late, now);
+      late = undefined;
+    }
+    step(input, now);
+  });
+  locks.resign("report", "first", token, 0);
+  await world.run(9_000);
+  await world.moveTo(2);
+  await world.run(releasedAtMs + 10_100 - world.clock.nowMs);
+  const rival = lockClient(world, 0);
+  await world.until("pod 0 acquires the lock", () => rival().isLeader, 500);
+
+  // Two handovers give pod 1 a new session with the same leader, and the delayed update arrives first.
+  await world.moveTo(0);
+  request("second");
+  await world.run(20);
+  late = present(delayed.at(-1), "the leader has repeated the grant");
+  await world.moveTo(2);
+  await world.run(20);
+  expect([rival(), request("second")].filter(({ isLeader }) => isLeader).map((each) => each.token)).toEqual([
+    rival().token,
+  ]);
+});
