@@ -42,6 +42,8 @@ export interface LockStateMachineOptions {
   readonly timing: LeaseTiming;
   /** The capacity of the table while this node leads. Default: MAX_LOCKS. */
   readonly maxLocks?: number;
+  /** Caps the time for which the token of a released lock is retained (N7). Default: no cap, so one TTL. */
+  readonly maxTombstoneMs?: number;
   readonly recordedKeeps?: RecordedKeeps;
   readonly startedAt: Now;
 }
@@ -60,7 +62,10 @@ export class LockStateMachine {
   constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
     this.#options = options;
     this.#timing = lockTimingOf(options.timing);
-    this.#member = predecessor === undefined ? new LockMember(this.#timing, options.startedAt) : predecessor.#member;
+    this.#member =
+      predecessor === undefined
+        ? new LockMember(this.#timing, options.startedAt, options.maxTombstoneMs)
+        : predecessor.#member;
     if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
   }
 

@@ -32,6 +32,8 @@ export interface CapacityLimits {
   readonly minPledgeMs: number;
   /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
   readonly maxJobs: number;
+  /** Caps the time for which a pod retains the token of a released lock (N7). Default: no cap, so one TTL. */
+  readonly maxTombstoneMs: number;
 }
 
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
@@ -39,7 +41,9 @@ export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): Capacit
   const tokenHeadroom = limits?.tokenHeadroom ?? TOKEN_HEADROOM;
   const minPledgeMs = limits?.minPledgeMs ?? MIN_PLEDGE_MS;
   const maxJobs = limits?.maxJobs ?? MAX_JOB_RECORDS;
-  return { maxLocks, maxLockRequests: limits?.maxLockRequests ?? 2 * maxLocks, tokenHeadroom, minPledgeMs, maxJobs };
+  const maxLockRequests = limits?.maxLockRequests ?? 2 * maxLocks;
+  const maxTombstoneMs = limits?.maxTombstoneMs ?? Infinity;
+  return { maxLocks, maxLockRequests, tokenHeadroom, minPledgeMs, maxJobs, maxTombstoneMs };
 }
 
 export interface NodeOptions {

@@ -357,6 +357,7 @@ export class Replica {
         self,
         timing,
         maxLocks: capacityLimits(node).maxLocks,
+        maxTombstoneMs: capacityLimits(node).maxTombstoneMs,
         recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {

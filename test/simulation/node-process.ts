@@ -18,6 +18,7 @@ import { type ClockReading, SimulatedClock } from "./ports/clock-port.ts";
 import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
 import type { Machine } from "./machine.ts";
 import { LogMirror } from "./mirror.ts";
+import { maxTombstoneMs } from "./scenario.ts";
 import { SimulatedStorage } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
 import { SimulatedTransport } from "./ports/transport-port.ts";
@@ -102,6 +103,7 @@ export class NodeProcess {
         ...(swarm.maxJobs > 0 && { maxJobs: swarm.maxJobs }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
         ...(swarm.minPledgeMs > 0 && { minPledgeMs: swarm.minPledgeMs }),
+        maxTombstoneMs: maxTombstoneMs(swarm),
       },
       ...settings.overrides,
     });
@@ -191,6 +193,8 @@ export class NodeProcess {
     const reply = input.kind === "message" && input.message.kind === "appendReply" ? input.message : null;
     if ((reply?.pledge?.discarded.length ?? 0) > 0 && core.configuration !== before?.configuration)
       this.#env.counters.ticketWaived += 1;
+    if (input.kind === "planWritten" && input.plan.revoke.length > 0 && view.role === "leader")
+      this.#env.counters.ticketRevoked += 1;
     const elected = view.role === "leader" && before?.role !== "leader";
     if (elected || (view.held !== null && before?.held === null)) this.#env.onPromotion(machine);
     if (view.role === "leader") this.#noteLapse(view, now);

@@ -21,6 +21,9 @@ type Focus = (typeof FOCUSES)[number];
 /** Caps the cost of a seed, in units of the base lease duration. */
 const LONGEST_FAULT_PHASE_UNITS = 800;
 
+/** Covers a round trip and a disk sync after the fault phase. */
+const HEALTHY_ROUND_TRIP_MS = 50;
+
 export function withScenario(base: Swarm, prng: Prng): Swarm {
   const focus = prng.happens(0.75) ? prng.pick(FOCUSES) : null;
   const swarm = focus === null ? base : withFewerFaults(base, focus, prng);
@@ -68,7 +71,18 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   // Jobs need free locks. A small table is transferred in parts, and still has room for the keep times of other locks.
   const maxJobs = scenario.maxLocks === 0 && prng.happens(0.4) ? prng.pick([32, 128, 8_192]) : 0;
   const operatorEveryMs = prng.happens(0.3) ? paceMs * prng.logUniform(0.5, 5) : 0;
-  return { ...scenario, minPledgeMs, fastRecovery, legacyMember, endsWithQuorumLoss, maxJobs, operatorEveryMs };
+  // With the default retention, a delayed grant has almost always expired by the time its token is evicted (N7).
+  const tombstoneHeartbeats = hasClients && prng.happens(0.5) ? prng.pick([1, 1, 2]) : 0;
+  return {
+    ...scenario,
+    minPledgeMs,
+    fastRecovery,
+    legacyMember,
+    endsWithQuorumLoss,
+    maxJobs,
+    operatorEveryMs,
+    tombstoneHeartbeats,
+  };
 }
 
 /** The settings of a pod that is created from `template`. */
@@ -85,6 +99,19 @@ export function scaledTiming(timing: LeaseTiming, factor: number): LeaseTiming {
 /** The longest group lease that any pod of this seed may write. */
 export function longestGroupLeaseMs({ groupLeaseMs, templates }: Swarm): number {
   return Math.max(groupLeaseMs, ...templates.map((each) => each.groupLeaseMs ?? LONGEST_DEFAULT_GROUP_LEASE_MS));
+}
+
+/**
+ * The cap on the time for which a pod retains the token of a released lock (N7). Any value is safe, but the liveness
+ * checks need a lower bound: a timely grant may echo a timestamp that is as old as the leader's heartbeat interval, and
+ * it would be ignored until its retransmission if that timestamp predated an eviction. The cap therefore counts the
+ * longest interval of any pod, on the slowest clock. That interval is not known in advance if restarts redraw it.
+ */
+export function maxTombstoneMs({ tombstoneHeartbeats, reconfigure, nodes, templates, driftBound }: Swarm): number {
+  if (tombstoneHeartbeats === 0 || reconfigure > 0) return Infinity;
+  const leaseFactor = Math.max(1, ...templates.map((template) => template.leaseFactor));
+  const heartbeatMs = leaseFactor * Math.max(...nodes.map(({ timing }) => timing.heartbeatIntervalMs));
+  return (tombstoneHeartbeats * heartbeatMs * (1 + driftBound)) / (1 - driftBound) + HEALTHY_ROUND_TRIP_MS;
 }
 
 /**

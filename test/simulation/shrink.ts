@@ -45,6 +45,7 @@ const STEPS: readonly ShrinkStep[] = [
       "maxLocks",
       "maxJobs",
       "tokenHeadroom",
+      "tombstoneHeartbeats",
       "operatorEveryMs",
     ] as const
   ).map(

@@ -127,6 +127,7 @@ export const COVERAGE_COUNTERS = [
   "recoveryOfTwoVoters",
   "recoveryOfLargerGroup",
   "recoveryTimed",
+  "ticketRevoked",
   "ticketWaived",
   "revokedFromPoller",
   "revokedFromSession",
@@ -221,6 +222,8 @@ export interface Swarm {
   /** The capacity of the job table, or 0 if no jobs are scheduled. */
   readonly maxJobs: number;
   readonly tokenHeadroom: number;
+  /** How long a pod retains the token of a released lock, in heartbeat intervals; 0: the default of one TTL. */
+  readonly tombstoneHeartbeats: number;
   /** The mean interval between `revoke` and `transfer` commands; 0 disables them. */
   readonly operatorEveryMs: number;
   /** The shortest pledge for a recovery ticket; 0: the default. */
@@ -292,6 +295,7 @@ export const NO_SCENARIO = {
   maxLocks: 0,
   maxJobs: 0,
   tokenHeadroom: 0,
+  tombstoneHeartbeats: 0,
   operatorEveryMs: 0,
   minPledgeMs: 0,
   fastRecovery: true,

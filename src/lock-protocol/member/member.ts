@@ -53,9 +53,9 @@ export class LockMember {
   /** A lower bound on the expiry of all holds. */
   #nextExpiry: HolderMs | null = null;
 
-  constructor(timing: LockTiming, startedAt: Now) {
+  constructor(timing: LockTiming, startedAt: Now, maxTombstoneMs = Infinity) {
     this.#timing = timing;
-    this.#tombstones = new Tombstones(timing.ttlMs);
+    this.#tombstones = new Tombstones(Math.min(timing.ttlMs, maxTombstoneMs));
     this.#priorGrants = new PriorGrantBound(startedAt, timing.leaseDurationMs);
   }
 

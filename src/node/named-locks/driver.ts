@@ -23,6 +23,7 @@ export interface NamedLockDriverOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly maxLocks: number;
+  readonly maxTombstoneMs: number;
   readonly recordedKeeps: RecordedKeeps;
   readonly clock: Clock;
   readonly send: (to: Member, message: LockMessage) => void;
@@ -43,12 +44,12 @@ export class NamedLockDriver {
 
   /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
   constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
-    const { core, self, timing, maxLocks, recordedKeeps, clock } = options;
+    const { core, self, timing, maxLocks, maxTombstoneMs, recordedKeeps, clock } = options;
     this.#options = options;
     predecessor?.stop();
     const previous = predecessor === undefined ? undefined : predecessor.#stateMachine;
     this.#stateMachine = new LockStateMachine(
-      { core, self, timing, maxLocks, recordedKeeps, startedAt: clock.now() },
+      { core, self, timing, maxLocks, maxTombstoneMs, recordedKeeps, startedAt: clock.now() },
       previous,
     );
     this.#timer = new DeadlineTimer(
