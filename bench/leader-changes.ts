@@ -2,11 +2,13 @@
  * Measures handovers and failovers in a real group. Each measurement ends when a long poll that was already waiting at
  * the successor returns 200.
  */
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
+import { FileGroupLease } from "../src/group-lease-store/file.ts";
 import { usableLeaseMs } from "../src/lease/timing.ts";
-import type { ClusterResponse } from "../src/ports/application.ts";
+import type { ClusterMember, ClusterResponse } from "../src/ports/application.ts";
 import { prepareRequest, pauseMs } from "./http-client.ts";
 
 export const LEASE_MS = 2_000;
@@ -63,17 +65,21 @@ function othersOf(group: LocalGroup, holder: Sidecar): readonly Sidecar[] {
   return group.members.filter((member) => member !== holder);
 }
 
-/** Waits until all members are voters and agree on the leader, so that a run does not also measure recovery. */
+/**
+ * Waits until all members are voters with published recovery tickets and agree on the leader, so that a run does not
+ * also measure recovery.
+ */
 async function waitUntilStable(group: LocalGroup): Promise<Sidecar> {
   const holder = await group.holder();
+  const groupLease = new FileGroupLease(join(group.directory, "group"));
   await group.until("a stable group", async () => {
     const statuses = await group.leaderResponses();
     const agreed =
       statuses.length === group.members.length && statuses.every((response) => response.name === holder.name);
     const { trouble, members } = JSON.parse((await holder.request("GET", "/cluster")).text) as ClusterResponse;
-    return agreed && trouble === null && members.filter(({ voter }) => voter).length === group.members.length
-      ? true
-      : null;
+    const tickets = (await groupLease.read())?.record?.tickets ?? [];
+    const isProtected = ({ voter, id }: ClusterMember): boolean => voter && tickets.some((each) => each.startsWith(id));
+    return agreed && trouble === null && members.filter(isProtected).length === group.members.length ? true : null;
   });
   return holder;
 }
