@@ -256,12 +256,11 @@ export class LockLeader {
     if (this.#isGraceOver && now.monotonicMs >= session.leaseExpiresAt) {
       for (const lock of this.#table.freeAll(session, now)) this.#announce(lock);
     }
-    if (
-      session.holds.size > 0 ||
-      now.monotonicMs < session.leaseExpiresAt ||
-      (isCurrent && leading.hasMember(member.id))
-    )
-      return;
+    if (session.holds.size > 0 || now.monotonicMs < session.leaseExpiresAt) return;
+    // A delayed report of an earlier process can displace the session of the running one, whose `lastReportAt` is still
+    // needed to reject its own delayed reports (N7).
+    const isRunning = isCurrent || leading.lastContactOf(member.id)?.word.life === session.bootId;
+    if (isRunning && leading.hasMember(member.id)) return;
     this.#table.removeInterests(session, now);
     this.#sessions.delete(`${member.id}/${session.bootId}`);
     if (isCurrent) this.#currentSessions.delete(member.id);

@@ -11,6 +11,14 @@ import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
 import type { LockUpdate } from "../message.ts";
 
+interface UnacknowledgedReport<Item> {
+  /** The send time doubles as the report's ID, which the leader echoes to acknowledge it. */
+  readonly sentAt: HolderMs;
+  readonly items: readonly Item[];
+  /** The previous report has the same ID, so an acknowledgement does not prove that this one arrived (N7). */
+  readonly isAmbiguous: boolean;
+}
+
 /** Decides when to report and which items to include. An item is a lock or a share; the caller builds its row. */
 export class LeaderSession<Item> {
   readonly leader: Member;
@@ -28,8 +36,7 @@ export class LeaderSession<Item> {
   readonly #urgent = new Set<Item>();
   /** Changes that piggyback on the next report, or are sent once a heartbeat interval has passed without one. */
   readonly #deferred = new Set<Item>();
-  /** The unacknowledged report. Its send time doubles as its ID, which the leader echoes to acknowledge it. */
-  #inFlight: { readonly sentAt: HolderMs; readonly items: readonly Item[] } | null = null;
+  #inFlight: UnacknowledgedReport<Item> | null = null;
   #lastSentAt: HolderMs | null = null;
   /**
    * Whether the leader has acknowledged any report. Until it has, even an empty report is sent, because a new leader
@@ -91,7 +98,7 @@ export class LeaderSession<Item> {
         items.push(item);
       }
     }
-    this.#inFlight = { sentAt: now.holderMs, items };
+    this.#inFlight = { sentAt: now.holderMs, items, isAmbiguous: now.holderMs === this.#lastSentAt };
     this.#lastSentAt = now.holderMs;
     this.#ackedSeq = this.receivedSeq;
     this.#mustAckNow = false;
@@ -118,6 +125,7 @@ export class LeaderSession<Item> {
     if (report === null || ackedReportAt === null || ackedReportAt < report.sentAt) return [];
     this.#inFlight = null;
     this.#isEstablished = true;
+    if (report.isAmbiguous) for (const item of report.items) this.enqueueDeferred(item);
     return report.items;
   }
 }
