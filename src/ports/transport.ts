@@ -60,7 +60,7 @@ export const REVISION = 4;
 export interface TransportHandlers {
   /**
    * `groupId` is the group that both ends agreed on in the handshake, or null if either has none. Raft messages are
-   * delivered only with this node's own group ID. `revision` is the sender's protocol revision (see wire.ts).
+   * delivered only with this node's own group ID. `revision` is the sender's protocol revision.
    */
   message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
   /** The *outbound* connection to this peer is ready. */

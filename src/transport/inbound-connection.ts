@@ -84,7 +84,7 @@ export class InboundConnection {
   tick(): void {
     if (isExpired(this.#options.tls?.certificate)) this.end();
     if (this.#connection.tick() < MAX_IDLE_TICKS) return;
-    this.fail(new TenureError("peer_timeout", `no message or ping received for ${2 * PEER_PING_TIMEOUT_MS} ms`));
+    this.fail(new TenureError("peer_timeout", `no message or ping received for over ${2 * PEER_PING_TIMEOUT_MS} ms`));
   }
 
   end(): void {
