@@ -187,7 +187,6 @@ class ThreadTest(unittest.TestCase):
             lambda: tenure.run(id, share="a" * 126, of=64),
             lambda: tenure.try_run("a", keep=32 * 86400),
             lambda: tenure.try_run("a", period=0),
-            lambda: tenure.try_run("a", period=1, due=datetime.now()),
         ]
         for index, call in enumerate(calls):
             with self.subTest(index):

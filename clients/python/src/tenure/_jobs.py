@@ -149,8 +149,6 @@ def try_run(
 def _check_schedule(due: datetime | None, period: float | None, keep: float | None) -> None:
     if due is not None and not isinstance(due, datetime):
         raise TypeError(f"due must be a datetime, not {type(due).__name__}")
-    if due is not None and period is not None:
-        raise ValueError("pass either due or period, not both")
     if period is not None and not 0.001 <= period < float("inf"):
         raise ValueError(f"period must be at least 1 ms, not {period!r} s")
     if keep is not None and not keep <= MAX_KEEP:
@@ -160,7 +158,7 @@ def _check_schedule(due: datetime | None, period: float | None, keep: float | No
 def _describe_job(due: datetime | None, period: float | None, keep: float | None) -> Job:
     now_ms = int(time() * 1000)
     if due is not None:
-        occurrence = Occurrence(round(due.timestamp() * 1000))
+        occurrence = Occurrence(round(due.timestamp() * 1000), period)
     elif period is not None:
         period_ms = round(period * 1000)
         occurrence = Occurrence((now_ms + min(period_ms // 10, _MAX_EARLY_MS)) // period_ms * period_ms, period)
