@@ -160,7 +160,9 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(job).exited).toBe(3);
       const late = run(job);
       expect(await late.exited).toBe(0);
-      expect(late.output).toBe("tenure-run: skipping /usr/bin/sh because the lock nightly report is taken\n");
+      expect(late.output).toBe(
+        "tenure-run: skipping /usr/bin/sh because the job nightly report is running or has already run\n",
+      );
       expect(await run(["--keep", "0s", "--lock", "other", "--try", "true"]).exited).toBe(0);
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });

@@ -34,8 +34,8 @@ receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The e
 
   --lock NAME       use this named lock instead of the default lock. Programs with different locks can run at the same
                     time in different pods
-  --try             run the program only if the lock is free, and otherwise exit with status 0. Use it for a job that a
-                    scheduler starts in every pod. The program is not restarted if the lock is lost. Requires --lock
+  --try             for a job that a scheduler starts in every pod: exit with status 0 if the job is running or has
+                    already run, and do not restart the program if the lock is lost. Requires --lock
   --keep 20s        with --try: keep the lock for at least this long after the job starts, so that a pod with a late
                     clock does not run it again. Choose a value shorter than the interval between runs
   --due TIME        with --try: the time at which this occurrence was due, in RFC 3339 or Unix seconds. Each occurrence
@@ -44,9 +44,9 @@ receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The e
                     then at most half of the period
   --max-hold 10m    stop the program and release the lock after this time, as if the lock had been lost
   --then wait|exit  after losing the lock, reacquire it and restart the program (default), or exit
-  --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease). The
-                    lease must be at least five times as long: see TENURE_LEASE_DURATION, or lease.duration in the
-                    chart
+  --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease, or a
+                    quarter with --lock). The lease must be at least five times as long: see TENURE_LEASE_DURATION, or
+                    lease.duration in the chart
 
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
 `
@@ -144,7 +144,7 @@ func run(args []string) int {
 		run = func(ctx context.Context, work tenure.Work) error {
 			ran, err := lock.TryRun(ctx, work)
 			if err == nil && !ran {
-				say("skipping %s because the lock %s is taken", path, *name)
+				say("skipping %s because the job %s is running or has already run", path, *name)
 			}
 			return err
 		}
