@@ -9,7 +9,8 @@ export type Model =
   | "bootstrap-wait"
   | "jobs"
   | "long-grants"
-  | "token-ceiling";
+  | "token-ceiling"
+  | "tombstones";
 
 /** `holds`: an exhaustive search found no violation. `refuted`: there is a counterexample. */
 export type Verdict = "holds" | "refuted";
@@ -69,6 +70,7 @@ export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");
+export const tombstones = casesOf("tombstones", "tombstones");
 
 export const sampled = (one: Case): Case => ({ ...one, sample: true });
 export const long = (one: Case): Case => ({ ...one, long: true });
