@@ -57,10 +57,8 @@ export async function callSidecar<Path extends keyof Responses>(
   query?: URLSearchParams,
 ): Promise<Responses[Path]> {
   if (!("withResolvers" in Promise)) {
-    throw new TenureError(
-      "sidecar_unreachable",
-      `commands require Node.js 22 or later; found ${process.versions.node}`,
-    );
+    const advice = "In a clone, run node_modules/.bin/node dist/main.js";
+    throw new Error(`commands require Node.js 22 or later; found ${process.versions.node}. ${advice}`);
   }
   const { target: address, variable } = sidecarAddress(env);
   const location = "host" in address ? `${address.host}, port ${address.port}` : `the socket ${address.socketPath}`;

@@ -12,7 +12,7 @@ usage: tenure            run the sidecar with the settings below
        tenure dev [--replicas N] [--port PORT]
                          run a throwaway group for local development
 
-In a clone of the repository, run "node dist/main.js" instead of "tenure".
+In a clone of the repository, run "node_modules/.bin/node dist/main.js" instead of "tenure".
 
   status [--json]      show the leader, the members and any problems
   jobs [PREFIX]        show when and where each scheduled job last started; accepts --json

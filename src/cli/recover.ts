@@ -11,6 +11,8 @@ import { formatElapsed } from "./format.ts";
 /** The confirmation is a prefix of the lost group's ID, so a saved command cannot release a later group. */
 const CONFIRMATION_LENGTH = 8;
 const POLL_INTERVAL_MS = 1_000;
+/** How long to wait for the new group. Until this pod has joined it, `status` would still show a countdown. */
+const JOIN_TIMEOUT_MS = 15_000;
 const RENEWED = "the Lease is being renewed, so a group is running. Check the network and certificates with status";
 
 export interface RecoverOptions {
@@ -35,7 +37,10 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   let view = await cluster();
   if (view.groupLease.bootstrap === null) return refusal(reasonNotWaiting(view));
   const expected = record.groupId.slice(0, CONFIRMATION_LENGTH);
-  if (confirmation !== expected) return { kind: "unconfirmed", message: warning(record.holder?.name, expected) };
+  if (confirmation !== expected) {
+    const waitMs = view.groupLease.bootstrap?.overdueInMs ?? 0;
+    return { kind: "unconfirmed", message: warning(record.holder?.name, expected, waitMs) };
+  }
 
   for (let isFirst = true; ; isFirst = false) {
     const wait = view.groupLease.bootstrap ?? null;
@@ -48,7 +53,17 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   }
   const released = { ...record, isReleased: true, longestLeaseMs: view.leaseDurationMs, leader: null, holder: null };
   if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
-  return { kind: "released", message: "released the lost group; the waiting pods now bootstrap a new one" };
+  return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options)}` };
+}
+
+/** Resolves to a description of the outcome. The release has succeeded, so an unreachable sidecar is not an error. */
+async function awaitNewGroup({ cluster, sleep }: RecoverOptions): Promise<string> {
+  for (let waitedMs = 0; waitedMs < JOIN_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
+    await sleep(POLL_INTERVAL_MS);
+    const holder = (await cluster().catch(() => null))?.holder ?? null;
+    if (holder !== null) return `${holder} is the leader of the new group`;
+  }
+  return "this pod knows of no new leader yet. Check with status";
 }
 
 function refusal(reason: string): RecoverResult {
@@ -59,7 +74,7 @@ function reasonNotWaiting({ groupLease, self }: ClusterResponse): string {
   return groupLease.trouble ?? `${self} is not waiting for a lost group`;
 }
 
-function warning(holder: string | undefined, confirmation: string): string {
+function warning(holder: string | undefined, confirmation: string, waitMs: number): string {
   return [
     `WARNING: recover declares that every pod of the lost group has stopped (last leader: ${holder ?? "none"}).`,
     "If one is still running, for example on a partitioned node, two pods can hold the same lock until",
@@ -68,5 +83,6 @@ function warning(holder: string | undefined, confirmation: string): string {
     "",
     "Nothing was changed. Once the old nodes are powered off or the old containers have exited,",
     `repeat the command with --confirm ${confirmation}`,
+    ...(waitMs > 0 ? [`It will first watch the Lease for renewals for up to ${formatElapsed(waitMs)}.`] : []),
   ].join("\n");
 }

@@ -81,7 +81,7 @@ function podStatusLine({ standing: { reason, remainingMs, client }, leaseDuratio
   const texts: Readonly<Record<Reason, string>> = {
     holder: `holds the lock${forClient}; ${remainingMs} ms of the ${leaseDurationMs} ms lease remaining`,
     "other-process": "holds the lock for another client",
-    follower: "following another pod",
+    follower: "following the Raft leader",
     waiting: "elected; waiting for the previous lease or for its claim",
     "no-quorum": "no contact with a Raft leader that has a quorum",
     "no-group-lease": "cannot hold the lock without a valid group lease",
@@ -103,16 +103,12 @@ export function memberRow(member: ClusterMember, holder: string | null): readonl
   return [name, labels.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
 }
 
-const TENURE_HEADERS = ["TOKEN", "HOLDER", "END", "OBSERVED"];
+const TENURE_HEADERS = ["TOKEN", "HOLDER", "STATE", "FIRST SEEN", "SEEN FOR"];
 
 function tenureRow({ token, name, end, firstSeenMs, lastSeenMs }: PastTenure, isHeld: boolean): readonly string[] {
   const isSeen = firstSeenMs !== null && lastSeenMs !== null;
   // The Raft log does not record the expiry of a lease.
   const outcome = end === "current" && !isHeld ? "lapsed" : end;
-  return [
-    String(token),
-    name,
-    outcome,
-    isSeen ? `${formatElapsed(firstSeenMs)} ago, for ${formatElapsed(firstSeenMs - lastSeenMs)}` : "-",
-  ];
+  const seen = isSeen ? [`${formatElapsed(firstSeenMs)} ago`, formatElapsed(firstSeenMs - lastSeenMs)] : ["-", "-"];
+  return [String(token), name, outcome, ...seen];
 }

@@ -108,8 +108,9 @@ describe("recover", () => {
     const world = await settled();
     const token = await replaceAll(world);
     const [startMs, lost] = [world.clock.nowMs, world.groupLease.object?.record];
-    expect((await runRecover(world, 3, confirmationOf(world))).kind).toBe("released");
-    await world.until("there is a leader", () => world.holders().length === 1);
+    const { kind, message } = await runRecover(world, 3, confirmationOf(world));
+    expect([kind, message]).toEqual(["released", expect.stringContaining(`app-${world.leader()} is the leader`)]);
+    expect(world.holders()).toHaveLength(1);
     expect(world.clock.nowMs - startMs).toBeLessThan(110_000);
     expect(world.status(world.leader()).token).toBeGreaterThan(Math.max(token, lost?.tokenCeiling ?? Infinity));
   });
@@ -121,7 +122,7 @@ describe("recover", () => {
     const { kind, message } = await runRecover(world, 3, given);
     expect(kind).toBe("unconfirmed");
     expect(message).toContain("two pods can hold the same lock");
-    expect(message).toContain(`--confirm ${confirmationOf(world)}`);
+    expect(message).toContain(`--confirm ${confirmationOf(world)}\nIt will first watch the Lease for renewals`);
     expect(world.groupLease.object).toBe(before);
   });
 

@@ -76,7 +76,8 @@ describe("a command", () => {
     const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
     const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await reserveDeadPort()) });
     expect(stderr).toBe(
-      `tenure: sidecar_unreachable: commands require Node.js 22 or later; found ${process.versions.node}\n`,
+      `tenure: commands require Node.js 22 or later; found ${process.versions.node}. ` +
+        "In a clone, run node_modules/.bin/node dist/main.js\n",
     );
     expect(status).toBe(1);
   });

@@ -26,7 +26,11 @@ describe("copy-run", () => {
 
   it("reports the path that is missing", async () => {
     await expect(copyRun(path("volume"), path("dist"))).rejects.toThrow(path("dist/tenure-run"));
+  });
+
+  it("creates the directory", async () => {
     await writeFile(path("dist/tenure-run"), "new");
-    await expect(copyRun(path("nowhere"), path("dist"))).rejects.toThrow(path("nowhere"));
+    await copyRun(path("new/bin"), path("dist"));
+    expect(await readFile(path("new/bin/tenure-run"), "utf8")).toBe("new");
   });
 });
