@@ -162,6 +162,8 @@ func (r *request) explain() string {
 		return "the lock was granted with too little time left"
 	case problem != nil && r.err != errDenied:
 		return problem.Error()
+	case r.status.Holder != "" && r.status.Reason == "follower":
+		return "it is held by " + r.status.Holder
 	case r.status.Holder != "":
 		return fmt.Sprintf("it is held by %s (reason: %s)", r.status.Holder, r.status.Reason)
 	case r.status.Reason != "":

@@ -48,7 +48,7 @@ describe("withLock", () => {
     sidecar.deny("export");
     const waiting = withLock("export", () => "done");
     await expect(withLock("export", noop, { timeoutMs: 0 })).rejects.toThrow(LockTimeoutError);
-    await expect(withLock("export", noop, { timeoutMs: 20 })).rejects.toThrow(/"export".*held by other-pod/u);
+    await expect(withLock("export", noop, { timeoutMs: 20 })).rejects.toThrow(/"export".*held by other-pod$/u);
     sidecar.grant("export");
     expect(await waiting).toBe("done");
   });

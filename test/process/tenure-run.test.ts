@@ -161,7 +161,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       const late = run(job);
       expect(await late.exited).toBe(0);
       expect(late.output).toBe(
-        "tenure-run: skipping /usr/bin/sh because the job nightly report is running or has already run\n",
+        'tenure-run: skipping /usr/bin/sh because the job "nightly report" is running or has already run\n',
       );
       expect(await run(["--keep", "0s", "--lock", "other", "--try", "true"]).exited).toBe(0);
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);

@@ -77,9 +77,8 @@ export class Acquisition implements RequestListener {
     if (this.#pending.size > 0) return "the lock was granted with too little time left";
     if (this.#status === null) return "the sidecar is unreachable, or has not reported the state of the lock yet";
     const { holder, reason } = this.#status;
-    return holder === null
-      ? `the sidecar reports the reason "${reason}"`
-      : `it is held by ${holder} (reason: ${reason})`;
+    if (holder === null) return `the sidecar reports the reason "${reason}"`;
+    return reason === "follower" ? `it is held by ${holder}` : `it is held by ${holder} (reason: ${reason})`;
   }
 }
 

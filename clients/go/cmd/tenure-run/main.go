@@ -144,7 +144,7 @@ func run(args []string) int {
 		run = func(ctx context.Context, work tenure.Work) error {
 			ran, err := lock.TryRun(ctx, work)
 			if err == nil && !ran {
-				say("skipping %s because the job %s is running or has already run", path, *name)
+				say("skipping %s because the job %q is running or has already run", path, *name)
 			}
 			return err
 		}

@@ -134,7 +134,8 @@ class Request:
         self.changed.notify()
 
     def on_waiting(self, holder: str | None, reason: str) -> None:
-        self._status = f"it is held by {holder} (reason: {reason})" if holder else f"the sidecar reports {reason!r}"
+        detail = "" if reason == "follower" else f" (reason: {reason})"
+        self._status = f"it is held by {holder}{detail}" if holder else f"the sidecar reports {reason!r}"
 
     def on_denied(self, holder: str | None, reason: str) -> None:
         self.on_waiting(holder, reason)

@@ -134,7 +134,8 @@ final class Claim implements Transport.Listener {
 
     @Override
     public void onWaiting(String holder, String reason, String client) {
-        status = (holder == null ? "it is not available" : "it is held by " + holder) + " (reason: " + reason + ")";
+        String detail = holder != null && "follower".equals(reason) ? "" : " (reason: " + reason + ")";
+        status = (holder == null ? "it is not available" : "it is held by " + holder) + detail;
         if (kind == Kind.LOOP && "other-process".equals(reason) && client != null && !client.equals(loggedClient)) {
             loggedClient = client;
             Log.info("waiting for the lock, which another process in this pod holds: " + client);
