@@ -100,8 +100,8 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
 function checkBootstrapWait({ groupLease, self }: ClusterResponse): Diagnosis | null {
   if (!groupLease.bootstrap) return null;
   const text =
-    "a new group forms automatically after the wait shown above. If every pod of the old group has stopped, " +
-    "this command explains how to end the wait early:";
+    "a new group forms automatically after the wait shown above. If the missing pods of the old group have " +
+    "stopped, this command explains how to end the wait early:";
   return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure recover`] };
 }
 

@@ -1,8 +1,9 @@
 /**
  * The `recover` command, which ends the wait for a lost group by releasing that group on the operator's behalf (G7).
  *
- * The operator asserts that the old pods have stopped. The command can only refute that, by observing a renewal. The
- * released record keeps the token ceiling, so the tokens of the next group rise even if the assertion is wrong (G8).
+ * The operator asserts that the old pods have stopped, except for reachable survivors without a quorum. Those cannot
+ * elect a leader, and leave the group when they read the release (G5). The command can only refute the assertion, by
+ * observing a renewal. The released record keeps the token ceiling, so tokens rise even if the assertion is wrong (G8).
  */
 import type { ClusterResponse } from "../ports/application.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
@@ -76,12 +77,13 @@ function reasonNotWaiting({ groupLease, self }: ClusterResponse): string {
 
 function warning(holder: string | undefined, confirmation: string, waitMs: number): string {
   return [
-    `WARNING: recover declares that every pod of the lost group has stopped (last leader: ${holder ?? "none"}).`,
-    "If one is still running, for example on a partitioned node, two pods can hold the same lock until",
+    `WARNING: recover declares that every pod of the lost group has stopped (last leader: ${holder ?? "none"}),`,
+    'except for survivors that this pod can reach and that report "no quorum". Leave those running.',
+    "If any other is still running, for example on a partitioned node, two pods can hold the same lock until",
     "the old group lease expires. A deleted pod object does not prove that its processes have stopped.",
     "Fencing tokens keep rising in either case.",
     "",
-    "Nothing was changed. Once the old nodes are powered off or the old containers have exited,",
+    "Nothing was changed. Once the missing pods' nodes are powered off or their containers have exited for good,",
     `repeat the command with --confirm ${confirmation}`,
     ...(waitMs > 0 ? [`It will first watch the Lease for renewals for up to ${formatElapsed(waitMs)}.`] : []),
   ].join("\n");

@@ -1,4 +1,4 @@
-/** Replacement pods after the loss of all pods, with the default settings: probes, the countdown and `recover`. */
+/** The wait for a new group after the loss of quorum or of all pods: probes, the countdown and `recover`. */
 import { describe, expect, it } from "vitest";
 import { recover, type RecoverResult } from "../../src/cli/recover.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
@@ -115,6 +115,29 @@ describe("recover", () => {
     expect(world.status(world.leader()).token).toBeGreaterThan(Math.max(token, lost?.tokenCeiling ?? Infinity));
   });
 
+  it.each(["the survivor", "a replacement pod"])("works in %s while a voter without a ticket runs", async (place) => {
+    const world = await settled(SLOW_RENEWALS);
+    const survivor = world.follower();
+    const missing = world.ordinals().filter((pod) => pod !== survivor);
+    for (const pod of missing) await world.kill(pod);
+    await world.add(3, SLOW_RENEWALS);
+    await world.run(60_000, 500);
+    const [startMs, lost] = [world.clock.nowMs, world.groupLease.object?.record];
+    expect([world.holders(), world.status(survivor).reason]).toEqual([[], "no-quorum"]);
+
+    const { kind } = await runRecover(world, place === "the survivor" ? survivor : 3, confirmationOf(world));
+    expect(kind).toBe("released");
+    expect(world.clock.nowMs - startMs).toBeLessThan(60_000);
+    expect(await world.maxHolders(10_000)).toBe(1);
+    expect(world.members()).toHaveLength(2);
+    expect(world.status(world.leader()).token).toBeGreaterThan(lost?.tokenCeiling ?? Infinity);
+
+    // The missing pods are a quorum of the old group, and return with its state before its group lease would expire.
+    for (const pod of missing) await world.start(pod);
+    expect(await world.maxHolders(20_000)).toBe(1);
+    expect(world.members()).toHaveLength(4);
+  });
+
   it.each([undefined, "00000bad"])("states the risk and changes nothing with the confirmation %s", async (given) => {
     const world = await settled();
     await replaceAll(world);
@@ -122,6 +145,7 @@ describe("recover", () => {
     const { kind, message } = await runRecover(world, 3, given);
     expect(kind).toBe("unconfirmed");
     expect(message).toContain("two pods can hold the same lock");
+    expect(message).toContain("except for survivors that this pod can reach");
     expect(message).toContain(`--confirm ${confirmationOf(world)}\nIt will first watch the Lease for renewals`);
     expect(world.groupLease.object).toBe(before);
   });
