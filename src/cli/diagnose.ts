@@ -66,7 +66,7 @@ function checkVacancy({ holder, leader, trouble, members, self, standing }: Clus
   // A Raft leader of version 0.3.0 or older does not share the members' eligibility.
   if (leader !== self && members.some(({ eligible }) => eligible === null)) {
     const text = `no pod holds the lock. Only ${leader} knows which pods are eligible:`;
-    // Its image does not have the `tenure` command either.
+    // Its image may not have the `tenure` command.
     return { kind: "trouble", text, hints: [`kubectl exec ${leader} -c tenure -- node dist/main.js status`] };
   }
   return null;

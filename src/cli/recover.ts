@@ -54,15 +54,17 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   }
   const released = { ...record, isReleased: true, longestLeaseMs: view.leaseDurationMs, leader: null, holder: null };
   if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
-  return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options)}` };
+  return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options, record.groupId)}` };
 }
 
 /** Resolves to a description of the outcome. The release has succeeded, so an unreachable sidecar is not an error. */
-async function awaitNewGroup({ cluster, sleep }: RecoverOptions): Promise<string> {
+async function awaitNewGroup({ cluster, sleep }: RecoverOptions, lostGroupId: string): Promise<string> {
   for (let waitedMs = 0; waitedMs < JOIN_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
     await sleep(POLL_INTERVAL_MS);
-    const holder = (await cluster().catch(() => null))?.holder ?? null;
-    if (holder !== null) return `${holder} is the leader of the new group`;
+    const view = await cluster().catch(() => null);
+    // A survivor reports the lost group's holder until it has read the release.
+    if (view === null || view.groupId === lostGroupId || view.holder === null) continue;
+    return `${view.holder} is the leader of the new group`;
   }
   return "this pod knows of no new leader yet. Check with status";
 }

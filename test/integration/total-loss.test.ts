@@ -125,7 +125,8 @@ describe("recover", () => {
     const [startMs, lost] = [world.clock.nowMs, world.groupLease.object?.record];
     expect([world.holders(), world.status(survivor).reason]).toEqual([[], "no-quorum"]);
 
-    const { kind } = await runRecover(world, place === "the survivor" ? survivor : 3, confirmationOf(world));
+    const { kind, message } = await runRecover(world, place === "the survivor" ? survivor : 3, confirmationOf(world));
+    expect(message).toContain(`app-${world.leader()} is the leader of the new group`);
     expect(kind).toBe("released");
     expect(world.clock.nowMs - startMs).toBeLessThan(60_000);
     expect(await world.maxHolders(10_000)).toBe(1);
