@@ -61,8 +61,10 @@ export function responseMs({ machines, swarm }: World): number {
 /** Whether the clients of this pod can be served. A minority may remain broken after the fault phase. */
 export function isServed({ machines, network }: World, { sidecar, position }: Machine): boolean {
   if (sidecar?.core?.isMember !== true || !sidecar.application.eligible()) return false;
-  return machines.some(({ leads, position: leader }) => {
-    return leads && (leader === position || (network.isOpen(position, leader) && network.isOpen(leader, position)));
+  return machines.some(({ leads, position: leader, sidecar: candidate }) => {
+    // A pod that has left its group keeps its last view, in which it may have been the leader.
+    if (!leads || candidate?.node.replica === null) return false;
+    return leader === position || (network.isOpen(position, leader) && network.isOpen(leader, position));
   });
 }
 
