@@ -206,11 +206,15 @@ export class LeaseChecks {
     );
   }
 
-  /** A leader that has revoked its lease steps down within the wait for a successor plus one round (L7). */
-  #checkTransfer(sidecar: NodeProcess, { role, revoked, term }: CoreView, nowMs: number, ticked: boolean): void {
+  /**
+   * A leader that has revoked its lease steps down within the wait for a successor plus one round (L7), unless it has
+   * to release a group whose members are all leaving (G7).
+   */
+  #checkTransfer(sidecar: NodeProcess, view: CoreView, nowMs: number, ticked: boolean): void {
+    const { role, revoked, term, leaving, peers } = view;
     const { position, settings } = sidecar.machine;
     const state = this.#stateOf(sidecar);
-    if (role !== "leader" || !revoked) {
+    if (role !== "leader" || !revoked || (leaving && peers.every((peer) => peer.leaving))) {
       state.transferSince = null;
       return;
     }
