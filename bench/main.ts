@@ -122,12 +122,7 @@ async function members(): Promise<readonly Row[]> {
   const largeGroup = await measureLargeGroup(replicas, quick ? 10_000 : 60_000);
   return [
     rowOf("longest leadership gap, leader replaced after resigning", gapsOf(true, true), "ms", "50 ms"),
-    rowOf(
-      "longest leadership gap, leader replaced without resigning",
-      gapsOf(true, false),
-      "ms",
-      "usable lease + 50 ms",
-    ),
+    rowOf("longest leadership gap, leader resigns during the drain", gapsOf(true, false), "ms", "50 ms"),
     rowOf("longest leadership gap, follower replaced", gapsOf(false, false), "ms", ""),
     rowOf("replacement pod, start to voter", votes, "ms", "1 s"),
     scalarRow(`${replicas} replicas: leader memory and CPU`, formatLeaderCost(largeGroup), ""),
