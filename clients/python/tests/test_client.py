@@ -136,6 +136,20 @@ class ThreadTest(unittest.TestCase):
         tenure.run(terminate, share="orders", of=1)
         self.assertEqual(was_stopped, [True])
 
+    def test_sigterm_stops_an_async_run_if_another_thread_receives_it(self) -> None:
+        was_stopped: list[bool] = []
+
+        def terminate() -> None:
+            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+
+        async def work(hold: tenure.AsyncHold) -> None:
+            threading.Timer(0.1, terminate).start()  # The event loop must be idle by then.
+            started = time.monotonic()
+            was_stopped.append(await hold.wait(TIMEOUT) and time.monotonic() - started < TIMEOUT)
+
+        asyncio.run(tenure.run_async(work))
+        self.assertEqual(was_stopped, [True])
+
     def test_a_failing_callback_ends_the_term(self) -> None:
         events: Queue[object] = Queue()
 

@@ -49,7 +49,11 @@ def say_when_wanted(hold, over):
 
 def obey(hold):
     while True:
-        order = orders[hold.name].get()
+        try:
+            # Python may not run a signal handler until the main thread wakes up.
+            order = orders[hold.name].get(timeout=0.2)
+        except queue.Empty:
+            continue
         if order["program"] == "returns":
             return
         if order["program"] == "fails":

@@ -15,7 +15,7 @@ from ._hold import AsyncHold, Hold
 from ._reactor import mutex, reactor, spawn
 from ._request import Request, Spec, open_requests
 from ._signals import SharedHandler, call_interruptibly
-from ._waiting import block, suspend
+from ._waiting import block, checking_signals, suspend
 
 T = TypeVar("T")
 
@@ -86,7 +86,7 @@ async def run_async(
     url: str | None = None,
 ) -> T | None:
     """Like `run`, for a coroutine function. Cancelling it cancels `work`, waits for `work`, and releases the lock."""
-    with _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+    with checking_signals(), _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
         if share is not None:
             await _serve_share_async(request, work)
             return None

@@ -6,8 +6,8 @@ operation is discarded, so its caller is responsible for cleaning up.
 """
 
 import asyncio
-from collections.abc import Callable, Generator
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from math import inf
 from threading import TIMEOUT_MAX, Lock, current_thread, main_thread
@@ -81,6 +81,25 @@ def _acquire_by(gate: Lock, deadline: float) -> bool:
         if monotonic() >= deadline:
             return False
     return True
+
+
+@contextmanager
+def checking_signals() -> Iterator[None]:
+    """Wakes the running event loop regularly if it is in the main thread, so that signal handlers run."""
+    loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle | None = None
+
+    def schedule() -> None:
+        nonlocal timer
+        timer = loop.call_later(_SIGNAL_CHECK_INTERVAL, schedule)
+
+    if current_thread() is main_thread():
+        schedule()
+    try:
+        yield
+    finally:
+        if timer:
+            timer.cancel()
 
 
 def block(operation: Operation[T]) -> T:
