@@ -5,6 +5,7 @@
  * Every feature is enabled independently (swarm testing), so a campaign covers their combinations.
  */
 import type { LeaseTiming } from "../../src/lease/timing.ts";
+import { drawLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 import { type NodeSettings, type PodTemplate, RISKY_MOMENTS, type FaultKind, type Swarm } from "./swarm.ts";
 
@@ -82,6 +83,7 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
     maxJobs,
     operatorEveryMs,
     tombstoneHeartbeats,
+    limits: drawLimits(prng),
   };
 }
 

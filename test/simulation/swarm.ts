@@ -7,6 +7,7 @@
 import type { NodeOptions } from "../../src/node/options.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { usableLeaseMs } from "../../src/lease/timing.ts";
+import { LIMIT_COUNTERS, type LimitCounter, type LoweredLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 
 /**
@@ -148,7 +149,10 @@ export const UPGRADE_COUNTERS = [
   "mixedGrantOnPrevious",
   "bootstrapWhileMixed",
 ] as const;
-export type Counters = Record<FaultCounter | CoverageCounter | (typeof UPGRADE_COUNTERS)[number], number>;
+export type Counters = Record<
+  FaultCounter | CoverageCounter | LimitCounter | (typeof UPGRADE_COUNTERS)[number],
+  number
+>;
 
 /** The timing settings that a rollout changes. */
 export interface PodTemplate {
@@ -224,6 +228,8 @@ export interface Swarm {
   readonly tokenHeadroom: number;
   /** How long a pod retains the token of a released lock, in heartbeat intervals; 0: the default of one TTL. */
   readonly tombstoneHeartbeats: number;
+  /** The batch sizes and queue lengths that are below their production values. */
+  readonly limits: LoweredLimits;
   /** The mean interval between `revoke` and `transfer` commands; 0 disables them. */
   readonly operatorEveryMs: number;
   /** The shortest pledge for a recovery ticket; 0: the default. */
@@ -279,7 +285,7 @@ export interface Swarm {
 }
 
 export function newCounters(): Counters {
-  const names = [...FAULT_COUNTERS, ...COVERAGE_COUNTERS, ...UPGRADE_COUNTERS];
+  const names = [...FAULT_COUNTERS, ...COVERAGE_COUNTERS, ...LIMIT_COUNTERS, ...UPGRADE_COUNTERS];
   return Object.fromEntries(names.map((name) => [name, 0])) as Counters;
 }
 
@@ -296,6 +302,7 @@ export const NO_SCENARIO = {
   maxJobs: 0,
   tokenHeadroom: 0,
   tombstoneHeartbeats: 0,
+  limits: {},
   operatorEveryMs: 0,
   minPledgeMs: 0,
   fastRecovery: true,
