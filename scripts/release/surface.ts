@@ -101,8 +101,9 @@ function commandFacts(page: string): readonly Fact[] {
     text.startsWith(`${name}\n`) || text.startsWith("For all commands\n");
   return [...commands].flatMap((name) => {
     const row = general.split("\n").find((line) => line.startsWith(`| \`${name}\``)) ?? "";
-    // The general section of the page applies at least to `status`.
-    const text = [name === "status" ? general : row, ...parts.filter((part) => isAbout(name, part))].join("\n");
+    // Outside its table of commands, the general section of the page applies at least to `status`.
+    const prose = name === "status" ? general.replaceAll(/^\| \[?`[a-z].*/gmu, "") : "";
+    const text = [row, prose, ...parts.filter((part) => isAbout(name, part))].join("\n");
     const flags = new Set(namesOf(text, /`(--[a-z-]+)[ `]/gu));
     const statuses = namesOf(text, /^\| (\d) \|/gmu);
     return [

@@ -1,6 +1,6 @@
 /**
- * Tests the client libraries across versions, with real sidecars: the current libraries with the previous release's
- * sidecar, which has no sessions, and that release's libraries with the current sidecar.
+ * Tests the client libraries across versions, with real sidecars: the current libraries with released sidecars, and
+ * released libraries with the current sidecar.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
@@ -24,7 +24,8 @@ import {
 
 retryTimeouts();
 
-const RELEASE = "0.5.0";
+/** The sidecar of this release has no sessions, and its libraries have no mutex. */
+const WITHOUT_SESSIONS = "0.5.0";
 const BUILD_TIMEOUT_MS = 240_000;
 
 /** Expects the driver's next event to be of this kind, and returns it. */
@@ -36,10 +37,12 @@ async function expectEvent(driver: Driver, seen: string): Promise<DriverEvent> {
 }
 
 describe.each([
-  { clients: "current", sidecar: RELEASE },
-  { clients: RELEASE, sidecar: "current" },
-])("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
-  const hasMutex = clients !== RELEASE;
+  { clients: "current", sidecar: "0.5.0" },
+  { clients: "current", sidecar: "0.6.0" },
+  { clients: "0.5.0", sidecar: "current" },
+  { clients: "0.6.0", sidecar: "current" },
+] as const)("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
+  const hasMutex = clients !== WITHOUT_SESSIONS;
   /** The command line of the driver for each language whose tools are installed. */
   const programs = new Map<string, readonly string[]>();
   let directory: TemporaryDirectory;
@@ -47,12 +50,14 @@ describe.each([
   // The tests share one group, because a new group grants named locks only after a grace period.
   beforeAll(async () => {
     directory = await createTemporaryDirectory();
-    const root = clients === RELEASE ? directory.path : undefined;
-    if (root !== undefined) unpackClients(RELEASE, root);
-    const main = sidecar === RELEASE ? await unpackProgram(RELEASE, directory.path) : MAIN;
+    const root = clients === "current" ? undefined : directory.path;
+    if (clients !== "current") unpackClients(clients, directory.path);
+    const main = sidecar === "current" ? MAIN : await unpackProgram(sidecar, directory.path);
     group = await LocalGroup.start({ size: 2, main: () => main, leaseDuration: "4s", heartbeatInterval: "200ms" });
     const { status } = await group.member("app-0").request("GET", "/session");
-    if ((status === 404) !== (sidecar === RELEASE)) throw new Error(`the ${sidecar} sidecar returned ${status}`);
+    if ((status === 404) !== (sidecar === WITHOUT_SESSIONS)) {
+      throw new Error(`the ${sidecar} sidecar returned ${status}`);
+    }
     for (const { name, needs, command } of LANGUAGES) {
       if (missingProgram(needs) === null) programs.set(name, command(directory.path, root));
     }
@@ -135,7 +140,7 @@ describe.each([
     });
 
     it("run an occurrence of a job once", async () => {
-      // The released drivers ignore the due time.
+      // The drivers of 0.5.0 ignore the due time.
       const job = { lock: `${name}/job`, dueAt: Date.now(), keepMs: 60_000 };
       const [first, concurrent] = startDrivers();
       const late = startDriver(name, group.member("app-1"));

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
 import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
-import type { PeerMessage } from "../../../src/ports/transport.ts";
+import { type PeerMessage, REVISION } from "../../../src/ports/transport.ts";
 import { createHandshake, downgradeMessage, revisionOf, createWelcome } from "../../../src/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, readFrames } from "../../support/golden-frames.ts";
@@ -80,10 +80,10 @@ describe("dfe0d0e", () => {
     const hello = frames.find(({ value }) => value.kind === "hello")?.value as unknown as Hello;
     const local = { group: "app", groupId: null, self: peerAt("app-1", 2), version: "0.2.0", waitMs: 5_000 };
     const ours = createHandshake("hello", local, "app-0");
-    expect([revisionOf(hello.version), revisionOf(ours.version)]).toEqual([0, 4]);
+    expect([revisionOf(hello.version), revisionOf(ours.version)]).toEqual([0, REVISION]);
     expect(fieldsOf(ours)).toEqual(fieldsOf(hello));
     expect(Object.keys(createWelcome(hello, local))).toEqual(Object.keys(hello));
-    expect(createWelcome(ours, local)).toMatchObject({ waitMs: 5_000, version: "0.2.0 r4" });
+    expect(createWelcome(ours, local)).toMatchObject({ waitMs: 5_000, version: `0.2.0 r${REVISION}` });
   });
 });
 
@@ -91,6 +91,7 @@ describe.each([
   { version: "0.3.0", revision: 2, what: "named locks but not shares" },
   { version: "0.4.0", revision: 3, what: "named locks and shares" },
   { version: "0.5.0", revision: 3, what: "named locks and shares" },
+  { version: "0.6.0", revision: 4, what: "named locks and shares" },
 ] as const)("$version", ({ version, revision, what }) => {
   const theirs = framesOf(version);
 
@@ -99,7 +100,7 @@ describe.each([
     const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
     const sent = ofLocks.flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage)));
     expect(sent.filter((field) => !known.has(field))).toEqual([]);
-    expect(sent.some((field) => field.includes("share"))).toBe(revision === 3);
+    expect(sent.some((field) => field.includes("share"))).toBe(revision >= 3);
   });
 
   it.each(theirs)("sends a frame that still decodes: $what", ({ by, body, value }) => {
@@ -119,6 +120,11 @@ describe("0.5.0", () => {
     expect(unknownFieldsSentTo(3)).toEqual([]);
     expect(unknownFieldsSentTo(4)).toEqual(expect.arrayContaining([".longGrantsMs", ".tokenCeiling", ".entries.job"]));
   });
+});
+
+it("0.6.0 is sent every field that it knows, and no other", () => {
+  const sent = goldenFrames().map(({ value }) => downgradeMessage(4, value as unknown as PeerMessage) ?? {});
+  expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf("0.6.0").map(({ value }) => value))));
 });
 
 describe("cf04f66", () => {

@@ -3,6 +3,7 @@
  * executed, because the reference pages document only the current interface.
  */
 import { isDeepStrictEqual } from "node:util";
+import { runDev } from "../../../../src/cli/dev.ts";
 import { type Settings, VARIABLES } from "../../../../src/config/variables.ts";
 import { runLegacyCommand } from "../../../../src/compat/commands.ts";
 import { type Invocation, parseInvocation } from "../../../../src/compat/invocation.ts";
@@ -62,12 +63,20 @@ function isFlagAccepted(flag: string, variable: string): boolean {
 }
 
 async function isCommandAccepted(command: string, flag: string): Promise<boolean> {
+  if (command === "dev") return isDevAccepted(flag);
   const { api, application } = await startApiFixture();
   application.hold(TOKEN);
   application.onResign(async () => application.follow("app-2"));
   const value = flag === "--http-port" ? String(api.port) : (FLAG_VALUES[flag] ?? []);
   const { err } = await run(api.port, command, ...(flag === "" ? [] : [flag, value].flat()));
   return !UNKNOWN.test(err);
+}
+
+/** `dev` is not a client command. With `--help`, it parses its flags but starts no group. */
+async function isDevAccepted(flag: string): Promise<boolean> {
+  const args = [...(flag === "" ? [] : [flag, "1"]), "--help"];
+  const { result } = await captureConsole(() => runDev(args, () => Promise.reject(new Error("unexpected start"))));
+  return result === 0;
 }
 
 /** Sets up the situation that the exit status stands for, and checks that the command exits with it. */

@@ -7,6 +7,10 @@ export const CORRECTIONS: readonly { readonly facts: RegExp; readonly reason: st
     reason: "If the sidecar exits during the handover, later releases exit with 0, because the lock has been released.",
   },
   {
+    facts: /^command status --(?:port|replicas): /u,
+    reason: "These are flags of `dev`, which the record of 0.6.0 attributes to `status` by mistake.",
+  },
+  {
     facts: /^(?:POST \/(?:init|rescue) (?!409 )|command (?:init|rescue) ends with 0)/u,
     reason:
       "Groups bootstrap and recover automatically, so these commands have nothing to do, and respond accordingly.",
