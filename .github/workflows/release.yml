@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.6.0 publishes the image, the chart and the clients. See docs/internals/release.md for the
+# Pushing a tag such as v0.7.0 publishes the image, the chart and the clients. See docs/internals/release.md for the
 # steps before that. Every step skips what is already published, so the workflow can be re-run after a failure.
 name: release
 on:

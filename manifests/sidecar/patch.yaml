@@ -14,7 +14,7 @@ spec:
       serviceAccountName: app
       initContainers:
         - name: tenure
-          image: tenure:0.6.0
+          image: tenure:0.7.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always # a native sidecar, which starts before the application and stops after it
           env:

@@ -128,7 +128,7 @@ describe("the sidecar", () => {
     expect(at(spec, "initContainers")).toHaveLength(1);
     expect(at(spec, "initContainers", 0)).toMatchObject({
       name: "tenure",
-      image: "tenure:0.6.0",
+      image: "tenure:0.7.0",
       restartPolicy: "Always",
       startupProbe: {
         httpGet: { path: "/readyz?wait&recovering", port: "ops" },

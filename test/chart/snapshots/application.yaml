@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -46,8 +46,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -65,8 +65,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -80,8 +80,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -103,8 +103,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -122,8 +122,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   type: ClusterIP
   ports:
@@ -166,8 +166,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -328,8 +328,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -347,8 +347,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -28,8 +28,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -43,8 +43,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -58,8 +58,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -79,8 +79,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -98,8 +98,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -125,8 +125,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -160,7 +160,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -225,7 +225,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -281,8 +281,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -303,8 +303,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   secretName: "app-peers-tls"
   duration: 2160h
@@ -330,8 +330,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   selfSigned: {}
 ---
@@ -345,8 +345,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -360,8 +360,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -379,8 +379,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -394,7 +394,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.6.0"
+      image: "tenure:0.7.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -28,8 +28,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -56,8 +56,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -71,8 +71,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -88,8 +88,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -109,8 +109,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -125,8 +125,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -144,8 +144,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -171,8 +171,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -206,7 +206,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -271,7 +271,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -327,8 +327,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   template:
     metadata:
@@ -344,7 +344,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -378,8 +378,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -401,7 +401,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.6.0"
+              image: "tenure:0.7.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -436,8 +436,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -455,8 +455,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -470,7 +470,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.6.0"
+      image: "tenure:0.7.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -28,8 +28,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -56,8 +56,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -71,8 +71,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -88,8 +88,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -113,8 +113,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -129,8 +129,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -174,8 +174,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   type: ClusterIP
   ports:
@@ -192,8 +192,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   replicas: 3
   minReadySeconds: 10
@@ -225,7 +225,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -291,7 +291,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -349,8 +349,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   template:
     metadata:
@@ -366,7 +366,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.6.0"
+          image: "tenure:0.7.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -400,8 +400,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -423,7 +423,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.6.0"
+              image: "tenure:0.7.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -458,8 +458,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -477,8 +477,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: tenure-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: tenure-0.7.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -492,7 +492,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.6.0"
+      image: "tenure:0.7.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

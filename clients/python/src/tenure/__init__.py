@@ -15,7 +15,7 @@ from ._jobs import try_run
 from ._leader_loop import run, run_async, stop
 from ._mutex import Lock, lock
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 __all__ = [
     "AsyncHold",
     "Election",
