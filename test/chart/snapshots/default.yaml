@@ -321,7 +321,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-d5ff2ed3
+  name: app-certs-8b20178b
   namespace: default
   labels:
     app.kubernetes.io/instance: app

@@ -321,7 +321,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-4800a488
+  name: app-certs-da7b438f
   namespace: default
   labels:
     app.kubernetes.io/instance: app
