@@ -215,6 +215,14 @@ function holderWithoutSeat(holder: LockTableHolder | null): LockTableHolder | nu
   return holder === null ? null : { peer: holder.peer, token: holder.token };
 }
 
+/**
+ * Whether a congested connection may drop the message. Reports and updates are retransmitted. A table is sent only once,
+ * and all in one step, so its own first chunks would displace the others.
+ */
+export function yieldsToBackpressure({ kind }: { readonly kind: string }): boolean {
+  return kind === "lockAsk" || kind === "lockTell";
+}
+
 export function isLockMessage(message: { readonly kind: string }): message is LockMessage {
   return message.kind === "lockAsk" || message.kind === "lockTell" || message.kind === "lockTable";
 }

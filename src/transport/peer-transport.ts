@@ -9,7 +9,7 @@ import { TenureError } from "../base/errors.ts";
 import { hostPort, parseHostPort } from "../base/host-port.ts";
 import { LOCK_BACKPRESSURE_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
-import { isLockMessage } from "../lock-protocol/message.ts";
+import { yieldsToBackpressure } from "../lock-protocol/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type {
   ProbeResult,
@@ -257,7 +257,7 @@ export class PeerTransport implements Transport {
       const revision = dialler?.peer?.revision ?? null;
       if (dialler === undefined || revision === null) return false;
       const downgraded = downgradeMessage(revision, message);
-      if (downgraded === null || (isLockMessage(message) && dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES))
+      if (downgraded === null || (yieldsToBackpressure(message) && dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES))
         return false;
       return dialler.send(encode(downgraded));
     } catch (error) {
