@@ -16,6 +16,10 @@ export class DeadlineQueue<Item> {
     return this.#entries.keys();
   }
 
+  get size(): number {
+    return this.#entries.size;
+  }
+
   /** The earliest deadline, or null if the queue is empty. */
   get next(): MonotonicMs | null {
     return this.#top()?.at ?? null;

@@ -150,6 +150,14 @@ export interface LockListing {
   readonly waiting: readonly { readonly name: string; readonly waitedMs: number }[];
 }
 
+/** The number of entries that the member's side and the leader's side retain. */
+export interface LockFootprint {
+  /** 0 when the pod is idle. */
+  readonly member: number;
+  /** One for each member session when the group is idle, and 0 unless this node leads. */
+  readonly leader: number;
+}
+
 /** Collects the effects of one step. Messages to the local node are looped back instead of being sent. */
 export class LockOutbox {
   readonly #self: Member;

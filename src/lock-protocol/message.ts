@@ -127,7 +127,7 @@ export interface LockTableChunk {
   readonly parts: number;
   /** The remainder of the sender's grace period (N5), or null if the sender does not know it yet. */
   readonly closedMs: number | null;
-  /** The sidecar processes to which this chunk's rows refer by index. At most MAX_LOCK_PEERS. */
+  /** The sidecar processes to which this chunk's rows refer by index. At most MAX_MEMBER_SESSIONS. */
   readonly peers: readonly LockTablePeer[];
   /** At most MAX_LOCK_ROWS. Names are unique across all chunks. */
   readonly rows: readonly LockTableRow[];

@@ -6,7 +6,6 @@
  * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import { MAX_LOCKS } from "../base/limits.ts";
 import {
   type FencingToken,
   type LogIndex,
@@ -21,6 +20,7 @@ import type { LeadershipView } from "../raft/leadership-view.ts";
 import {
   type LocalHold,
   type LockEffects,
+  type LockFootprint,
   type LockInput,
   type LockListing,
   LockOutbox,
@@ -31,6 +31,7 @@ import type { Interest, LockInterest, ShareId } from "./interest.ts";
 import type { RecordedKeeps } from "./leader/keep.ts";
 import { LockLeader } from "./leader/leader.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
+import { LOCK_LIMITS, type LockLimits } from "./limits.ts";
 import { LockMember } from "./member/member.ts";
 import type { LockMessage } from "./message.ts";
 import { type LockTiming, lockTimingOf } from "./timing.ts";
@@ -40,10 +41,7 @@ export interface LockStateMachineOptions {
   readonly core: Pick<Core, "leadershipView" | "tokenOf">;
   readonly self: Member;
   readonly timing: LeaseTiming;
-  /** The capacity of the table while this node leads. Default: MAX_LOCKS. */
-  readonly maxLocks?: number;
-  /** Caps the time for which the token of a released lock is retained (N7). Default: no cap, so one TTL. */
-  readonly maxTombstoneMs?: number;
+  readonly limits?: LockLimits;
   readonly recordedKeeps?: RecordedKeeps;
   readonly startedAt: Now;
 }
@@ -51,6 +49,7 @@ export interface LockStateMachineOptions {
 export class LockStateMachine {
   readonly #options: LockStateMachineOptions;
   readonly #timing: LockTiming;
+  readonly #limits: LockLimits;
   readonly #member: LockMember;
   readonly #assembler = new TableAssembler();
   /** Null unless this node leads. */
@@ -62,10 +61,9 @@ export class LockStateMachine {
   constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
     this.#options = options;
     this.#timing = lockTimingOf(options.timing);
+    this.#limits = options.limits ?? LOCK_LIMITS;
     this.#member =
-      predecessor === undefined
-        ? new LockMember(this.#timing, options.startedAt, options.maxTombstoneMs)
-        : predecessor.#member;
+      predecessor === undefined ? new LockMember(this.#timing, this.#limits, options.startedAt) : predecessor.#member;
     if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
   }
 
@@ -136,6 +134,11 @@ export class LockStateMachine {
     return this.#member.isIdle;
   }
 
+  /** The number of entries in the collections of each side. It measures the memory that the state machine retains. */
+  get footprint(): LockFootprint {
+    return { member: this.#member.footprint, leader: this.#leader?.footprint ?? 0 };
+  }
+
   /** Lists the locks of the whole group, or returns null if this node does not lead. */
   table(now: Now): readonly LockListing[] | null {
     return this.#leader?.list(now) ?? null;
@@ -152,11 +155,11 @@ export class LockStateMachine {
       if (isHandedOver) for (const chunk of previous.exportTable(round, now)) outbox.send(handedOverTo, chunk);
     }
     if (leading === null) return;
-    const { self, core, maxLocks = MAX_LOCKS, recordedKeeps } = this.#options;
+    const { self, core, recordedKeeps } = this.#options;
     const options = {
       self,
       timing: this.#timing,
-      maxLocks,
+      limits: this.#limits,
       recordedKeeps,
       tokenOf: (index: LogIndex) => core.tokenOf(index),
     };

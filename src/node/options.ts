@@ -1,7 +1,8 @@
 /** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
-import { MAX_JOB_RECORDS, MAX_LOCKS, TOKEN_HEADROOM } from "../base/limits.ts";
+import { MAX_JOB_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
+import { LOCK_LIMITS, type LockLimits } from "../lock-protocol/limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
@@ -21,9 +22,7 @@ export interface Entropy {
 }
 
 /** Capacities that tests and the simulator lower so that they are reached. They are not user settings. */
-export interface CapacityLimits {
-  /** Locks of the group that are held or requested. The leader enforces it. Default: MAX_LOCKS. */
-  readonly maxLocks: number;
+export interface CapacityLimits extends LockLimits {
   /** Pairs of a client and a lock or share that one pod tracks. Default: twice `maxLocks`. */
   readonly maxLockRequests: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
@@ -32,18 +31,17 @@ export interface CapacityLimits {
   readonly minPledgeMs: number;
   /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
   readonly maxJobs: number;
-  /** Caps the time for which a pod retains the token of a released lock (N7). Default: no cap, so one TTL. */
-  readonly maxTombstoneMs: number;
 }
 
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
-  const maxLocks = limits?.maxLocks ?? MAX_LOCKS;
-  const tokenHeadroom = limits?.tokenHeadroom ?? TOKEN_HEADROOM;
-  const minPledgeMs = limits?.minPledgeMs ?? MIN_PLEDGE_MS;
-  const maxJobs = limits?.maxJobs ?? MAX_JOB_RECORDS;
-  const maxLockRequests = limits?.maxLockRequests ?? 2 * maxLocks;
-  const maxTombstoneMs = limits?.maxTombstoneMs ?? Infinity;
-  return { maxLocks, maxLockRequests, tokenHeadroom, minPledgeMs, maxJobs, maxTombstoneMs };
+  return {
+    ...LOCK_LIMITS,
+    maxLockRequests: 2 * (limits?.maxLocks ?? LOCK_LIMITS.maxLocks),
+    tokenHeadroom: TOKEN_HEADROOM,
+    minPledgeMs: MIN_PLEDGE_MS,
+    maxJobs: MAX_JOB_RECORDS,
+    ...limits,
+  };
 }
 
 export interface NodeOptions {

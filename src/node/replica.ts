@@ -356,8 +356,7 @@ export class Replica {
         core: this.core,
         self,
         timing,
-        maxLocks: capacityLimits(node).maxLocks,
-        maxTombstoneMs: capacityLimits(node).maxTombstoneMs,
+        limits: capacityLimits(node),
         recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {

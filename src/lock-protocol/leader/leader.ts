@@ -26,6 +26,7 @@ import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
 import type { LockOutbox, LockListing } from "../effect.ts";
+import type { LockLimits } from "../limits.ts";
 import {
   encodeRowRecipient,
   type LockReport,
@@ -44,7 +45,7 @@ import { TokenAllocator } from "./token-allocator.ts";
 export interface LeaderOptions {
   readonly self: Member;
   readonly timing: LockTiming;
-  readonly maxLocks: number;
+  readonly limits: LockLimits;
   readonly recordedKeeps?: RecordedKeeps | undefined;
   readonly tokenOf: (index: LogIndex) => FencingToken;
 }
@@ -76,11 +77,11 @@ export class LockLeader {
   constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {
     const { leaseDurationMs } = options.timing;
     this.#options = options;
-    this.#table = new LockTable(options.maxLocks, options.recordedKeeps?.maxRecords ?? 0);
+    this.#table = new LockTable(options.limits.maxLocks, options.recordedKeeps?.maxRecords ?? 0);
     this.#bootId = view.bootId;
     this.term = view.term;
     this.firstRound = leading.firstRound;
-    this.#tokens = new TokenAllocator(leading);
+    this.#tokens = new TokenAllocator(leading, options.limits.lockTokenReserve);
     const longestMs = namedLockTtlMs(Math.max(leaseDurationMs, view.largestPromiseMs));
     this.#priorGrantsExpireAt = monotonicMs(now.monotonicMs + longestMs);
     this.#gracePeriod = new GracePeriod(leading, this.#priorGrantsExpireAt);
@@ -104,7 +105,8 @@ export class LockLeader {
 
   /** Encodes the table for a successor. This leader must send no updates afterwards. */
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
-    return this.#awaitsTable ? [] : encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, now);
+    if (this.#awaitsTable) return [];
+    return encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, this.#options.limits, now);
   }
 
   /** @param at when the report arrived. */
@@ -162,6 +164,14 @@ export class LockLeader {
       lock.holder?.session.enqueueLock(lock);
     for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
     this.#due.clear();
+  }
+
+  get footprint(): number {
+    let entries = this.#table.footprint + this.#grantable.size + this.#bufferedReports.length;
+    for (const { holds, interests, backlog } of this.#sessions.values()) {
+      entries += 1 + holds.size + interests.size + backlog;
+    }
+    return entries;
   }
 
   missingTokens(leading: LeadingView, now: Now): number {
@@ -223,7 +233,9 @@ export class LockLeader {
   /** A new boot ID means that the sidecar has restarted. It gets a new session, which becomes the current one (N8). */
   #sessionOf(member: Member, bootId: number): MemberSession<LockEntry> {
     const key = `${member.id}/${bootId}`;
-    const session = this.#sessions.get(key) ?? new MemberSession(member, bootId, this.#priorGrantsExpireAt);
+    const { maxLockRows } = this.#options.limits;
+    const session =
+      this.#sessions.get(key) ?? new MemberSession(member, bootId, this.#priorGrantsExpireAt, maxLockRows);
     this.#sessions.set(key, session);
     this.#currentSessions.set(member.id, session);
     return session;

@@ -52,6 +52,12 @@ export class LockTable {
     return this.#awaited;
   }
 
+  get footprint(): number {
+    const locks = this.#awaited.size + this.#kept.size + this.#released.size + this.#idle.size;
+    const sets = this.#unresolved.size + this.#unbalanced.size + this.#delayed.size + this.#incomplete.size;
+    return this.#locks.size + this.#sets.size + locks + sets;
+  }
+
   get(name: string): LockEntry | undefined {
     return this.#locks.get(name);
   }

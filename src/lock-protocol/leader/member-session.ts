@@ -7,13 +7,12 @@
  * There is one session per sidecar process. A restarted sidecar has a new boot ID and therefore a new session. It does
  * not recover the locks of its old session, which remain held until that session's lease has expired (N8).
  */
-import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type { OriginTimestamp } from "../../raft/message.ts";
 import type { LockUpdate, LockUpdateRow, ShareUpdateRow } from "../message.ts";
 
-/** The size of the send window, in rows. Grants are sent even when the window is full. */
-const MAX_UNACKED_ROWS = 4 * MAX_LOCK_ROWS;
+/** The size of the send window, in full updates. Grants are sent even when the window is full. */
+const WINDOW_UPDATES = 4;
 
 /** The state of a set from which its row is built. */
 interface SetState {
@@ -39,6 +38,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
   leaseExpiresAt: MonotonicMs;
   /** The send time of the member's latest report, on the member's clock. It is echoed to acknowledge that report. */
   lastReportAt: HolderMs | null = null;
+  readonly #maxRows: number;
   #lastRenewal: { readonly origin: OriginTimestamp; readonly sentAt: MonotonicMs } | null = null;
   /** Sent ahead of #pending, because a client is blocked on each of them. */
   readonly #pendingGrants = new Set<string>();
@@ -53,10 +53,16 @@ export class MemberSession<Lock extends { readonly name: string }> {
   /** Whether the next non-empty update is based on #ackedSeq instead of #sentSeq, which closes the member's gap. */
   #isRetransmitting = false;
 
-  constructor(member: Member, bootId: number, leaseExpiresAt: MonotonicMs) {
+  constructor(member: Member, bootId: number, leaseExpiresAt: MonotonicMs, maxRows: number) {
     this.member = member;
     this.bootId = bootId;
     this.leaseExpiresAt = leaseExpiresAt;
+    this.#maxRows = maxRows;
+  }
+
+  /** The number of items that are queued, unacknowledged or refused. */
+  get backlog(): number {
+    return this.#pendingGrants.size + this.#pending.size + this.#unacked.size + this.#refused.size;
   }
 
   /** Records the timestamp of a report or heartbeat reply, unless it is stale or has another boot ID (`life`). */
@@ -119,7 +125,8 @@ export class MemberSession<Lock extends { readonly name: string }> {
   }
 
   get hasSendable(): boolean {
-    return this.#pendingGrants.size > 0 || (this.#pending.size > 0 && this.#unacked.size < MAX_UNACKED_ROWS);
+    const isWindowOpen = this.#unacked.size < WINDOW_UPDATES * this.#maxRows;
+    return this.#pendingGrants.size > 0 || (this.#pending.size > 0 && isWindowOpen);
   }
 
   /**
@@ -137,7 +144,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
     const rows: LockUpdateRow[] = [];
     const shares: ShareUpdateRow[] = [];
     const last = this.#sentSeq;
-    while (rows.length + shares.length < MAX_LOCK_ROWS && this.hasSendable) {
+    while (rows.length + shares.length < this.#maxRows && this.hasSendable) {
       const item = this.#dequeue();
       if (item === null) continue;
       if (typeof item !== "string") {

@@ -4,9 +4,10 @@
  * The transfer is an optimization. If a chunk is lost, the successor proceeds as if it had been elected: it rebuilds
  * the table from reports and observes a full grace period.
  */
-import { MAX_TRANSFERRED_WAITERS, MAX_MEMBER_SESSIONS, MAX_LOCK_ROWS } from "../../base/limits.ts";
+import { MAX_MEMBER_SESSIONS } from "../../base/limits.ts";
 import { present } from "../../base/assert.ts";
 import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
+import type { LockLimits } from "../limits.ts";
 import { decodeTableRecipient, encodeTableRecipient, type LockTableChunk, type LockTableRow } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
 import type { LockEntry } from "./lock-set.ts";
@@ -14,27 +15,28 @@ import type { LockTable } from "./lock-table.ts";
 
 /**
  * @param graceEnd the end of the sender's grace period, or null if no quorum has reported yet.
- * @returns no chunks if one would refer to more than MAX_LOCK_PEERS processes. The successor treats that as a loss.
+ * @returns no chunks if one would refer to more than MAX_MEMBER_SESSIONS processes. The successor treats that as a loss.
  */
 export function encodeTable(
   table: LockTable,
   graceEnd: MonotonicMs | null,
   from: { readonly term: Term; readonly round: number },
+  { maxLockRows, maxTransferredWaiters }: LockLimits,
   now: Now,
 ): readonly LockTableChunk[] {
   const locks = [...table.locks].filter(
     ({ holder, kept, interests }) => holder !== null || kept?.isRecorded === false || interests.size > 0,
   );
-  const parts = Math.max(1, Math.ceil(locks.length / MAX_LOCK_ROWS));
+  const parts = Math.max(1, Math.ceil(locks.length / maxLockRows));
   const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
   const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
-    const chunkLocks = locks.slice(part * MAX_LOCK_ROWS, (part + 1) * MAX_LOCK_ROWS);
-    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, now) };
+    const chunkLocks = locks.slice(part * maxLockRows, (part + 1) * maxLockRows);
+    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, maxTransferredWaiters, now) };
   });
   return chunks.some(({ peers }) => peers.length > MAX_MEMBER_SESSIONS) ? [] : chunks;
 }
 
-function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk, "peers" | "rows"> {
+function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): Pick<LockTableChunk, "peers" | "rows"> {
   const indexes = new Map<MemberSession<LockEntry>, number>();
   const indexOf = (session: MemberSession<LockEntry>): number => {
     const index = indexes.get(session) ?? indexes.size;
@@ -43,7 +45,7 @@ function encodeRows(locks: readonly LockEntry[], now: Now): Pick<LockTableChunk,
   };
   const rows = locks.map(({ name, holder, isRetained, token, kept, interests }): LockTableRow => {
     const waiting = [...interests].flatMap(([session, since]) => (since === null ? [] : [{ session, since }]));
-    const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, MAX_TRANSFERRED_WAITERS);
+    const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, maxWaiters);
     return {
       name,
       holder:

@@ -7,7 +7,6 @@
  *
  * The allocator keeps a reserve of entries, so that a grant does not have to wait for the log.
  */
-import { LOCK_TOKEN_RESERVE } from "../../base/limits.ts";
 import { type LogIndex, logIndex, type MonotonicMs, type Now } from "../../base/types.ts";
 import type { LeadingView } from "../../raft/leadership-view.ts";
 
@@ -15,6 +14,7 @@ import type { LeadingView } from "../../raft/leadership-view.ts";
 const RESERVE_RETRY_MS = 1_000;
 
 export class TokenAllocator {
+  readonly #reserve: number;
   /**
    * The highest index used by any lock that the table has evicted. A lock that enters the table may have been evicted
    * before, so its first token must have a higher index.
@@ -24,7 +24,8 @@ export class TokenAllocator {
   /** The last request for entries. It is still outstanding as long as the log ends at `lastIndex`. */
   #pendingReserve: { readonly lastIndex: LogIndex; readonly at: MonotonicMs } | null = null;
 
-  constructor({ firstIndex }: LeadingView) {
+  constructor({ firstIndex }: LeadingView, reserve: number) {
+    this.#reserve = reserve;
     this.#highestEvicted = logIndex(firstIndex - 1);
     this.#highestUsed = this.#highestEvicted;
   }
@@ -51,10 +52,10 @@ export class TokenAllocator {
   entriesToAppend({ lastIndex, firstIndex, isResigning }: LeadingView, now: Now): number {
     const unused = lastIndex - this.#highestUsed;
     const hasAllocated = this.#highestUsed >= firstIndex;
-    if (!hasAllocated || isResigning || unused > LOCK_TOKEN_RESERVE / 2) return 0;
+    if (!hasAllocated || isResigning || unused > this.#reserve / 2) return 0;
     if (this.#pendingReserve?.lastIndex === lastIndex && now.monotonicMs < this.#pendingReserve.at + RESERVE_RETRY_MS)
       return 0;
     this.#pendingReserve = { lastIndex, at: now.monotonicMs };
-    return LOCK_TOKEN_RESERVE - unused;
+    return this.#reserve - unused;
   }
 }

@@ -7,7 +7,6 @@
  *
  * A session lasts for one leadership. When the leader changes, the member opens a new one and reports everything again.
  */
-import { MAX_LOCK_ROWS } from "../../base/limits.ts";
 import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
 import type { LockUpdate } from "../message.ts";
 
@@ -28,6 +27,7 @@ export class LeaderSession<Item> {
   readonly renewals = new RenewalExpiries();
   /** Cumulative acknowledgement: the contents of all updates up to this sequence number have been received. */
   receivedSeq = 0;
+  readonly #maxRows: number;
   /** The highest sequence number of a non-empty update. It exceeds `receivedSeq` while there is a gap. */
   #highestSeq = 0;
   /** The value of `receivedSeq` in the last report. */
@@ -46,9 +46,10 @@ export class LeaderSession<Item> {
   /** Set by a full update: the leader's send window may be exhausted, so the acknowledgement must not be delayed. */
   #mustAckNow = false;
 
-  constructor(leader: Member, term: Term) {
+  constructor(leader: Member, term: Term, maxRows: number) {
     this.leader = leader;
     this.term = term;
+    this.#maxRows = maxRows;
   }
 
   enqueue(item: Item): void {
@@ -67,6 +68,11 @@ export class LeaderSession<Item> {
 
   get unacknowledged(): readonly Item[] {
     return [...(this.#inFlight?.items ?? []), ...this.#urgent, ...this.#deferred];
+  }
+
+  /** The number of items that are queued or in flight. */
+  get backlog(): number {
+    return this.#urgent.size + this.#deferred.size + (this.#inFlight?.items.length ?? 0);
   }
 
   get isIdle(): boolean {
@@ -93,7 +99,7 @@ export class LeaderSession<Item> {
     const items: Item[] = [];
     for (const queue of [this.#urgent, this.#deferred]) {
       for (const item of queue) {
-        if (items.length === MAX_LOCK_ROWS) break;
+        if (items.length === this.#maxRows) break;
         queue.delete(item);
         items.push(item);
       }
@@ -120,7 +126,7 @@ export class LeaderSession<Item> {
     }
     // An update that follows a gap is applied but not acknowledged, which makes the leader retransmit.
     if (baseSeq <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, seq);
-    if (rowCount === MAX_LOCK_ROWS) this.#mustAckNow = true;
+    if (rowCount >= this.#maxRows) this.#mustAckNow = true;
     const report = this.#inFlight;
     if (report === null || ackedReportAt === null || ackedReportAt < report.sentAt) return [];
     this.#inFlight = null;

@@ -18,6 +18,10 @@ export class LocalShares {
   readonly #cancelled = new Set<LocalShare>();
   #isEligible = true;
 
+  get size(): number {
+    return this.#shares.size;
+  }
+
   request({ set, size, client, more }: ShareInterest, session: LeaderSession<ReportItem> | null, now: Now): void {
     const share = this.#getOrCreate({ set, size, client });
     if (!more) this.cancel(share.id, session);

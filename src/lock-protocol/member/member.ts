@@ -26,6 +26,7 @@ import type { LeadershipView } from "../../raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
 import { type Interest, type LockInterest, lockTopic } from "../interest.ts";
+import type { LockLimits } from "../limits.ts";
 import { decodeRowRecipient, type LockUpdate, type LockUpdateRow } from "../message.ts";
 import { setOf } from "../name.ts";
 import type { LockTiming } from "../timing.ts";
@@ -37,6 +38,7 @@ import { Tombstones } from "./tombstones.ts";
 export class LockMember {
   readonly shares = new LocalShares();
   readonly #timing: LockTiming;
+  readonly #maxRows: number;
   #priorGrants: PriorGrantBound;
   readonly #locks = new Map<string, LocalLock>();
   readonly #held = new Set<LocalLock>();
@@ -53,7 +55,8 @@ export class LockMember {
   /** A lower bound on the expiry of all holds. */
   #nextExpiry: HolderMs | null = null;
 
-  constructor(timing: LockTiming, startedAt: Now, maxTombstoneMs = Infinity) {
+  constructor(timing: LockTiming, { maxLockRows, maxTombstoneMs }: LockLimits, startedAt: Now) {
+    this.#maxRows = maxLockRows;
     this.#timing = timing;
     this.#tombstones = new Tombstones(Math.min(timing.ttlMs, maxTombstoneMs));
     this.#priorGrants = new PriorGrantBound(startedAt, timing.leaseDurationMs);
@@ -88,6 +91,12 @@ export class LockMember {
   get isIdle(): boolean {
     // Without locks there is nothing to acknowledge, and a leader without named-lock support would never respond.
     return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
+  }
+
+  get footprint(): number {
+    const indexes = this.#held.size + this.#blocked.size + this.#kept.size + this.#unreported.size;
+    const parts = this.#tombstones.size + this.shares.size + (this.#session?.backlog ?? 0);
+    return this.#locks.size + indexes + parts;
   }
 
   request(interest: Interest, now: Now): void {
@@ -249,7 +258,7 @@ export class LockMember {
   #syncSession({ leader, term, handedOverTo }: LeadershipView, outbox: LockOutbox): void {
     const isSameLeader = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
     if (isSameLeader || handedOverTo !== null) return;
-    if (leader !== null) return this.#openSession(new LeaderSession(leader, term));
+    if (leader !== null) return this.#openSession(new LeaderSession(leader, term, this.#maxRows));
     if (this.#session === null) return;
     this.#saveUnreported();
     this.#session = null;
@@ -288,7 +297,7 @@ export class LockMember {
     if (session === null || (session.firstRound !== null && firstRound < session.firstRound)) return null;
     // The same node leads again in the same term, after handovers to another node and back.
     if (session.firstRound !== null && firstRound > session.firstRound)
-      this.#openSession(new LeaderSession(session.leader, session.term));
+      this.#openSession(new LeaderSession(session.leader, session.term, this.#maxRows));
     if (this.#session !== null) this.#session.firstRound = firstRound;
     return this.#session;
   }

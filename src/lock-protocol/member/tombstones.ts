@@ -26,6 +26,10 @@ export class Tombstones {
     this.#retentionMs = retentionMs;
   }
 
+  get size(): number {
+    return this.#granted.size + this.#neverGranted.size;
+  }
+
   add(lock: LocalLock): void {
     if (lock.token === null) return void this.#neverGranted.add(lock);
     this.#neverGranted.delete(lock);

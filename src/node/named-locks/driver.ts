@@ -4,9 +4,17 @@
  */
 import type { FencingToken, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
-import type { LocalHold, LockInput, LockStatus, ShareStatus, LockListing } from "../../lock-protocol/effect.ts";
+import type {
+  LocalHold,
+  LockFootprint,
+  LockInput,
+  LockStatus,
+  ShareStatus,
+  LockListing,
+} from "../../lock-protocol/effect.ts";
 import type { Interest, LockInterest, ShareId, Topic } from "../../lock-protocol/interest.ts";
 import type { RecordedKeeps } from "../../lock-protocol/leader/keep.ts";
+import type { LockLimits } from "../../lock-protocol/limits.ts";
 import { LockStateMachine } from "../../lock-protocol/state-machine.ts";
 import type { LockMessage } from "../../lock-protocol/message.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -22,8 +30,7 @@ export interface NamedLockDriverOptions {
   readonly core: Core;
   readonly self: Member;
   readonly timing: LeaseTiming;
-  readonly maxLocks: number;
-  readonly maxTombstoneMs: number;
+  readonly limits: LockLimits;
   readonly recordedKeeps: RecordedKeeps;
   readonly clock: Clock;
   readonly send: (to: Member, message: LockMessage) => void;
@@ -44,12 +51,12 @@ export class NamedLockDriver {
 
   /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
   constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
-    const { core, self, timing, maxLocks, maxTombstoneMs, recordedKeeps, clock } = options;
+    const { core, self, timing, limits, recordedKeeps, clock } = options;
     this.#options = options;
     predecessor?.stop();
     const previous = predecessor === undefined ? undefined : predecessor.#stateMachine;
     this.#stateMachine = new LockStateMachine(
-      { core, self, timing, maxLocks, maxTombstoneMs, recordedKeeps, startedAt: clock.now() },
+      { core, self, timing, limits, recordedKeeps, startedAt: clock.now() },
       previous,
     );
     this.#timer = new DeadlineTimer(
@@ -124,6 +131,10 @@ export class NamedLockDriver {
 
   get isIdle(): boolean {
     return this.#stateMachine.isIdle;
+  }
+
+  get footprint(): LockFootprint {
+    return this.#stateMachine.footprint;
   }
 
   table(now: Now): readonly LockListing[] | null {
