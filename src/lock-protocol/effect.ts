@@ -171,8 +171,12 @@ export class LockOutbox {
     this.#self = self;
   }
 
+  isLocal(member: Member): boolean {
+    return member.id === this.#self.id;
+  }
+
   send(to: Member, message: LockMessage): void {
-    if (to.id === this.#self.id) this.#loopback.push(message);
+    if (this.isLocal(to)) this.#loopback.push(message);
     else this.#send.push({ to, message });
   }
 

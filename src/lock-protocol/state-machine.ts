@@ -36,6 +36,12 @@ import { LockMember } from "./member/member.ts";
 import type { LockMessage } from "./message.ts";
 import { type LockTiming, lockTimingOf } from "./timing.ts";
 
+/**
+ * Bounds the work of one step. A lock takes a few rows to be requested, granted, confirmed and released, and each row
+ * can take a message of its own. Without this bound, a loop between the two sides would hang the sidecar.
+ */
+const MAX_LOOPBACK_ROWS_PER_ENTRY = 32;
+
 export interface LockStateMachineOptions {
   /** Queried at every step, so that no grant depends on a stale view of the lease. */
   readonly core: Pick<Core, "leadershipView" | "tokenOf">;
@@ -219,8 +225,15 @@ export class LockStateMachine {
 
   /** Sends the reports and updates that are due. Messages to the local node are delivered within the same step. */
   #flush(view: LeadershipView, now: Now, outbox: LockOutbox): void {
+    let [rows, maxRows] = [0, MAX_LOOPBACK_ROWS_PER_ENTRY];
     do {
       for (let message = outbox.takeLoopback(); message !== undefined; message = outbox.takeLoopback()) {
+        rows += 1 + message.rows.length;
+        if (rows > maxRows) {
+          const { member, leader } = this.footprint;
+          maxRows = MAX_LOOPBACK_ROWS_PER_ENTRY * (member + leader);
+          assert(rows <= maxRows, "the work of a step must be proportional to the number of locks");
+        }
         this.#receive(this.#options.self, message, view, now, outbox);
       }
       this.#member.sendReport(view, now, outbox);

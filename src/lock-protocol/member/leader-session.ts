@@ -18,16 +18,24 @@ interface UnacknowledgedReport<Item> {
   readonly isAmbiguous: boolean;
 }
 
+/** The properties of the link to the leader. */
+export interface LeaderLink {
+  /** The limit on rows per report and per update. */
+  readonly maxRows: number;
+  /** This node is the leader, so its messages are delivered in order, within the step that sends them. */
+  readonly isLoopback: boolean;
+}
+
 /** Decides when to report and which items to include. An item is a lock or a share; the caller builds its row. */
 export class LeaderSession<Item> {
   readonly leader: Member;
   readonly term: Term;
+  readonly link: LeaderLink;
   /** Identifies the leadership, since a handover keeps the term. Null until the first update arrives. */
   firstRound: number | null = null;
   readonly renewals = new RenewalExpiries();
   /** Cumulative acknowledgement: the contents of all updates up to this sequence number have been received. */
   receivedSeq = 0;
-  readonly #maxRows: number;
   /** The highest sequence number of a non-empty update. It exceeds `receivedSeq` while there is a gap. */
   #highestSeq = 0;
   /** The value of `receivedSeq` in the last report. */
@@ -46,10 +54,10 @@ export class LeaderSession<Item> {
   /** Set by a full update: the leader's send window may be exhausted, so the acknowledgement must not be delayed. */
   #mustAckNow = false;
 
-  constructor(leader: Member, term: Term, maxRows: number) {
+  constructor(leader: Member, term: Term, link: LeaderLink) {
     this.leader = leader;
     this.term = term;
-    this.#maxRows = maxRows;
+    this.link = link;
   }
 
   enqueue(item: Item): void {
@@ -99,12 +107,14 @@ export class LeaderSession<Item> {
     const items: Item[] = [];
     for (const queue of [this.#urgent, this.#deferred]) {
       for (const item of queue) {
-        if (items.length === this.#maxRows) break;
+        if (items.length === this.link.maxRows) break;
         queue.delete(item);
         items.push(item);
       }
     }
-    this.#inFlight = { sentAt: now.holderMs, items, isAmbiguous: now.holderMs === this.#lastSentAt };
+    // All loopback reports of one step have the same ID, but none is lost. Repeating them would never end the step.
+    const isAmbiguous = now.holderMs === this.#lastSentAt && !this.link.isLoopback;
+    this.#inFlight = { sentAt: now.holderMs, items, isAmbiguous };
     this.#lastSentAt = now.holderMs;
     this.#ackedSeq = this.receivedSeq;
     this.#mustAckNow = false;
@@ -126,7 +136,7 @@ export class LeaderSession<Item> {
     }
     // An update that follows a gap is applied but not acknowledged, which makes the leader retransmit.
     if (baseSeq <= this.receivedSeq) this.receivedSeq = Math.max(this.receivedSeq, seq);
-    if (rowCount >= this.#maxRows) this.#mustAckNow = true;
+    if (rowCount >= this.link.maxRows) this.#mustAckNow = true;
     const report = this.#inFlight;
     if (report === null || ackedReportAt === null || ackedReportAt < report.sentAt) return [];
     this.#inFlight = null;

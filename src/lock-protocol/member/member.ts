@@ -258,7 +258,10 @@ export class LockMember {
   #syncSession({ leader, term, handedOverTo }: LeadershipView, outbox: LockOutbox): void {
     const isSameLeader = leader !== null && this.#session?.leader.id === leader.id && this.#session.term === term;
     if (isSameLeader || handedOverTo !== null) return;
-    if (leader !== null) return this.#openSession(new LeaderSession(leader, term, this.#maxRows));
+    if (leader !== null) {
+      const link = { maxRows: this.#maxRows, isLoopback: outbox.isLocal(leader) };
+      return this.#openSession(new LeaderSession(leader, term, link));
+    }
     if (this.#session === null) return;
     this.#saveUnreported();
     this.#session = null;
@@ -297,7 +300,7 @@ export class LockMember {
     if (session === null || (session.firstRound !== null && firstRound < session.firstRound)) return null;
     // The same node leads again in the same term, after handovers to another node and back.
     if (session.firstRound !== null && firstRound > session.firstRound)
-      this.#openSession(new LeaderSession(session.leader, session.term, this.#maxRows));
+      this.#openSession(new LeaderSession(session.leader, session.term, session.link));
     if (this.#session !== null) this.#session.firstRound = firstRound;
     return this.#session;
   }

@@ -16,10 +16,11 @@ describe("RenewalExpiries", () => {
 });
 
 const HEARTBEAT_MS = 100;
+const REMOTE = { maxRows: 256, isLoopback: false };
 const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });
 
 it("LeaderSession does not duplicate a lock that changes again before its report is retransmitted", () => {
-  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1), 256);
+  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1), REMOTE);
   const lock = new LocalLock("report");
   session.enqueue(lock);
   expect(session.nextBatch(at(0), HEARTBEAT_MS)).toEqual([lock]);
@@ -28,7 +29,7 @@ it("LeaderSession does not duplicate a lock that changes again before its report
 });
 
 it("LeaderSession holds a report back rather than date it before the previous one", () => {
-  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1), 256);
+  const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1), REMOTE);
   session.nextBatch(at(10), HEARTBEAT_MS);
   const update = { kind: "lockTell", term: term(1), firstRound: 1, number: 1, since: 0, rows: [] } as const;
   const word = { life: 1, at: holderMs(10) };
