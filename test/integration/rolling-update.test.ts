@@ -1,40 +1,71 @@
 /**
- * Rolling updates between the released 0.5.0 and the current version, under faults and in simulated time. For a longer
+ * Rolling updates between released versions and the current one, under faults and in simulated time. For a longer
  * campaign, use `npm run verify -- simulate --profile upgrade --minutes 5`.
  */
-import { beforeAll, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
+import { MIN_REVISION_TICKETS } from "../../src/ports/transport.ts";
 import { addOutcome, newTotals } from "../simulation/campaign.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { UPGRADE_COUNTERS } from "../simulation/swarm.ts";
 import { UPGRADE_FAULTS } from "../simulation/upgrade/faults.ts";
-import { simulateUpgrade } from "../simulation/upgrade/simulate.ts";
+import { CURRENT, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases.ts";
+import { createWorld, runUntil, simulateUpgrade } from "../simulation/upgrade/simulate.ts";
 
-const SEEDS = 30;
+const SEEDS = 60;
 const TIMEOUT_MS = 300_000;
 
-const totals = newTotals();
-const sizes = new Set<number>();
-const failures: string[] = [];
+describe.each(RELEASES)("a group that rolls from $version", (release) => {
+  const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1).filter(
+    (seed) => releaseOfSeed(seed) === release,
+  );
+  const totals = newTotals();
+  const sizes = new Set<number>();
+  const failures: string[] = [];
 
-beforeAll(async () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const outcome = await outsideMicrotasks(() => simulateUpgrade(seed));
-    addOutcome(totals, outcome);
-    sizes.add(outcome.swarm.replicas);
-    if (outcome.violation !== null) failures.push(`seed ${seed}: ${outcome.violation.message}`);
-  }
-}, TIMEOUT_MS);
+  beforeAll(async () => {
+    for (const seed of seeds) {
+      const outcome = await outsideMicrotasks(() => simulateUpgrade(seed));
+      addOutcome(totals, outcome);
+      sizes.add(outcome.swarm.replicas);
+      if (outcome.violation !== null) failures.push(`seed ${seed}: ${outcome.violation.message}`);
+    }
+  }, TIMEOUT_MS);
 
-it("keeps locks exclusive and tokens rising, and recovers after the faults", () => {
-  expect(failures).toEqual([]);
+  it("keeps locks exclusive and tokens rising, and recovers after the faults", () => {
+    expect(failures).toEqual([]);
+  });
+
+  it("exercises every group size, fault and kind of rollout", () => {
+    expect(sizes).toEqual(new Set([2, 3, 5]));
+    // Only versions without tickets record a pair.
+    const impossible = release.revision < MIN_REVISION_TICKETS ? [] : ["upgradeWithPair"];
+    expect([...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0)).toEqual(impossible);
+  });
+
+  it("is deterministic", async () => {
+    const run = async (): Promise<string> =>
+      (await outsideMicrotasks(() => simulateUpgrade(seeds[0] ?? 1, 2))).fingerprint;
+    expect(await run()).toBe(await run());
+  });
 });
 
-it("exercises every group size, fault and kind of rollout", () => {
-  expect(sizes).toEqual(new Set([2, 3, 5]));
-  expect([...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0)).toEqual([]);
-});
-
-it("is deterministic", async () => {
-  const run = async (): Promise<string> => (await outsideMicrotasks(() => simulateUpgrade(1, 2))).fingerprint;
-  expect(await run()).toBe(await run());
-});
+// Few random seeds turn a wrongly kept ticket into two holders, so the rule is also tested directly.
+it.each(RELEASES)(
+  "a group that admits a pod of $version keeps tickets only if the pod supports them",
+  async (release) => {
+    const [before, after] = await outsideMicrotasks(() => {
+      const world = createWorld(1, release, { replicas: 3, fastRecovery: true });
+      const startPods = (): boolean => {
+        for (const pod of world.pods) pod.start();
+        expect(runUntil(world, 60_000, () => world.pods.every(({ isReady }) => isReady))).toBe(true);
+        runUntil(world, 30_000, () => false);
+        return "tenure/tickets" in world.lease.annotations;
+      };
+      for (const pod of world.pods) pod.image = CURRENT;
+      const hadTickets = startPods();
+      world.directory.size += 1;
+      return [hadTickets, startPods()];
+    });
+    expect({ before, after }).toEqual({ before: true, after: release.revision >= MIN_REVISION_TICKETS });
+  },
+);

@@ -8,7 +8,7 @@ import type { MachineClock } from "../clocks.ts";
 import { addressAt } from "../dns.ts";
 import type { TransportOwner } from "../ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
-import { PREVIOUS, type Release } from "./releases.ts";
+import type { Release } from "./releases.ts";
 import { Sidecar } from "./sidecar.ts";
 import type { UpgradeWorld } from "./world.ts";
 
@@ -22,7 +22,7 @@ export class Pod {
   readonly clock: MachineClock;
   readonly #world: UpgradeWorld;
   /** The version of the next sidecar process. */
-  image: Release = PREVIOUS;
+  image: Release;
   /** Counts the pods in this slot. Each has its own UID, address and disk. */
   generation = 1;
   disk = new CrashDisk();
@@ -39,6 +39,7 @@ export class Pod {
     this.name = `app-${position}`;
     this.clock = clock;
     this.#world = world;
+    this.image = world.previous;
     this.#pollLater();
   }
 

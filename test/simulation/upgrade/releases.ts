@@ -1,7 +1,7 @@
 /**
- * The two versions of a rolling update behind one interface: the current source, and the program that was released as
- * 0.5.0. That program is a bundle without exports, so it is evaluated with its entry point replaced by a list of its
- * classes. The adapter only renames methods.
+ * The versions of a rolling update behind one interface: the current source, and the programs that were released as
+ * 0.5.0 and 0.6.0. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
+ * list of its classes. The adapter for 0.5.0 only renames methods.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -21,7 +21,7 @@ import { type LocalPeer, REVISION, type TransportHandlers } from "../../../src/p
 import { DiskStorage } from "../../../src/storage/disk-storage.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 import { downgradeMessage } from "../../../src/transport/handshake.ts";
-import { releasedPath } from "../../support/released.ts";
+import { type Released, releasedPath } from "../../support/released.ts";
 
 /** The part of a sidecar that main.ts and an application use. */
 export interface Services {
@@ -43,8 +43,14 @@ export interface Release {
   readonly createServices: (options: NodeOptions) => Services;
 }
 
-export const CURRENT: Release = {
-  version: "current",
+/** The classes and functions that are taken from a version. */
+interface Program<L> extends Omit<Release, "version" | "createServices"> {
+  readonly TenureNode: typeof TenureNode;
+  readonly NodeApplication: typeof NodeApplication;
+  readonly NodeLocks: new (node: TenureNode, application: NodeApplication) => Services["locks"] & L;
+}
+
+export const CURRENT: Release = createRelease("current", {
   revision: REVISION,
   TenureError,
   DiskStorage,
@@ -52,52 +58,77 @@ export const CURRENT: Release = {
   downgradeMessage,
   encode,
   decodeDiallerFrame,
-  createServices(options) {
-    const node = new TenureNode(options);
-    const application = new NodeApplication(node);
-    const locks = new NodeLocks(node, application);
-    return { node, application, locks, requestLock: (request) => locks.requestLock(request).response };
-  },
-};
+  TenureNode,
+  NodeApplication,
+  NodeLocks,
+});
 
-export const PREVIOUS: Release = loadPrevious();
+/** The releases that a simulated group can start on. */
+export const RELEASES: readonly Release[] = [
+  loadVersion05(),
+  createRelease("0.6.0", loadProgram("0.6.0", 4, "init_kubernetes", "downgradeMessage")),
+];
 
-interface Bundle extends Omit<Release, "version" | "createServices"> {
-  readonly TenureNode: typeof TenureNode;
-  readonly NodeApplication: typeof NodeApplication;
-  readonly NodeLocks: new (
-    node: TenureNode,
-    application: NodeApplication,
-  ) => Services["locks"] & { ask(request: LockRequest): { readonly answer: LockResponse } };
+/** Consecutive seeds take turns, so every campaign covers the releases equally. */
+export function releaseOfSeed(seed: number): Release {
+  const release = RELEASES.at((seed - 1) % RELEASES.length);
+  assert(release !== undefined, "there must be a release");
+  return release;
 }
 
-type PreviousHandlers = Omit<TransportHandlers, "error"> & { readonly fault: TransportHandlers["error"] };
+function createRelease(version: string, program: Program<Pick<NodeLocks, "requestLock">>): Release {
+  return {
+    ...program,
+    version,
+    createServices(options) {
+      const node = new program.TenureNode(options);
+      const application = new program.NodeApplication(node);
+      const locks = new program.NodeLocks(node, application);
+      return { node, application, locks, requestLock: (request) => locks.requestLock(request).response };
+    },
+  };
+}
 
-function loadPrevious(): Release {
-  const program = brotliDecompressSync(readFileSync(releasedPath("0.5.0", "main.js.br"))).toString();
+/**
+ * @param revision the revision of the peer protocol, which a bundle may have inlined
+ * @param leaseModule the bundle's name for the function that initializes the module of `KubernetesGroupLease`
+ * @param downgrade the bundle's name for `downgradeMessage`
+ */
+function loadProgram<L>(version: Released, revision: number, leaseModule: string, downgrade: string): Program<L> {
+  const program = brotliDecompressSync(readFileSync(releasedPath(version, "main.js.br"))).toString();
   const entryPoint = program.lastIndexOf("\nmain().catch(");
   assert(entryPoint > 0, "the released program must end with a call of main");
   const source = `${program.slice(program.indexOf("\n"), entryPoint)}
-    init_kubernetes_group_lease();
+    ${leaseModule}();
     return {
       TenureNode, NodeApplication, NodeLocks, TenureError, DiskStorage, KubernetesGroupLease, decodeDiallerFrame,
-      revision: REVISION, downgradeMessage: messageFor, encode: encode2,
+      revision: ${revision}, downgradeMessage: ${downgrade}, encode: encode2,
     };`;
-  const evaluate = compileFunction(source, ["require"], { filename: "tenure-0.5.0.cjs" });
-  const bundle = (evaluate as (require: NodeJS.Require) => Bundle)(createRequire(import.meta.url));
+  const evaluate = compileFunction(source, ["require"], { filename: `tenure-${version}.cjs` });
+  return (evaluate as (require: NodeJS.Require) => Program<L>)(createRequire(import.meta.url));
+}
+
+interface Version05Locks {
+  ask(request: LockRequest): { readonly answer: LockResponse };
+}
+
+type Version05Handlers = Omit<TransportHandlers, "error"> & { readonly fault: TransportHandlers["error"] };
+
+function loadVersion05(): Release {
+  const program = loadProgram<Version05Locks>("0.5.0", 3, "init_kubernetes_group_lease", "messageFor");
   return {
-    ...bundle,
+    ...program,
     version: "0.5.0",
     createServices(options) {
       const { transport } = options;
       const start = transport.start.bind(transport);
       Object.assign(transport, {
         ask: transport.probe.bind(transport),
-        start: (local: LocalPeer, handlers: PreviousHandlers) => start(local, { ...handlers, error: handlers.fault }),
+        start: (local: LocalPeer, handlers: Version05Handlers) => start(local, { ...handlers, error: handlers.fault }),
       });
-      const node = new bundle.TenureNode(options);
-      const application = new bundle.NodeApplication(node);
-      const locks = new bundle.NodeLocks(node, application);
+      const node = new program.TenureNode(options);
+      const application = new program.NodeApplication(node);
+      const locks = new program.NodeLocks(node, application);
       return { node, application, locks, requestLock: (request) => locks.ask(request).answer };
     },
   };

@@ -1,6 +1,7 @@
 /**
- * `--profile upgrade`: a group starts on the released 0.5.0, and is rolled to the current version and back several
- * times under faults. The checks are black-box, because those of the main simulator read the current version's state.
+ * `--profile upgrade`: a group starts on a released version, which the seed selects, and is rolled to the current
+ * version and back several times under faults. The checks are black-box, because those of the main simulator read the
+ * current version's state.
  *
  * The known faults of 0.5.0 (test/mutants/regressions.txt) are avoided: all pods have the same lease duration and the
  * same fixed group-lease duration, no limit is reached, no share is used, and the Lease is never deleted.
@@ -8,12 +9,12 @@
 import { assertOutsideMicrotasks } from "../microtasks.ts";
 import { Prng } from "../prng.ts";
 import type { Outcome } from "../simulate.ts";
-import { drawSwarm } from "../swarm.ts";
+import { drawSwarm, type Swarm } from "../swarm.ts";
 import { check, Violation } from "../violation.ts";
 import { UpgradeFaults } from "./faults.ts";
 import { DEFAULT_LOCK } from "./holds.ts";
 import { NAMED_LOCKS, type Pod } from "./pod.ts";
-import { CURRENT, PREVIOUS, type Release } from "./releases.ts";
+import { CURRENT, type Release, releaseOfSeed } from "./releases.ts";
 import { UpgradeWorld } from "./world.ts";
 
 /** The default settings. */
@@ -29,19 +30,7 @@ const READY_TIMEOUT_MS = 40_000;
  */
 export function simulateUpgrade(seed: number, replicas: number | null = null): Outcome {
   assertOutsideMicrotasks();
-  const prng = new Prng(seed);
-  const drawn = drawSwarm(prng);
-  const swarm = {
-    ...drawn,
-    replicas: replicas ?? prng.pick([2, 2, 3, 3, 3, 5]),
-    unitMs: TIMING.leaseDurationMs,
-    driftBound: TIMING.clockDrift,
-    link: prng.happens(0.3) ? drawn.link : drawn.healthyLink,
-    apiFault: prng.happens(0.5) ? drawn.apiFault / 2 : 0,
-    groupLeaseMs: prng.pick([15_000, 30_000, 30_000, 60_000]),
-    fastRecovery: prng.happens(0.9),
-  };
-  const world = new UpgradeWorld(prng, swarm, TIMING);
+  const world = createWorld(seed, releaseOfSeed(seed), replicas === null ? {} : { replicas });
   let violation: Violation | null = null;
   try {
     play(world);
@@ -49,7 +38,7 @@ export function simulateUpgrade(seed: number, replicas: number | null = null): O
     if (!(error instanceof Violation)) throw error;
     violation = error;
   }
-  const { transcript, counters, scheduler, elections, holds } = world;
+  const { swarm, transcript, counters, scheduler, elections, holds } = world;
   return {
     seed,
     swarm,
@@ -67,17 +56,34 @@ export function simulateUpgrade(seed: number, replicas: number | null = null): O
   };
 }
 
+export function createWorld(seed: number, previous: Release, overrides: Partial<Swarm>): UpgradeWorld {
+  const prng = new Prng(seed);
+  const drawn = drawSwarm(prng);
+  const swarm = {
+    ...drawn,
+    replicas: prng.pick([2, 2, 3, 3, 3, 5]),
+    unitMs: TIMING.leaseDurationMs,
+    driftBound: TIMING.clockDrift,
+    link: prng.happens(0.3) ? drawn.link : drawn.healthyLink,
+    apiFault: prng.happens(0.5) ? drawn.apiFault / 2 : 0,
+    groupLeaseMs: prng.pick([15_000, 30_000, 30_000, 60_000]),
+    fastRecovery: prng.happens(0.9),
+    ...overrides,
+  };
+  return new UpgradeWorld(prng, swarm, TIMING, previous);
+}
+
 function play(world: UpgradeWorld): void {
-  const { prng, swarm, network, directory, pods } = world;
+  const { prng, swarm, network, directory, pods, previous } = world;
   const faults = new UpgradeFaults(world);
   for (const pod of pods) pod.start();
   checkLiveness(world);
   world.isFaultPhase = true;
   network.settings = swarm.link;
   faults.begin(prng.logUniform(8_000, 80_000));
-  for (const release of [CURRENT, PREVIOUS, CURRENT, PREVIOUS].slice(0, prng.pick([2, 3, 4, 4]))) {
+  for (const release of [CURRENT, previous, CURRENT, previous].slice(0, prng.pick([2, 3, 4, 4]))) {
     rollOut(world, faults, release);
-    // Often long enough for the current version to publish tickets, or for 0.5.0 to record a pair.
+    // Often long enough for the group to publish tickets or to record a pair.
     runUntil(world, prng.exponential(15_000), () => false);
   }
   world.isFaultPhase = false;
@@ -155,7 +161,7 @@ function checkLiveness(world: UpgradeWorld): void {
 }
 
 /** Returns whether the condition became true within the limit. */
-function runUntil({ scheduler }: UpgradeWorld, limitMs: number, condition: () => boolean): boolean {
+export function runUntil({ scheduler }: UpgradeWorld, limitMs: number, condition: () => boolean): boolean {
   const endMs = scheduler.nowMs + limitMs;
   // The caller may have called into a sidecar, whose microtasks run only after an event.
   scheduler.after(0, () => undefined);

@@ -15,7 +15,7 @@ import { Transcript } from "../transcript.ts";
 import { Holds } from "./holds.ts";
 import { LeaseServer } from "./lease-server.ts";
 import { Pod } from "./pod.ts";
-import { CURRENT } from "./releases.ts";
+import { CURRENT, type Release } from "./releases.ts";
 import type { Sidecar } from "./sidecar.ts";
 
 export class UpgradeWorld {
@@ -29,6 +29,8 @@ export class UpgradeWorld {
   readonly prng: Prng;
   readonly swarm: Swarm;
   readonly timing: LeaseTiming;
+  /** The release that the group starts on and is rolled back to. */
+  readonly previous: Release;
   readonly network: Network;
   readonly directory: SimulatedDns;
   /** One slot for each replica, and one for a surge pod. */
@@ -38,11 +40,12 @@ export class UpgradeWorld {
   #annotations: object | null = null;
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(prng: Prng, swarm: Swarm, timing: LeaseTiming) {
+  constructor(prng: Prng, swarm: Swarm, timing: LeaseTiming, previous: Release) {
     const slots = swarm.replicas + 1;
     this.prng = prng;
     this.swarm = swarm;
     this.timing = timing;
+    this.previous = previous;
     this.network = new Network(slots, swarm.healthyLink, this.scheduler, prng, this.counters);
     this.machines = Array.from({ length: slots }, (_, position) => {
       const clock = new MachineClock(0, prng.between(0, swarm.clockOffsetMs), drawRate(this));
