@@ -7,7 +7,6 @@
  * back it (hashicorp/raft#108).
  */
 import { assert } from "../base/assert.ts";
-import { MAX_OPEN_ROUNDS } from "../base/limits.ts";
 import { type HolderMs, holderMs, type MemberId } from "../base/types.ts";
 import { largestOfMajority } from "./majority.ts";
 
@@ -27,6 +26,7 @@ export interface TransferredLease {
 export class HolderLease {
   readonly #usableMs: number;
   readonly #self: MemberId;
+  readonly #maxOpenRounds: number;
   #lastRound: number;
   /** The expiry of the transferred lease. Applies only until a quorum has acknowledged one of this leader's rounds. */
   #transferredEnd: HolderMs | null;
@@ -37,10 +37,11 @@ export class HolderLease {
   #cachedStart: { readonly voters: readonly MemberId[]; readonly start: HolderMs | null } | null = null;
 
   /** @param usableMs the part of the lease duration that the holder may use */
-  constructor(self: MemberId, usableMs: number, transferred: TransferredLease) {
+  constructor(self: MemberId, usableMs: number, transferred: TransferredLease, maxOpenRounds: number) {
     assert(usableMs > 0, "the usable lease is positive");
     this.#self = self;
     this.#usableMs = usableMs;
+    this.#maxOpenRounds = maxOpenRounds;
     this.#lastRound = transferred.round;
     this.#transferredEnd = transferred.end;
   }
@@ -51,7 +52,7 @@ export class HolderLease {
     assert(last === undefined || now >= last.sentAt, "rounds are opened in chronological order");
     this.#lastRound += 1;
     this.#openRounds.push({ number: this.#lastRound, sentAt: now });
-    if (this.#openRounds.length > MAX_OPEN_ROUNDS) this.#openRounds.shift();
+    if (this.#openRounds.length > this.#maxOpenRounds) this.#openRounds.shift();
     this.#ackedAt.set(this.#self, now);
     this.#cachedStart = null;
     return this.#lastRound;

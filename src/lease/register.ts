@@ -6,7 +6,6 @@
  * that, from its own clock.
  */
 import { assert } from "../base/assert.ts";
-import { MAX_HISTORY } from "../base/limits.ts";
 import type { FencingToken, LogIndex, Member, Term } from "../base/types.ts";
 import { tokenOf } from "./token.ts";
 
@@ -23,10 +22,12 @@ export type TenureHistory = readonly Tenure[];
 
 export class LockRegister {
   readonly #tokenBase: number;
+  readonly #maxHistory: number;
   #tenures: readonly Tenure[];
 
-  constructor(tokenBase: number, state: TenureHistory) {
+  constructor(tokenBase: number, state: TenureHistory, maxHistory: number) {
     this.#tokenBase = tokenBase;
+    this.#maxHistory = maxHistory;
     this.#tenures = state;
   }
 
@@ -47,7 +48,7 @@ export class LockRegister {
     const token = this.tokenOf(index);
     assert(this.latest === null || token > this.latest.token, "tokens increase");
     const tenure: Tenure = { claim: index, term, holder, token, released: false };
-    this.#tenures = [tenure, ...this.#tenures.slice(0, MAX_HISTORY - 1)];
+    this.#tenures = [tenure, ...this.#tenures.slice(0, this.#maxHistory - 1)];
     return tenure;
   }
 

@@ -3,7 +3,6 @@
  *
  * Invariants: each tenure is reported once, and the total time without a holder never decreases.
  */
-import { MAX_HISTORY } from "../base/limits.ts";
 import type { FencingToken, LogIndex, MonotonicMs } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 
@@ -22,6 +21,7 @@ export interface SeenAgo {
 }
 
 export class HolderWatch {
+  readonly #maxHistory: number;
   #current: Tenure | null = null;
   #last: Tenure | null = null;
   #vacantSince: MonotonicMs;
@@ -29,7 +29,8 @@ export class HolderWatch {
   readonly #seen = new Map<LogIndex, { readonly first: MonotonicMs; last: MonotonicMs }>();
   #leaderlessMs = 0;
 
-  constructor(startedAt: MonotonicMs) {
+  constructor(startedAt: MonotonicMs, maxHistory: number) {
+    this.#maxHistory = maxHistory;
     this.#vacantSince = startedAt;
   }
 
@@ -54,7 +55,7 @@ export class HolderWatch {
       return null;
     }
     this.#seen.set(current.claim, { first: now, last: now });
-    for (const claim of this.#seen.keys()) if (this.#seen.size > MAX_HISTORY) this.#seen.delete(claim);
+    for (const claim of this.#seen.keys()) if (this.#seen.size > this.#maxHistory) this.#seen.delete(claim);
     const first = this.#last === null;
     this.#last = current;
     const leaderlessMs = first ? null : gapMs;

@@ -7,7 +7,6 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
-import { MAX_JOB_RECORDS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
@@ -61,13 +60,13 @@ export class TenureNode {
   constructor(options: NodeOptions) {
     this.options = options;
     const { clock, name, transport, entropy, groupLease, addresses, timing } = options;
-    this.pod = new PodState(clock, options.applicationTimeoutMs, timing.leaseDurationMs);
+    const limits = capacityLimits(options);
+    this.pod = new PodState(clock, options.applicationTimeoutMs, timing.leaseDurationMs, limits);
     this.peers = new Peers(name, transport, () => this.replicas.membership());
     const supportsJobs = (peer: Member): boolean => this.peers.supportsRevision(MIN_REVISION_JOBS, peer);
     this.#snapshots = new SnapshotTransfer({
       clock,
-      // Scaled with the capacity, so that a simulation with a small table also transfers it in parts.
-      recordsPerPart: Math.ceil((SNAPSHOT_PART_RECORDS * capacityLimits(options).maxJobs) / MAX_JOB_RECORDS),
+      recordsPerPart: limits.snapshotPartRecords,
       newId: () => entropy.seed(),
       supportsJobs,
       send: (to, message) => this.#sendSnapshotMessage(to, message),

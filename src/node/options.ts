@@ -1,5 +1,11 @@
 /** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
-import { MAX_JOB_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
+import {
+  MAX_INPUT_QUEUE,
+  MAX_JOB_OPERATIONS,
+  MAX_JOB_RECORDS,
+  SNAPSHOT_PART_RECORDS,
+  TOKEN_HEADROOM,
+} from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import { LOCK_LIMITS, type LockLimits } from "../lock-protocol/limits.ts";
@@ -9,6 +15,7 @@ import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import type { Observer } from "../ports/observer.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
+import { CORE_LIMITS, type CoreLimits } from "../raft/limits.ts";
 
 /** Long enough to detect an API server outage and to waive the tickets, with one write every 5 s (R5). */
 const MIN_PLEDGE_MS = 10_000;
@@ -22,7 +29,9 @@ export interface Entropy {
 }
 
 /** Capacities that tests and the simulator lower so that they are reached. They are not user settings. */
-export interface CapacityLimits extends LockLimits {
+export interface CapacityLimits extends CoreLimits, LockLimits {
+  /** Inputs that are queued for the Raft core. Default: MAX_INPUT_QUEUE. */
+  readonly maxInputQueue: number;
   /** Pairs of a client and a lock or share that one pod tracks. Default: twice `maxLocks`. */
   readonly maxLockRequests: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
@@ -31,15 +40,23 @@ export interface CapacityLimits extends LockLimits {
   readonly minPledgeMs: number;
   /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
   readonly maxJobs: number;
+  /** Operations on job records per message. Default: MAX_JOB_OPERATIONS. */
+  readonly maxJobOperations: number;
+  /** Job records per message of a snapshot. Default: SNAPSHOT_PART_RECORDS. */
+  readonly snapshotPartRecords: number;
 }
 
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
   return {
+    ...CORE_LIMITS,
     ...LOCK_LIMITS,
+    maxInputQueue: MAX_INPUT_QUEUE,
     maxLockRequests: 2 * (limits?.maxLocks ?? LOCK_LIMITS.maxLocks),
     tokenHeadroom: TOKEN_HEADROOM,
     minPledgeMs: MIN_PLEDGE_MS,
     maxJobs: MAX_JOB_RECORDS,
+    maxJobOperations: MAX_JOB_OPERATIONS,
+    snapshotPartRecords: SNAPSHOT_PART_RECORDS,
     ...limits,
   };
 }

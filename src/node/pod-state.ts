@@ -8,6 +8,7 @@ import type { Clock } from "../ports/clock.ts";
 import { JobOperations } from "./jobs/operations.ts";
 import { PendingRequests } from "./named-locks/pending-requests.ts";
 import { ApplicationActivity, ClientSessions } from "./client-sessions.ts";
+import type { CapacityLimits } from "./options.ts";
 
 export class PodState {
   readonly activity: ApplicationActivity;
@@ -17,9 +18,9 @@ export class PodState {
   #eligible = true;
   #stopping = false;
 
-  constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number) {
+  constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number, limits: CapacityLimits) {
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
-    this.jobs = new JobOperations(clock, leaseDurationMs / 4);
+    this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
     const sessions = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
     this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs);
   }

@@ -26,7 +26,7 @@ import { JobDriver } from "./jobs/driver.ts";
 import type { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
 import { JoinRequests } from "./membership/join-requests.ts";
 import { NamedLockDriver } from "./named-locks/driver.ts";
-import { capacityLimits, type NodeOptions } from "./options.ts";
+import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
 import { GracefulShutdown } from "./shutdown.ts";
@@ -98,6 +98,7 @@ export class Replica {
   readonly joinRequests: JoinRequests;
   readonly recoveryTiming: RecoveryTiming;
   readonly #options: ReplicaOptions;
+  readonly #limits: CapacityLimits;
   readonly #clock: Clock;
   readonly #transport: ReplicaDependencies["transport"];
   readonly #groupLeaseDuration: GroupLeaseDuration;
@@ -117,6 +118,7 @@ export class Replica {
     this.groupId = groupId;
     this.tokenBase = tokenBase;
     this.#options = options;
+    this.#limits = capacityLimits(node);
     this.#clock = clock;
     this.#transport = transport;
     this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
@@ -124,7 +126,7 @@ export class Replica {
     const { pledgeMs } = this.recoveryTiming;
     const initialPolicy = { pledgeMs, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
     this.#ticketPolicy = options.supportsTickets ? initialPolicy : undefined;
-    const core = createCore(options, this.#ticketPolicy);
+    const core = createCore(options, this.#limits, this.#ticketPolicy);
     this.core = core;
     this.joinRequests = new JoinRequests({
       core,
@@ -137,10 +139,11 @@ export class Replica {
         transport.sendTo(name, message);
       },
     });
-    this.#holderWatch = new HolderWatch(clock.monotonic());
+    this.#holderWatch = new HolderWatch(clock.monotonic(), this.#limits.maxHistory);
     this.#runner = new CoreRunner({
       core,
       clock,
+      maxInputQueue: this.#limits.maxInputQueue,
       storage,
       saveSnapshot: (committed) => storage.saveSnapshot({ ...committed, groupId, tokenBase }),
       send: (to, message) => {
@@ -157,7 +160,7 @@ export class Replica {
       core,
       self,
       clock,
-      maxJobs: capacityLimits(node).maxJobs,
+      maxJobs: this.#limits.maxJobs,
       operations: pod.jobs,
       supportsJobs: options.supportsJobs,
       send: (to, message) => {
@@ -258,13 +261,13 @@ export class Replica {
   /** The token ceiling that this pod would write into the Lease now (G8). */
   get wantedTokenCeiling(): number {
     const { used, ceiling } = this.core.tokenUsage;
-    return Math.max(ceiling, used + this.#tokenHeadroom);
+    return Math.max(ceiling, used + this.#limits.tokenHeadroom);
   }
 
   /** Less than half of the token headroom is left below the ceiling that this pod knows. */
   get isShortOfTokens(): boolean {
     const { used, ceiling } = this.core.tokenUsage;
-    return ceiling - used < this.#tokenHeadroom / 2;
+    return ceiling - used < this.#limits.tokenHeadroom / 2;
   }
 
   /** The state of this group, as input to the group-lease policy. */
@@ -356,7 +359,7 @@ export class Replica {
         core: this.core,
         self,
         timing,
-        limits: capacityLimits(node),
+        limits: this.#limits,
         recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {
@@ -370,10 +373,6 @@ export class Replica {
       },
       previousLocks,
     );
-  }
-
-  get #tokenHeadroom(): number {
-    return capacityLimits(this.#options.node).tokenHeadroom;
   }
 
   #afterBatch(batch: readonly Effects[], now: Now): void {
@@ -404,12 +403,12 @@ export class Replica {
   }
 }
 
-function createCore(options: ReplicaOptions, ticketPolicy: TicketPolicy | undefined): Core {
+function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolicy: TicketPolicy | undefined): Core {
   const { node, self, snapshot, state, groupLeaseEnd, tokenCeiling, promisedUntil } = options;
   const { clock, entropy, timing, priority } = node;
   const { tokenBase, index, term, configuration, lock, jobs, removed } = snapshot;
   const base = { index, term, configuration };
   const [bootedAt, seed] = [clock.now(), entropy.seed()];
   const start = { ...state, base, tokenBase, lock, jobs, removed, bootedAt, groupLeaseEnd, promisedUntil };
-  return new Core({ self, timing, priority, seed, ...start, tokenCeiling, ticketPolicy });
+  return new Core({ self, timing, priority, seed, ...start, tokenCeiling, ticketPolicy, limits });
 }

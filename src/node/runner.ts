@@ -8,7 +8,7 @@
  * - A Raft leader replicates entries in parallel with its own write (Ongaro's dissertation, section 10.2.1). This never
  *   applies to a batch that persists a term, a vote, a promise or a membership change.
  */
-import { MAX_INPUT_QUEUE, MAX_SLEEP_MS } from "../base/limits.ts";
+import { MAX_SLEEP_MS } from "../base/limits.ts";
 import { logIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Append, Storage } from "../ports/storage.ts";
@@ -20,6 +20,7 @@ import type { Message } from "../raft/message.ts";
 export interface RunnerOptions {
   readonly core: Core;
   readonly clock: Clock;
+  readonly maxInputQueue: number;
   readonly storage: Pick<Storage, "append">;
   readonly saveSnapshot: (snapshot: CoreSnapshot) => Promise<void>;
   readonly send: (to: Member, message: Message) => void;
@@ -55,7 +56,7 @@ export class CoreRunner {
 
   /** Enqueues an input, or returns false if the queue is full. Only peer messages may be dropped like this. */
   offer(input: Input): boolean {
-    if (this.#queue.length >= MAX_INPUT_QUEUE) return false;
+    if (this.#queue.length >= this.#options.maxInputQueue) return false;
     this.#enqueue({ input });
     return true;
   }

@@ -73,7 +73,7 @@ export function initLeadership(
     // The existing log was durable before this node requested votes or was handed the term.
     persisted: log.lastIndex,
     progress: new Map(),
-    lease: new HolderLease(self.id, usableMs, transferred ?? { round: 0, end: null }),
+    lease: new HolderLease(self.id, usableMs, transferred ?? { round: 0, end: null }, state.limits.maxOpenRounds),
     claimState: new ClaimState(),
     nextRoundAt: now.monotonicMs,
     resignation: null,

@@ -7,7 +7,6 @@
  * Appends are not pipelined. Entries are few and small, so each round simply retransmits the unacknowledged ones.
  */
 import { assert } from "../base/assert.ts";
-import { MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from "../base/limits.ts";
 import { holderMs, logIndex, type MemberId, monotonicMs, type Now } from "../base/types.ts";
 import type { Entry } from "./entry.ts";
 import { heldClaim } from "./leadership.ts";
@@ -64,7 +63,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
   if (prevIndex < state.log.baseIndex) return sendSnapshot(state, progress, now, out);
   const prevTerm = state.log.termAt(prevIndex);
   assert(prevTerm !== null, "the entry before an append is in the log");
-  const entries = state.log.slice(progress.next, MAX_APPEND_ENTRIES, MAX_APPEND_CHARACTERS);
+  const entries = state.log.slice(progress.next, state.limits.maxAppendEntries, state.limits.maxAppendCharacters);
   progress.sent = logIndex(prevIndex + entries.length);
   out.send(progress.member, {
     kind: "appendRequest",

@@ -8,7 +8,7 @@
  * The core sends a snapshot as a single message. The node splits one that has many job records into parts.
  */
 import { assert, present } from "../base/assert.ts";
-import { COMPACT_AFTER_ENTRIES, COMPACT_ENTRIES_PER_JOB } from "../base/limits.ts";
+import { COMPACT_ENTRIES_PER_JOB } from "../base/limits.ts";
 import type { Member, Now } from "../base/types.ts";
 import { type CoreSnapshot, isMemberOf } from "./entry.ts";
 import { acceptLeaderMessage, promiseAndReply } from "./follower.ts";
@@ -33,8 +33,8 @@ export function snapshotOf(state: CoreState): CoreSnapshot {
 
 /** Compacts the log once its committed entries outweigh the cost of a snapshot. Runs at the end of every step. */
 export function compactWhenDue(state: CoreState, out: Outbox): void {
-  if (state.commitIndex - state.log.baseIndex < COMPACT_AFTER_ENTRIES + COMPACT_ENTRIES_PER_JOB * state.jobs.size)
-    return;
+  const threshold = state.limits.compactAfterEntries + COMPACT_ENTRIES_PER_JOB * state.jobs.size;
+  if (state.commitIndex - state.log.baseIndex < threshold) return;
   const snapshot = snapshotOf(state);
   state.log.compactTo(snapshot);
   out.snapshotTaken(snapshot);

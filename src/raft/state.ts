@@ -24,6 +24,7 @@ import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
 import type { Configuration, Entry } from "./entry.ts";
 import { type JobRecord, JobTable } from "./job-table.ts";
+import { type CoreLimits, CORE_LIMITS } from "./limits.ts";
 import { type LogBase, RaftLog } from "./log.ts";
 import type { LeaseTerms, OriginTimestamp } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
@@ -54,6 +55,7 @@ export interface CoreOptions {
   readonly promisedUntil?: MonotonicMs | null;
   /** The initial policy for recovery tickets. Absent if this incarnation does not support them. */
   readonly ticketPolicy?: TicketPolicy | undefined;
+  readonly limits?: CoreLimits;
 }
 
 /** The leader's view of another member: its replication progress, and the status from its latest `AppendReply`. */
@@ -132,6 +134,7 @@ export interface Campaign {
 export class CoreState {
   readonly self: Member;
   readonly timing: LeaseTiming;
+  readonly limits: CoreLimits;
   readonly priority: number;
   readonly prng: Prng;
   readonly log: RaftLog;
@@ -194,10 +197,11 @@ export class CoreState {
   constructor(options: CoreOptions) {
     this.self = options.self;
     this.timing = options.timing;
+    this.limits = options.limits ?? CORE_LIMITS;
     this.priority = options.priority;
     this.prng = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);
-    this.lock = new LockRegister(options.tokenBase, options.lock);
+    this.lock = new LockRegister(options.tokenBase, options.lock, this.limits.maxHistory);
     this.jobs = new JobTable(options.jobs);
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);

@@ -204,8 +204,7 @@ describe("a record", () => {
 });
 
 describe("the table", () => {
-  // With this capacity, a snapshot is sent in parts of one record.
-  const limits = { maxJobs: 4 };
+  const limits = { maxJobs: 4, snapshotPartRecords: 1 };
 
   it("rejects a new job when it is full, evicts expired records, and never blocks a lock", async () => {
     const pods = await JobPods.start(3, { limits });

@@ -3,6 +3,7 @@
  * campaigns with different first seeds.
  */
 import { assert } from "../../src/base/assert.ts";
+import { LIMIT_COUNTERS, LIMIT_EVENTS } from "./limits.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import type { Outcome } from "./simulate.ts";
 import { newCounters, type Counters } from "./swarm.ts";
@@ -21,6 +22,8 @@ export interface Totals {
   longestWait: number;
   longestSeed: number;
   readonly counters: Counters;
+  /** The number of seeds that incremented each counter. */
+  readonly seedsWith: Counters;
   /** The failed seeds, by violated rule. */
   readonly failedSeeds: Map<Rule, number[]>;
 }
@@ -50,6 +53,7 @@ export function newTotals(): Totals {
     longestWait: 0,
     longestSeed: 0,
     counters: newCounters(),
+    seedsWith: newCounters(),
     failedSeeds: new Map(),
   };
 }
@@ -63,7 +67,10 @@ export function addOutcome(totals: Totals, outcome: Outcome): void {
   totals.tenures += outcome.tenures;
   totals.lockMoves += outcome.lockMoves;
   totals.committed += outcome.committed;
-  for (const fault of Object.keys(totals.counters) as (keyof Counters)[]) totals.counters[fault] += counters[fault];
+  for (const name of Object.keys(totals.counters) as (keyof Counters)[]) {
+    totals.counters[name] += counters[name];
+    if (counters[name] > 0) totals.seedsWith[name] += 1;
+  }
   if (liveness !== null && liveness.waitedLeases > totals.longestWait) {
     totals.longestWait = liveness.waitedLeases;
     totals.longestSeed = outcome.seed;
@@ -72,6 +79,16 @@ export function addOutcome(totals: Totals, outcome: Outcome): void {
   totals.failures += 1;
   const seeds = totals.failedSeeds.get(violation.rule) ?? [];
   totals.failedSeeds.set(violation.rule, [...seeds, outcome.seed]);
+}
+
+/** A table of how often each limit was reached, and in how many seeds. */
+export function limitReport({ counters, seedsWith }: Totals): string {
+  const rows = LIMIT_COUNTERS.map((name) => row(LIMIT_EVENTS[name], name, counters[name], seedsWith[name]));
+  return [row("limit", "event", "times", "seeds"), ...rows].join("\n");
+}
+
+function row(limit: string, event: string, times: number | string, seeds: number | string): string {
+  return `${limit.padEnd(24)}${event.padEnd(24)}${String(times).padStart(10)}${String(seeds).padStart(8)}`;
 }
 
 export async function runCampaign({

@@ -1,23 +1,67 @@
 /**
- * The internal limits that a seed lowers, so that a small workload reaches them. Each limit is drawn independently, and
- * otherwise keeps its production value.
+ * The internal limits that a seed lowers, so that a small workload reaches them, like the knobs of FoundationDB. Each
+ * limit is drawn independently, and otherwise keeps its production value. limits.test.ts lists the limits that are
+ * never lowered.
  */
+import type { CapacityLimits } from "../../src/node/options.ts";
 import type { Prng } from "./prng.ts";
 
-/** The range from which each lowered limit is drawn. */
-const RANGES = {
-  /** The messages that a clogged link queues. */
-  maxStuckMessages: [4, 64],
-} as const;
+/** The limits that the simulated transport enforces in place of src/transport. */
+interface TransportLimits {
+  readonly lockBackpressureBytes: number;
+  /** Lowered only during the fault phase, because the product relies on a whole lock table fitting into the queue. */
+  readonly maxPeerQueueBytes: number;
+}
 
-type LimitName = keyof typeof RANGES;
+/** The range of each lowered limit, inclusive. Values are log-uniform. */
+export const LIMIT_RANGES = {
+  maxAppendEntries: [1, 16],
+  // An entry counts as about 700 characters.
+  maxAppendCharacters: [500, 10_000],
+  compactAfterEntries: [1, 32],
+  maxOpenRounds: [2, 16],
+  maxHistory: [1, 8],
+  maxInputQueue: [4, 32],
+  maxJobOperations: [1, 3],
+  snapshotPartRecords: [1, 4],
+  maxLockRows: [1, 8],
+  maxTransferredWaiters: [1, 2],
+  lockTokenReserve: [1, 16],
+  lockBackpressureBytes: [1_000, 8_000],
+  maxPeerQueueBytes: [2_000, 32_000],
+} as const satisfies Partial<Record<keyof CapacityLimits | keyof TransportLimits, readonly [number, number]>>;
+
+export type LimitName = keyof typeof LIMIT_RANGES;
 export type LoweredLimits = Readonly<Partial<Record<LimitName, number>>>;
 
-/** Each limit has a counter of the times that it was reached. */
-export const LIMIT_COUNTERS = Object.keys(RANGES) as readonly LimitName[];
-export type LimitCounter = (typeof LIMIT_COUNTERS)[number];
+/** What it means to reach each limit. The default sample must increment each of these counters. */
+export const LIMIT_EVENTS = {
+  appendFull: "maxAppendEntries",
+  appendShortened: "maxAppendCharacters",
+  logCompacted: "compactAfterEntries",
+  roundForgotten: "maxOpenRounds",
+  historyFull: "maxHistory",
+  inputDropped: "maxInputQueue",
+  jobRequestFull: "maxJobOperations",
+  snapshotSplit: "snapshotPartRecords",
+  reportFull: "maxLockRows",
+  updateFull: "maxLockRows",
+  sendWindowFull: "maxLockRows",
+  tableSplit: "maxLockRows",
+  transferredWaitersFull: "maxTransferredWaiters",
+  tokenReserveEmpty: "lockTokenReserve",
+  lockMessageDropped: "lockBackpressureBytes",
+  tableUnderBackpressure: "lockBackpressureBytes",
+  peerQueueFull: "maxPeerQueueBytes",
+  jobOccurrencesFull: "maxJobOccurrences",
+} as const;
+
+export type LimitCounter = keyof typeof LIMIT_EVENTS;
+export const LIMIT_COUNTERS = Object.keys(LIMIT_EVENTS) as readonly LimitCounter[];
+
+const LOWERED_PROBABILITY = 0.5;
 
 export function drawLimits(prng: Prng): LoweredLimits {
-  const lowered = Object.entries(RANGES).filter(() => prng.happens(0.5));
+  const lowered = Object.entries(LIMIT_RANGES).filter(() => prng.happens(LOWERED_PROBABILITY));
   return Object.fromEntries(lowered.map(([name, [low, high]]) => [name, Math.floor(prng.logUniform(low, high + 1))]));
 }

@@ -6,7 +6,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { readOptions } from "../support/options.ts";
-import { runCampaign, type Totals } from "./campaign.ts";
+import { limitReport, runCampaign, type Totals } from "./campaign.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, isProfileName, PROFILES, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
@@ -179,6 +179,7 @@ async function runMany(first: number, count: number, minutes: number): Promise<v
   console.log(
     `faults: ${counts(FAULT_COUNTERS)}\ncoverage: ${counts(isUpgrade ? UPGRADE_COUNTERS : COVERAGE_COUNTERS)}`,
   );
+  if (!isUpgrade) console.log(limitReport(totals));
   for (const [rule, seeds] of failedSeeds) console.log(`violated: ${rule}: seeds ${seeds.join(", ")}`);
   if (values.twice) console.log(`each of ${totals.seeds} seeds had the same trace twice`);
   console.log(`commit ${commit()}, profile ${values.profile}, seeds ${first} to ${first + totals.seeds - 1}`);

@@ -9,6 +9,7 @@ import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { NodeOperator } from "../../src/node/services/operator.ts";
 import { TenureNode } from "../../src/node/node.ts";
+import { capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import { type PeerMessage, REVISION } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/raft/core.ts";
@@ -16,6 +17,7 @@ import type { Effects, Input } from "../../src/raft/effect.ts";
 import type { CoreView } from "../../src/raft/view.ts";
 import { type ClockReading, SimulatedClock } from "./ports/clock-port.ts";
 import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
+import { LimitMonitor } from "./limit-monitor.ts";
 import type { Machine } from "./machine.ts";
 import { LogMirror } from "./mirror.ts";
 import { maxTombstoneMs } from "./scenario.ts";
@@ -56,6 +58,7 @@ export class NodeProcess {
   /** Null in seeds without operator commands. */
   readonly operator: NodeOperator | null;
   readonly #env: Environment;
+  readonly #limits: LimitMonitor;
   /** Whether a graceful shutdown has begun. */
   leaving = false;
   ended = false;
@@ -99,6 +102,7 @@ export class NodeProcess {
       observer: { observe: (event) => this.#observe(event) },
       fatal: (error) => this.fatal(error),
       limits: {
+        ...swarm.limits,
         ...(swarm.maxLocks > 0 && { maxLocks: swarm.maxLocks }),
         ...(swarm.maxJobs > 0 && { maxJobs: swarm.maxJobs }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
@@ -107,6 +111,7 @@ export class NodeProcess {
       },
       ...settings.overrides,
     });
+    this.#limits = new LimitMonitor(machine.position, capacityLimits(this.node.options), env);
     this.application = new NodeApplication(this.node);
     this.locks = new NodeLocks(this.node, this.application);
     this.operator = swarm.operatorEveryMs > 0 ? new NodeOperator(this.node) : null;
@@ -159,6 +164,7 @@ export class NodeProcess {
 
   onSend(to: Member, message: PeerMessage): PeerMessage {
     this.#env.checks.onSend(this, to, message);
+    this.#limits.onSend(to, message);
     return { ...message };
   }
 
@@ -183,7 +189,9 @@ export class NodeProcess {
     try {
       if (effects.persist !== null) mirror?.append(effects.persist);
       if (effects.snapshot !== null) mirror?.install(effects.snapshot);
-      checks.onStep(this, { input, effects, before, view, now });
+      const step = { input, effects, before, view, now };
+      checks.onStep(this, step);
+      this.#limits.onStep(step);
       this.lastView = view;
       // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
       if (view.held !== null && view.held.end !== before?.held?.end) machine.poll();
@@ -214,6 +222,7 @@ export class NodeProcess {
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
+    this.#limits.onEvent(event);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }

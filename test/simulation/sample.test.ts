@@ -1,6 +1,7 @@
 /** Runs a fixed sample of seeds. For a longer campaign, use `npm run verify -- simulate --minutes 5`. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { addOutcome, newTotals, type Totals } from "./campaign.ts";
+import { LIMIT_COUNTERS } from "./limits.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts";
 import { simulate } from "./simulate.ts";
@@ -62,6 +63,10 @@ describe("the simulation sample", () => {
 
   it.each(COVERAGE_COUNTERS)("exercises this feature with the default profile: %s", (feature) => {
     expect(totalsByProfile.get("swarm")?.counters[feature]).toBeGreaterThan(0);
+  });
+
+  it.each(LIMIT_COUNTERS)("reaches this limit with the default profile: %s", (event) => {
+    expect(totalsByProfile.get("swarm")?.counters[event]).toBeGreaterThan(0);
   });
 
   it("grants named locks in groups of each size with the default profile", () => {

@@ -1,9 +1,10 @@
 /**
  * Shrinks a failing configuration while it still violates the same rule.
  *
- * The search greedily removes the time after the failure, kinds of faults, nodes, and half of the fault phase. Each
- * change alters all subsequent random numbers, so it is tried with several seeds.
+ * The search greedily removes the time after the failure, kinds of faults, lowered limits, nodes, and half of the fault
+ * phase. Each change alters all subsequent random numbers, so it is tried with several seeds.
  */
+import { LIMIT_RANGES, type LimitName } from "./limits.ts";
 import { withNodes } from "./profiles.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_KINDS, type Swarm } from "./swarm.ts";
@@ -16,6 +17,11 @@ const STEPS: readonly ShrinkStep[] = [
     if (swarm.every[fault] === undefined) return null;
     const { [fault]: _, ...every } = swarm.every;
     return { ...swarm, every };
+  }),
+  ...(Object.keys(LIMIT_RANGES) as LimitName[]).map((name): ShrinkStep => (swarm) => {
+    if (swarm.limits[name] === undefined) return null;
+    const { [name]: _, ...limits } = swarm.limits;
+    return { ...swarm, limits };
   }),
   ...(["loss", "duplicate", "replay", "longDelay"] as const).map(
     (key): ShrinkStep =>

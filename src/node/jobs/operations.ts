@@ -4,7 +4,6 @@
  * Operations are sent in order, one batch at a time, and a batch is retransmitted unchanged until a leader replies
  * (J4). No timer is needed, because the core processes a heartbeat whenever there is a leader.
  */
-import { MAX_JOB_OPERATIONS } from "../../base/limits.ts";
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
@@ -43,6 +42,7 @@ interface Transmission {
 export class JobOperations {
   readonly #clock: Clock;
   readonly #retransmitMs: number;
+  readonly #maxBatchSize: number;
   #driver: JobReplica | null = null;
   readonly #queue: Submission[] = [];
   #batch: readonly Submission[] = [];
@@ -52,9 +52,10 @@ export class JobOperations {
   readonly #amendments = new Map<string, number>();
   readonly #watchers = new Map<string, Set<() => void>>();
 
-  constructor(clock: Clock, retransmitMs: number) {
+  constructor(clock: Clock, retransmitMs: number, maxBatchSize: number) {
     this.#clock = clock;
     this.#retransmitMs = retransmitMs;
+    this.#maxBatchSize = maxBatchSize;
   }
 
   /** Null while this pod is not in a group. */
@@ -121,7 +122,7 @@ export class JobOperations {
     if (leader === null) return;
     if (!driver.supportsJobs(leader)) return this.#failAll();
     if (this.#batch.length === 0) {
-      this.#batch = this.#queue.splice(0, MAX_JOB_OPERATIONS);
+      this.#batch = this.#queue.splice(0, this.#maxBatchSize);
       this.#seq += 1;
       this.#sent = null;
     }

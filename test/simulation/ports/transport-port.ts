@@ -22,6 +22,7 @@ import {
 import { AddressBook } from "../../../src/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
 import type { Environment } from "../environment.ts";
+import { SendQueue } from "./send-queue.ts";
 
 const PROBE_TIMEOUT_MS = 1_000;
 
@@ -51,6 +52,7 @@ interface Connection {
   readonly groupId: string | null;
   readonly to: SimulatedTransport;
   readonly toEpoch: number;
+  readonly queue: SendQueue;
 }
 
 export class SimulatedTransport implements Transport {
@@ -252,7 +254,8 @@ export class SimulatedTransport implements Transport {
     }
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
-    this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch });
+    const queue = new SendQueue(this.#position, to.#position, this.#env);
+    this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch, queue });
     handlers.connected(peer, groupId, other.version, to.sidecar.revision);
     to.#afterLatency(() => to.#onInbound(this));
     return true;
@@ -269,7 +272,7 @@ export class SimulatedTransport implements Transport {
     if (local === null) return false;
     const { machine, revision } = this.sidecar;
     const copy = this.sidecar.onSend(connection.peer, message, connection.to.sidecar.revision);
-    if (copy === null) return false;
+    if (copy === null || !connection.queue.offer(copy)) return false;
     const from = { ...local.self, address: this.address };
     const to = connection.to.#position;
     const send = (): void => {

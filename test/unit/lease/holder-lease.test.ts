@@ -14,7 +14,7 @@ const ELECTED: TransferredLease = { round: 0, end: null };
 
 /** Returns the lease of m0, with one round opened at each of the given times. */
 function leaseWith(...sendTimes: readonly number[]): HolderLease {
-  const lease = new HolderLease(id(0), USABLE_MS, ELECTED);
+  const lease = new HolderLease(id(0), USABLE_MS, ELECTED, MAX_OPEN_ROUNDS);
   for (const sentAt of sendTimes) lease.openRound(holderMs(sentAt));
   return lease;
 }
@@ -153,7 +153,7 @@ describe("HolderLease", () => {
   });
 
   it("uses the transferred expiry only until a majority acknowledges one of its own rounds (L7)", () => {
-    const lease = new HolderLease(id(0), USABLE_MS, { round: 7, end: holderMs(1_500) });
+    const lease = new HolderLease(id(0), USABLE_MS, { round: 7, end: holderMs(1_500) }, MAX_OPEN_ROUNDS);
     expect(lease.openRound(holderMs(1_000)), "round numbers continue").toBe(8);
     expect(lease.end(ids(0, 1, 2))).toBe(1_500);
     lease.acknowledge(id(1), 7);
@@ -167,7 +167,7 @@ describe("HolderLease", () => {
     const lease = leaseWith(1_000, 1_000);
     expect(lease.openRound(holderMs(1_001))).toBe(3);
     expect(() => lease.openRound(holderMs(1_000))).toThrow(AssertionError);
-    expect(() => new HolderLease(id(0), 0, ELECTED)).toThrow(AssertionError);
+    expect(() => new HolderLease(id(0), 0, ELECTED, MAX_OPEN_ROUNDS)).toThrow(AssertionError);
   });
 
   it("matches a literal implementation of L1 for any acks in any order", () => {

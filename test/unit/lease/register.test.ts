@@ -6,7 +6,7 @@ import { LockRegister } from "../../../src/lease/register.ts";
 import { memberAt } from "../../support/cluster.ts";
 
 function registerWith(...claims: readonly number[]): LockRegister {
-  const register = new LockRegister(1_000, []);
+  const register = new LockRegister(1_000, [], MAX_HISTORY);
   for (const claim of claims) register.claim(logIndex(claim), term(1), memberAt(0));
   return register;
 }
@@ -56,7 +56,7 @@ describe("LockRegister", () => {
 
   it("continues above the tokens of a restored state", () => {
     const stored = registerWith(2, 7).state;
-    const register = new LockRegister(1_000, stored);
+    const register = new LockRegister(1_000, stored, MAX_HISTORY);
     expect(register.latest?.token).toBe(1_007);
     expect(() => register.claim(logIndex(7), term(9), memberAt(2))).toThrow(AssertionError);
     expect(register.claim(logIndex(8), term(9), memberAt(2)).token).toBe(1_008);

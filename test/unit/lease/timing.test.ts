@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../src/base/assert.ts";
+import { MAX_OPEN_ROUNDS } from "../../../src/base/limits.ts";
 import { holderMs, monotonicMs } from "../../../src/base/types.ts";
 import { HolderLease } from "../../../src/lease/holder-lease.ts";
 import { VoterPromise } from "../../../src/lease/promise.ts";
@@ -88,7 +89,12 @@ function claimAndEnd({ leaseDurationMs, clockDrift, points, offsets, delays, res
   const votedAt = receivedAt + delays[1] * leaseDurationMs;
   const countedAt = votedAt + delays[2] * leaseDurationMs;
 
-  const lease = new HolderLease(memberAt(0).id, usableLeaseMs(leaseDurationMs, clockDrift), { round: 0, end: null });
+  const lease = new HolderLease(
+    memberAt(0).id,
+    usableLeaseMs(leaseDurationMs, clockDrift),
+    { round: 0, end: null },
+    MAX_OPEN_ROUNDS,
+  );
   const round = lease.openRound(holderMs(holder.at(sentAt)));
   lease.acknowledge(memberAt(1).id, round);
   const end = lease.end([memberAt(0).id, memberAt(1).id]);

@@ -1,5 +1,6 @@
 /** When a node first and last observed each tenure. */
 import { describe, expect, it } from "vitest";
+import { MAX_HISTORY } from "../../../src/base/limits.ts";
 import { fencingToken, logIndex, memberId, monotonicMs, term } from "../../../src/base/types.ts";
 import type { Tenure } from "../../../src/lease/register.ts";
 import { HolderWatch } from "../../../src/node/holder-watch.ts";
@@ -14,7 +15,7 @@ describe("HolderWatch", () => {
   const second = tenure(1, 5);
 
   it("records the first and last observation of a tenure, across a gap in contact", () => {
-    const watch = new HolderWatch(monotonicMs(0));
+    const watch = new HolderWatch(monotonicMs(0), MAX_HISTORY);
     watch.update(first, false, monotonicMs(1_000));
     watch.update(null, false, monotonicMs(1_500));
     watch.update(first, false, monotonicMs(1_600));
@@ -26,7 +27,7 @@ describe("HolderWatch", () => {
 
   it("has no times for an unobserved tenure, or for the oldest of more than 128", () => {
     const never = { firstSeenMs: null, lastSeenMs: null };
-    const watch = new HolderWatch(monotonicMs(0));
+    const watch = new HolderWatch(monotonicMs(0), MAX_HISTORY);
     expect(watch.seenAgo(first.claim, monotonicMs(900))).toEqual(never);
     for (let claim = 1; claim <= 129; claim += 1) watch.update(tenure(0, claim), false, monotonicMs(claim));
     expect(watch.seenAgo(logIndex(1), monotonicMs(200))).toEqual(never);

@@ -1,6 +1,6 @@
 /** The runner executes the effects of the Raft core in order: persist, send, notify. */
 import { describe, expect, it } from "vitest";
-import { MAX_SLEEP_MS } from "../../../src/base/limits.ts";
+import { MAX_SLEEP_MS, MAX_INPUT_QUEUE } from "../../../src/base/limits.ts";
 import { holderMs, logIndex, type MonotonicMs, monotonicMs, type Now, term } from "../../../src/base/types.ts";
 import { CoreRunner } from "../../../src/node/runner.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
@@ -72,6 +72,7 @@ function createFixture(voters = 3, largestPromiseMs = 0): Fixture {
     failures,
     finishSync: () => undefined,
     runner: new CoreRunner({
+      maxInputQueue: MAX_INPUT_QUEUE,
       core,
       clock,
       storage: {
@@ -267,6 +268,7 @@ describe("CoreRunner with an input offered from a callback", () => {
       configuration: { voters: [], learners: [] },
     };
     const runner: CoreRunner = new CoreRunner({
+      maxInputQueue: MAX_INPUT_QUEUE,
       core: core as unknown as Core,
       clock,
       storage: {

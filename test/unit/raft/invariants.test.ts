@@ -1,5 +1,6 @@
 /** Checks that each assertion in src/raft/invariants.ts fails for a state that violates only that invariant. */
 import { describe, expect, it } from "vitest";
+import { MAX_OPEN_ROUNDS } from "../../../src/base/limits.ts";
 import { HolderLease } from "../../../src/lease/holder-lease.ts";
 import { VoterPromise } from "../../../src/lease/promise.ts";
 import { ClaimState } from "../../../src/lease/claim-state.ts";
@@ -56,7 +57,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     tookOver: false,
     persisted: logIndex(4),
     progress: new Map(),
-    lease: new HolderLease(SELF.id, U, { round: 0, end: null }),
+    lease: new HolderLease(SELF.id, U, { round: 0, end: null }, MAX_OPEN_ROUNDS),
     claimState,
     nextRoundAt: NOW.monotonicMs,
     resignation: null,

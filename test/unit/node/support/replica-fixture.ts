@@ -2,7 +2,7 @@
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { PodState } from "../../../../src/node/pod-state.ts";
 import { Replica } from "../../../../src/node/replica.ts";
-import type { NodeOptions } from "../../../../src/node/options.ts";
+import { capacityLimits, type NodeOptions } from "../../../../src/node/options.ts";
 import type { Clock } from "../../../../src/ports/clock.ts";
 import type { Snapshot, Storage, StoredState } from "../../../../src/ports/storage.ts";
 import type { PeerMessage, Transport } from "../../../../src/ports/transport.ts";
@@ -61,7 +61,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
   };
   const replica = new Replica({
     node,
-    pod: new PodState(clock, 0, 1_000),
+    pod: new PodState(clock, 0, 1_000, capacityLimits(node)),
     snapshots: { prepare: (_to, message) => message },
     supportsJobs: () => true,
     self: memberOf(0),
