@@ -1399,6 +1399,24 @@ components:
                 version:
                   type: string
                   description: The opaque version of the Lease that these times refer to.
+                survivors:
+                  type: array
+                  description: |
+                    The other members of that group that are connected to this pod or responded to its last round of
+                    probes. Added in 0.7.0.
+                  items:
+                    type: object
+                    required: [name, id, address]
+                    properties:
+                      name: { type: string, description: The pod name. }
+                      id: { type: string, description: The member ID. }
+                      address: { type: [string, "null"], description: "The member's peer address, as `host:port`." }
+                probedAgoMs:
+                  type: [number, "null"]
+                  description: |
+                    The time since that round started, or null if it did not cover every address that the Service
+                    lists. Added in 0.7.0.
+                  minimum: 0
         trouble:
           type: [string, "null"]
           description: A human-readable diagnosis, or null if no problem is detected.

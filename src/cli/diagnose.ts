@@ -5,6 +5,7 @@
  * A healthy group produces no diagnosis. Every hint can be run as it is, given the right namespace.
  */
 import type { ClusterResponse } from "../ports/application.ts";
+import { knownSurvivors, namesOf } from "./survivors.ts";
 
 export interface Diagnosis {
   /** A note describes a state that is intentional or temporary. */
@@ -97,12 +98,20 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
 }
 
 /** Without `--confirm`, the suggested command only explains its risk. */
-function checkBootstrapWait({ groupLease, self }: ClusterResponse): Diagnosis | null {
-  if (!groupLease.bootstrap) return null;
+function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
+  if (!cluster.groupLease.bootstrap) return null;
+  const automatic = "a new group forms automatically after the wait shown above.";
+  const survivors = knownSurvivors(cluster);
+  if (survivors.length > 1) {
+    const running = `more than one pod of the old group is running: ${namesOf(survivors)}`;
+    return { kind: "note", text: `${automatic} The wait cannot be ended early while ${running}`, hints: [] };
+  }
   const text =
-    "a new group forms automatically after the wait shown above. If the missing pods of the old group have " +
-    "stopped, this command explains how to end the wait early:";
-  return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure recover`] };
+    `${automatic} If the missing pods of the old group have stopped, ` +
+    "this command explains how to end the wait early:";
+  // A survivor knows its voters, which a replacement pod does not.
+  const pod = survivors[0]?.name ?? cluster.self;
+  return { kind: "note", text, hints: [`kubectl exec ${pod} -c tenure -- tenure recover`] };
 }
 
 function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {

@@ -1,19 +1,26 @@
 /**
  * The `recover` command, which ends the wait for a lost group by releasing that group on the operator's behalf (G7).
  *
- * The operator asserts that the old pods have stopped, except for reachable survivors without a quorum. Those cannot
- * elect a leader, and leave the group when they read the release (G5). The command can only refute the assertion, by
- * observing a renewal. The released record keeps the token ceiling, so tokens rise even if the assertion is wrong (G8).
+ * The operator asserts that the old pods have stopped, except for at most one reachable survivor without a quorum. That
+ * pod cannot elect a leader, and leaves the group when it reads the release (G5). The command can only refute the
+ * assertion, by observing a renewal or survivors that could have a leader. The released record keeps the token ceiling,
+ * so tokens rise even if the assertion is wrong (G8).
  */
-import type { ClusterResponse } from "../ports/application.ts";
-import type { GroupLeaseStore } from "../ports/group-lease.ts";
+import type { ClusterResponse, Survivor } from "../ports/application.ts";
+import type { GroupLeaseStore, GroupRecord } from "../ports/group-lease.ts";
 import { formatElapsed } from "./format.ts";
+import { describeLeaderRisk, knownSurvivors, mergeSurvivors, namesOf } from "./survivors.ts";
 
 /** The confirmation is a prefix of the lost group's ID, so a saved command cannot release a later group. */
 const CONFIRMATION_LENGTH = 8;
 const POLL_INTERVAL_MS = 1_000;
 /** How long to wait for the new group. Until this pod has joined it, `status` would still show a countdown. */
 const JOIN_TIMEOUT_MS = 15_000;
+/** Long enough for a survivor that is the Raft leader to admit this pod, which ends the pod's wait. */
+const ADMISSION_MS = 3_000;
+/** How much longer to wait for a round of probes that covers every address. A round normally takes up to 2 s. */
+const FULL_PROBE_TIMEOUT_MS = 30_000;
+const UNPROBED = "this pod could not probe the pods of the Service for survivors. Check DNS with status, and try again";
 const RENEWED = "the Lease is being renewed, so a group is running. Check the network and certificates with status";
 
 export interface RecoverOptions {
@@ -31,30 +38,63 @@ export interface RecoverResult {
 }
 
 export async function recover(options: RecoverOptions): Promise<RecoverResult> {
-  const { store, cluster, confirmation, sleep, onProgress } = options;
+  const { store, cluster, confirmation, onProgress } = options;
   const object = await store.read();
   const record = object?.record ?? null;
   if (object === null || record === null || record.isReleased) return refusal("the Lease names no group to wait for");
-  let view = await cluster();
-  if (view.groupLease.bootstrap === null) return refusal(reasonNotWaiting(view));
+  const view = await cluster();
+  const wait = view.groupLease.bootstrap ?? null;
+  if (wait === null) return refusal(reasonNotWaiting(view));
+  const risk = describeLeaderRisk(view, record, knownSurvivors(view));
+  if (risk !== null) return refusal(risk);
   const expected = record.groupId.slice(0, CONFIRMATION_LENGTH);
+  const waitMs = wait.overdueInMs + quietPeriodMs(view);
   if (confirmation !== expected) {
-    const waitMs = view.groupLease.bootstrap?.overdueInMs ?? 0;
-    return { kind: "unconfirmed", message: warning(record.holder?.name, expected, waitMs) };
+    return { kind: "unconfirmed", message: warning(record.holder?.name, knownSurvivors(view), expected, waitMs) };
   }
 
-  for (let isFirst = true; ; isFirst = false) {
-    const wait = view.groupLease.bootstrap ?? null;
-    if (wait === null) return refusal(reasonNotWaiting(view));
-    if (wait.version === object.version && wait.overdueInMs === 0) break;
-    if (isFirst) onProgress(`watching the Lease for renewals for another ${formatElapsed(wait.overdueInMs)}`);
-    await sleep(POLL_INTERVAL_MS);
-    if ((await store.read())?.version !== object.version) return refusal(RENEWED);
-    view = await cluster();
-  }
+  onProgress(`watching for renewals of the Lease and for running pods for about ${formatElapsed(waitMs)}`);
+  const objection = await watchGroup(options, record, object.version, knownSurvivors(view));
+  if (objection !== null) return refusal(objection);
   const released = { ...record, isReleased: true, longestLeaseMs: view.leaseDurationMs, leader: null, holder: null };
   if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
   return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options, record.groupId)}` };
+}
+
+/**
+ * Resolves to the reason why the group must not be released, or to null once its renewal has been overdue for a quiet
+ * period in which every address was probed and no further survivor appeared.
+ */
+async function watchGroup(
+  { store, cluster, sleep }: RecoverOptions,
+  record: GroupRecord,
+  version: string,
+  initialSurvivors: readonly Survivor[],
+): Promise<string | null> {
+  let survivors = initialSurvivors;
+  let quietMs = 0;
+  for (;;) {
+    await sleep(POLL_INTERVAL_MS);
+    if ((await store.read())?.version !== version) return RENEWED;
+    const view = await cluster();
+    const wait = view.groupLease.bootstrap ?? null;
+    if (wait === null) return reasonNotWaiting(view);
+    const previousCount = survivors.length;
+    // A survivor that no longer responds may only be partitioned again, so it still counts.
+    survivors = mergeSurvivors(survivors, knownSurvivors(view));
+    const risk = describeLeaderRisk(view, record, survivors);
+    if (risk !== null) return risk;
+    const isOverdue = wait.version === version && wait.overdueInMs === 0;
+    quietMs = isOverdue && survivors.length === previousCount ? quietMs + POLL_INTERVAL_MS : 0;
+    if (quietMs < quietPeriodMs(view)) continue;
+    if ((wait.probedAgoMs ?? Infinity) <= quietMs) return null;
+    if (quietMs >= quietPeriodMs(view) + FULL_PROBE_TIMEOUT_MS) return UNPROBED;
+  }
+}
+
+/** Includes a leader lease, because a survivor may have had a quorum until the operator stopped the other pods. */
+function quietPeriodMs({ leaseDurationMs }: ClusterResponse): number {
+  return leaseDurationMs + ADMISSION_MS;
 }
 
 /** Resolves to a description of the outcome. The release has succeeded, so an unreachable sidecar is not an error. */
@@ -77,16 +117,23 @@ function reasonNotWaiting({ groupLease, self }: ClusterResponse): string {
   return groupLease.trouble ?? `${self} is not waiting for a lost group`;
 }
 
-function warning(holder: string | undefined, confirmation: string, waitMs: number): string {
+function warning(
+  holder: string | undefined,
+  survivors: readonly Survivor[],
+  confirmation: string,
+  waitMs: number,
+): string {
   return [
     `WARNING: recover declares that every pod of the lost group has stopped (last leader: ${holder ?? "none"}),`,
-    'except for survivors that this pod can reach and that report "no quorum". Leave those running.',
+    survivors.length === 0
+      ? "including any that this pod cannot reach. It has found none running."
+      : `except for ${namesOf(survivors)}, which may keep running if its status reports "no quorum".`,
     "If any other is still running, for example on a partitioned node, two pods can hold the same lock until",
     "the old group lease expires. A deleted pod object does not prove that its processes have stopped.",
     "Fencing tokens keep rising in either case.",
     "",
     "Nothing was changed. Once the missing pods' nodes are powered off or their containers have exited for good,",
     `repeat the command with --confirm ${confirmation}`,
-    ...(waitMs > 0 ? [`It will first watch the Lease for renewals for up to ${formatElapsed(waitMs)}.`] : []),
+    `It will first watch the Lease for renewals, and probe for running pods, for about ${formatElapsed(waitMs)}.`,
   ].join("\n");
 }

@@ -93,6 +93,7 @@ export class TenureNode {
       leaderAddress: () => this.#leaseManager.observed?.object?.record?.leader ?? null,
       isNeeded: () => this.#hasNoLeader(),
       canDeferFullProbe: () => this.isOutsideGroup && this.#leaseManager.isBootstrapFarOff,
+      isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#onMembersFound(members),
       leaseDurationMs: timing.leaseDurationMs,
       onNoGroupFound: () => {
@@ -146,7 +147,10 @@ export class TenureNode {
     const { observed, lastError } = this.#leaseManager;
     const now = this.options.clock.now();
     if (lastError !== null || this.awaitsIncompatiblePeers) return null;
-    return bootstrapWaitOf(observed, this.replica?.localGroup(now) ?? null, now);
+    const wait = bootstrapWaitOf(observed, this.replica?.localGroup(now) ?? null, now);
+    if (wait === null) return null;
+    const connected = this.replica?.core.members.filter((member) => this.peers.isConnected(member)) ?? [];
+    return { ...wait, ...this.#search.survivorsOf(observed?.object?.record?.groupId, connected, now) };
   }
 
   /**

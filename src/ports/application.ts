@@ -57,6 +57,14 @@ export interface ClusterMember {
   readonly eligible: boolean | null;
 }
 
+/** A running member of a group that appears to be lost. */
+export interface Survivor {
+  readonly name: string;
+  readonly id: MemberId;
+  /** The `host:port` that the member advertises, or null if it is unknown. */
+  readonly address: string | null;
+}
+
 /** A pod's wait for a group that has no Raft leader and has not been released. */
 export interface BootstrapWait {
   /** The time until this pod bootstraps a new group, unless the Lease is renewed first. */
@@ -65,6 +73,10 @@ export interface BootstrapWait {
   readonly overdueInMs: number;
   /** The version of the Lease that these times refer to. */
   readonly version: string;
+  /** The other members of that group that are connected to this pod or responded to its last round of probes. */
+  readonly survivors?: readonly Survivor[];
+  /** Time since that round started, or null if it did not cover every address that the Service lists. */
+  readonly probedAgoMs?: number | null;
 }
 
 export interface GroupLeaseState {

@@ -146,7 +146,7 @@ describe("recover", () => {
     const { kind, message } = await runRecover(world, 3, given);
     expect(kind).toBe("unconfirmed");
     expect(message).toContain("two pods can hold the same lock");
-    expect(message).toContain("except for survivors that this pod can reach");
+    expect(message).toContain("It has found none running");
     expect(message).toContain(`--confirm ${confirmationOf(world)}\nIt will first watch the Lease for renewals`);
     expect(world.groupLease.object).toBe(before);
   });
@@ -163,5 +163,87 @@ describe("recover", () => {
     const world = await settled();
     const { kind, message } = await runRecover(world, world.follower(), confirmationOf(world));
     expect([kind, message]).toEqual(["refused", expect.stringContaining("is not waiting")]);
+  });
+});
+
+/**
+ * Leaves two of three voters running, unable to reach each other or the API server, and adds pod 3. The survivors have
+ * no quorum, but their group lease is still valid.
+ */
+async function splitMajority(world: NodeWorld, lost: number): Promise<readonly [number, number]> {
+  const [first = 0, second = 0] = world.ordinals().filter((pod) => pod !== lost);
+  await world.kill(lost, "lost");
+  world.cut(first, second);
+  for (const pod of [first, second]) world.setApiTiming(pod, UNREACHABLE);
+  await world.add(3, SLOW_RENEWALS);
+  await world.run(5_000);
+  return [first, second];
+}
+
+/** Runs `recover` in pod 3 and restores the network when the command ends. Fails if two pods then hold the lock. */
+async function recoverAndHeal(world: NodeWorld): Promise<RecoverResult> {
+  const result = await runRecover(world, 3, confirmationOf(world));
+  world.heal();
+  expect(await world.maxHolders(10_000)).toBe(1);
+  return result;
+}
+
+describe("recover next to survivors that could have a leader", () => {
+  it.each(["leader", "follower"] as const)("refuses if a majority is split after the loss of the %s", async (role) => {
+    const world = await settled(SLOW_RENEWALS);
+    const survivors = await splitMajority(world, world[role]());
+    await world.run(110_000, 500);
+    for (const pod of survivors) expect(world.status(pod).reason).toBe("no-quorum");
+    const { kind, message } = await recoverAndHeal(world);
+    expect([kind, message]).toEqual(["refused", expect.stringContaining("2 pods of the lost group are still running")]);
+    for (const pod of survivors) expect(message).toContain(`app-${pod}`);
+  });
+
+  it("refuses if the second survivor becomes reachable during the wait", async () => {
+    const world = await settled(SLOW_RENEWALS);
+    const [, second] = await splitMajority(world, world.leader());
+    await world.kill(second);
+    await world.run(3_000);
+    world.after(60_000, () => world.machine(second).start(() => undefined));
+    const { kind, message } = await recoverAndHeal(world);
+    expect([kind, message]).toEqual(["refused", expect.stringContaining(`stop app-${second} and repeat`)]);
+  });
+
+  it("refuses in one of two survivors among five voters, and works once the other has stopped", async () => {
+    const world = await NodeWorld.formed(5, SLOW_RENEWALS);
+    await world.run(70_000, 500);
+    const [first = 0, second = 0, ...lost] = world.ordinals();
+    for (const pod of lost) await world.kill(pod, "lost");
+    await world.run(5_000);
+    const { kind, message } = await runRecover(world, second, confirmationOf(world));
+    expect([kind, message]).toEqual(["refused", expect.stringContaining(`stop app-${first} and repeat`)]);
+
+    await world.stop(first);
+    await world.run(5_000);
+    expect((await runRecover(world, second, confirmationOf(world))).kind).toBe("released");
+    expect(world.holders()).toEqual([second]);
+  });
+
+  it("counts a connected survivor that the Service no longer lists", async () => {
+    const world = await NodeWorld.formed(5, SLOW_RENEWALS);
+    await world.run(70_000, 500);
+    const [first = 0, second = 0] = world.ordinals().filter((pod) => pod !== world.leader());
+    for (const pod of world.ordinals()) if (pod !== first && pod !== second) await world.kill(pod, "lost");
+    world.directory.isEmpty = true;
+    await world.run(5_000);
+    const { kind, message } = await runRecover(world, first, confirmationOf(world));
+    expect([kind, message]).toEqual(["refused", expect.stringContaining(`stop app-${second} and repeat`)]);
+  });
+
+  it("works in a surviving leader, to which a replacement pod refers the operator", async () => {
+    const world = await settled(SLOW_RENEWALS);
+    const leader = world.leader();
+    for (const pod of world.ordinals()) if (pod !== leader) await world.kill(pod, "lost");
+    await world.add(3, SLOW_RENEWALS);
+    await world.run(10_000);
+    const { kind, message } = await runRecover(world, 3, confirmationOf(world));
+    expect([kind, message]).toEqual(["refused", expect.stringContaining(`kubectl exec app-${leader} `)]);
+    expect((await runRecover(world, leader, confirmationOf(world))).message).toContain("released the lost group");
+    expect(await world.maxHolders(10_000)).toBe(1);
   });
 });

@@ -1,12 +1,14 @@
 /**
  * Peer discovery for a pod without a Raft leader. Each round probes the leader that the Lease names and, if that finds
- * no member, every address that the Service lists. Rounds repeat with exponential backoff.
+ * no member or the group appears to be lost, every address that the Service lists. Rounds repeat with exponential
+ * backoff.
  *
  * Probe results are only hints. The identity of a peer is established by the handshake.
  */
 import { messageOf } from "../../base/errors.ts";
 import { hostPort, parseHostPort } from "../../base/host-port.ts";
-import { type Member, monotonicMs, type Now } from "../../base/types.ts";
+import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import type { BootstrapWait } from "../../ports/application.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
 import type { ProbeResult, Transport, TransportHandlers } from "../../ports/transport.ts";
@@ -34,12 +36,22 @@ export interface PeerSearchOptions {
   readonly isNeeded: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
+  /** Whether the group has missed a renewal of the Lease. `recover` then needs to know all of its running members. */
+  readonly isRenewalOverdue: () => boolean;
   /** Called with the probed pods that are members of a group. */
   readonly onMembersFound: (members: readonly Member[]) => void;
   readonly leaseDurationMs: number;
   /** Called after a round if the last full probe found no member of any group. */
   readonly onNoGroupFound: () => void;
 }
+
+interface Round {
+  readonly results: readonly (ProbeResult | null)[];
+  /** When the round started, or null if it did not probe every address. */
+  readonly fullProbeAt: MonotonicMs | null;
+}
+
+const NO_ROUND: Round = { results: [], fullProbeAt: null };
 
 export class PeerSearch {
   readonly incompatiblePeers: IncompatiblePeers;
@@ -51,6 +63,7 @@ export class PeerSearch {
   #dnsError: string | null = null;
   /** When all addresses were last probed, or else when the search started. */
   #probedAllAt = monotonicMs(0);
+  #lastRound = NO_ROUND;
 
   constructor(options: PeerSearchOptions) {
     this.#options = options;
@@ -76,6 +89,30 @@ export class PeerSearch {
     return this.#foundNoGroup && this.#hasEveryPodResponded;
   }
 
+  /**
+   * The other members of the given group that are known to be running.
+   *
+   * @param connected The connected pods of this pod's configuration. The Service may no longer list them all.
+   */
+  survivorsOf(
+    groupId: string | undefined,
+    connected: readonly Member[],
+    now: Now,
+  ): Pick<BootstrapWait, "survivors" | "probedAgoMs"> {
+    const { results, fullProbeAt } = this.#lastRound;
+    const peers = results.filter((result) => result?.kind === "peer");
+    // The probe takes precedence, because a configuration can list a learner that never completed its join.
+    const members = [
+      ...connected.filter(({ id }) => peers.every(({ member }) => member.id !== id)),
+      ...peers.filter((peer) => peer.groupId === groupId).map(({ member }) => member),
+    ];
+    const byId = new Map(members.map(({ name, id, address }) => [id, { name, id, address: address ?? null }]));
+    return {
+      survivors: [...byId.values()].toSorted((a, b) => a.name.localeCompare(b.name)),
+      probedAgoMs: fullProbeAt === null ? null : Math.ceil(now.monotonicMs - fullProbeAt),
+    };
+  }
+
   /** The error of the last DNS lookup, or null if it succeeded. */
   get lastError(): string | null {
     return this.#dnsError;
@@ -99,13 +136,22 @@ export class PeerSearch {
     const sleeper = new Sleeper(clock);
     let backoffMs = MIN_BACKOFF_MS;
     while (!this.#isStopped && isNeeded()) {
-      const leader = await this.#probeLeader();
-      if (!this.#reportMembers([leader])) await this.#probeAll(leader?.kind === "unclear");
+      this.#lastRound = await this.#probeRound();
       if (this.#foundNoGroup) onNoGroupFound();
       await sleeper.sleep(backoffMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
     }
+    this.#lastRound = NO_ROUND;
     this.#isRunning = false;
+  }
+
+  async #probeRound(): Promise<Round> {
+    const startedAt = this.#options.clock.monotonic();
+    const leader = await this.#probeLeader();
+    const isOverdue = this.#options.isRenewalOverdue();
+    if (this.#reportMembers([leader]) && !isOverdue) return { results: [leader], fullProbeAt: null };
+    const listed = await this.#probeAll(leader?.kind === "unclear" && !isOverdue);
+    return { results: [leader, ...(listed ?? [])], fullProbeAt: listed === null ? null : startedAt };
   }
 
   async #probeLeader(): Promise<ProbeResult | null> {
@@ -114,8 +160,12 @@ export class PeerSearch {
     return address === null || leaderAddress() === transport.address ? null : transport.probe(address);
   }
 
-  /** @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow. */
-  async #probeAll(isLeaderSlow: boolean): Promise<void> {
+  /**
+   * Resolves to the results for the other pods, or to null if the lookup failed or the probes were deferred.
+   *
+   * @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow.
+   */
+  async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
     const { addresses, clock, canDeferFullProbe, transport } = this.#options;
     let listed: readonly PeerAddress[];
     try {
@@ -124,7 +174,7 @@ export class PeerSearch {
     } catch (error) {
       this.#dnsError = messageOf(error);
       this.#foundNoGroup = false;
-      return;
+      return null;
     }
     if (
       isLeaderSlow &&
@@ -132,7 +182,8 @@ export class PeerSearch {
       clock.monotonic() < this.#probedAllAt + listed.length * LEADER_ONLY_MS_PER_ADDRESS
     ) {
       // Incompatible peers have not been ruled out, which must block a bootstrap if the group is released now.
-      return this.incompatiblePeers.startSearch(clock.monotonic());
+      this.incompatiblePeers.startSearch(clock.monotonic());
+      return null;
     }
     const results = new Map<string, ProbeResult | null>();
     const probe = async (address: PeerAddress): Promise<unknown> =>
@@ -143,6 +194,7 @@ export class PeerSearch {
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     const others = [...results].filter(([address]) => address !== transport.address);
     this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");
+    return others.map(([, result]) => result);
   }
 
   /** Reports the members among the results, and returns whether there were any. */

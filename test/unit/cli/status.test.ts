@@ -223,9 +223,22 @@ try       kubectl get pods -o wide
   it("suggests recover, without a confirmation, only while the pod waits for a lost group", () => {
     const bootstrap = { leftMs: 235_000, overdueInMs: 40_000, version: "7" };
     const groupLease = { leftMs: null, trouble: null };
-    const waiting = text({ cluster: { groupLease: { ...groupLease, bootstrap } } });
+    const waiting = text({ cluster: { members: [], groupLease: { ...groupLease, bootstrap } } });
     expect(waiting).toContain("\ntry       kubectl exec app-1 -c tenure -- tenure recover\n");
     expect(text({ cluster: { groupLease: { ...groupLease, bootstrap: null } } })).not.toContain("recover");
+  });
+
+  it("suggests recover in the only survivor, and not at all next to several", () => {
+    const nextTo = (...ordinals: readonly number[]): string => {
+      const survivors = ordinals.map((ordinal) => ({ ...member(ordinal), address: null }));
+      const bootstrap = { leftMs: 235_000, overdueInMs: 0, version: "7", survivors };
+      return text({ cluster: { members: [], groupLease: { leftMs: null, trouble: null, bootstrap } } });
+    };
+    expect(nextTo(2)).toContain("\ntry       kubectl exec app-2 -c tenure -- tenure recover\n");
+    expect(nextTo(0, 2).replaceAll(/\s+/gu, " ")).toContain(
+      "more than one pod of the old group is running: app-0, app-2",
+    );
+    expect(nextTo(0, 2)).not.toContain("recover");
   });
 
   it("suggests resign during a drain", () => {

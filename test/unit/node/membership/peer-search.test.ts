@@ -39,6 +39,7 @@ async function isFirstPod(
     leaderAddress: () => null,
     isNeeded: () => true,
     canDeferFullProbe: () => false,
+    isRenewalOverdue: () => false,
     onMembersFound: () => undefined,
     onNoGroupFound: () => undefined,
   });
@@ -100,6 +101,7 @@ it("probes only a slow leader at first, so that starting pods do not overload ea
       leaderAddress: () => "10.0.0.2:7400",
       isNeeded: () => true,
       canDeferFullProbe: () => canDeferFullProbe,
+      isRenewalOverdue: () => false,
       onMembersFound: () => undefined,
       onNoGroupFound: () => undefined,
     });
