@@ -13,10 +13,10 @@ import { saveArtifacts, type ReportInput, renderReport, skippedKinds } from "./r
 import { Runner } from "./runner.ts";
 import { provokeWrites } from "./executor.ts";
 import { within } from "./wait.ts";
-import { rowOf } from "./kinds.ts";
+import { extraFaults, undecidedKinds } from "./effects.ts";
 import { describe, type Round, roundsOf } from "./schedule.ts";
 import { Testbed } from "./testbed.ts";
-import { namedLockUsableMs, safetyOf, type Verdict, verdictOf } from "./verdict.ts";
+import { namedLockUsableMs, neverHadEffect, safetyOf, type Verdict, verdictOf } from "./verdict.ts";
 
 export interface CampaignResult {
   readonly passed: boolean;
@@ -29,7 +29,6 @@ const MS_PER_MINUTE = 60_000;
 const HEARTBEATS_PER_LEASE = 10;
 const PROGRESS_MS = 10_000;
 const BOOTSTRAP_TIMEOUT_MS = 30_000;
-const MAX_TRIES = 3;
 const RATE_TIMEOUT_MS = 15_000;
 /** Far more than named locks need after any fault, so that only a lock that is stuck exceeds it. */
 const WORKLOAD_TIMEOUT_LEASES = 30;
@@ -113,6 +112,9 @@ class Campaign {
     };
     this.#print(renderReport(input));
     for (const { kind, reason } of skippedKinds(this.#runner)) this.#print(`skipped ${kind}: ${reason}`);
+    for (const kind of undecidedKinds(this.#runner.records, this.#runner.missed.keys())) {
+      this.#print(`undecided ${kind}: it had no effect, but was injected too rarely to be judged`);
+    }
     const passed = [verdict.safety, verdict.other, verdict.timeouts].every(({ length }) => length === 0);
     const directory = this.#request.out ?? (passed ? null : mkdtempSync(join(tmpdir(), "tenure-chaos-kept-")));
     if (directory !== null) {
@@ -153,11 +155,16 @@ class Campaign {
     return problems;
   }
 
-  /** Measures each faked clock rate from the sidecar's log timestamps. Handovers are forced so that it logs. */
+  /**
+   * Measures each faked clock rate from the sidecar's log timestamps. Handovers are forced so that it logs. This fault
+   * lasts for the whole campaign, so the measurement is repeated instead of the injection.
+   */
   async #measureRates(): Promise<void> {
-    const faked = this.#testbed.pods.filter(({ rate }) => rate !== 1);
-    const isDone = (): boolean => this.#signal.aborted || faked.every(({ measuredRate }) => measuredRate !== null);
-    if (!this.#testbed.hasFailed) await provokeWrites(this.#testbed, RATE_TIMEOUT_MS, isDone);
+    const testbed = this.#testbed;
+    const faked = testbed.pods.filter(({ rate }) => rate !== 1);
+    const isDone = (): boolean => this.#signal.aborted || testbed.hasFailed || faked.every((pod) => pod.isRateProven);
+    if (await provokeWrites(testbed, RATE_TIMEOUT_MS, isDone)) return;
+    if (!faked.some((pod) => pod.isRateProven)) testbed.timeouts.push(neverHadEffect("clock-rate"));
   }
 
   /** Resolves with the number of rounds that were run. */
@@ -167,7 +174,7 @@ class Campaign {
     const last = this.#request.rounds ?? Number.POSITIVE_INFINITY;
     for (const round of roundsOf({ seed, nodes, leaseMs, kinds })) {
       if (!(await this.#runRound(round))) return round.number;
-      if (round.number >= last || machineMs() >= endMs) return this.#retryUnproven(round.number);
+      if (round.number >= last || machineMs() >= endMs) return this.#injectUndecided(round.number);
     }
     return 0;
   }
@@ -185,17 +192,13 @@ class Campaign {
     return violations.length === 0 && !this.#testbed.hasFailed && !this.#signal.aborted;
   }
 
-  /** Retries, each in a round of its own, the fault kinds that found no target or had no observable effect. */
-  async #retryUnproven(rounds: number): Promise<number> {
+  /** Injects each kind that has had no effect yet again, in rounds of its own. Resolves with the last round's number. */
+  async #injectUndecided(rounds: number): Promise<number> {
+    const { records, missed } = this.#runner;
     let number = rounds;
-    for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-      for (const kind of this.#runner.unproven()) {
-        number += 1;
-        const [, longest] = rowOf(kind).durationRange;
-        const forMs = Math.round((longest * this.#request.leaseMs) / 2);
-        const fault = { kind, atMs: 0, forMs, target: tries, detail: (tries + 1) / (MAX_TRIES + 2) };
-        if (!(await this.#runRound({ number, faults: [fault], settles: true }))) return number;
-      }
+    for (const fault of extraFaults(() => undecidedKinds(records, missed.keys()), this.#request.leaseMs)) {
+      number += 1;
+      if (!(await this.#runRound({ number, faults: [fault], settles: true }))) break;
     }
     return number;
   }

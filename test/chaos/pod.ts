@@ -48,6 +48,7 @@ const PEER_PORT = 7_400;
 const NO_RESPONSE: LastResponse = { status: 0, reason: "", holder: null };
 /** The minimum process age at which log timestamps give an accurate clock rate. */
 const RATE_AGE_MS = 4_000;
+const RATE_TOLERANCE = 0.01;
 
 export class Pod {
   readonly options: PodOptions;
@@ -79,6 +80,11 @@ export class Pod {
 
   get rate(): number {
     return rateOf(this.options.clock);
+  }
+
+  /** Whether the measured clock rate is the intended one. */
+  get isRateProven(): boolean {
+    return this.measuredRate !== null && Math.abs(this.measuredRate.rate - this.rate) < RATE_TOLERANCE;
   }
 
   get sidecar(): Sidecar | null {
@@ -218,7 +224,8 @@ export class Pod {
     this.logBytes += text.length + 1;
     appendFileSync(this.options.logFile, `${text}\n`);
     const ageMs = Date.now() - spawnedMs;
-    if (ageMs < Math.max(RATE_AGE_MS, this.measuredRate?.ageMs ?? 0) || typeof line["time"] !== "string") return;
+    // A line that is read late distorts the measurement, so each line is measured until one shows the intended rate.
+    if (this.isRateProven || ageMs < RATE_AGE_MS || typeof line["time"] !== "string") return;
     this.measuredRate = { rate: (Date.parse(line["time"]) - spawnedMs) / ageMs, ageMs };
   }
 

@@ -50,13 +50,6 @@ export class Runner {
     this.#note = note;
   }
 
-  /** Returns the fault kinds that were attempted but have had no effect yet. */
-  unproven(): readonly FaultKind[] {
-    const proven = new Set(this.records.filter(({ proof }) => proof !== null).map(({ kind }) => kind));
-    const tried = new Set([...this.records.map(({ kind }) => kind), ...this.missed.keys()]);
-    return [...tried].filter((kind) => !proven.has(kind));
-  }
-
   async run(round: Round, signal: AbortSignal): Promise<void> {
     const started = machineMs();
     await Promise.all(round.faults.map((fault) => this.#inject(round.number, fault, signal)));

@@ -1,9 +1,10 @@
 /**
  * Computes the result of a campaign: safety, liveness and resource violations, and statistics. A campaign also fails if
- * no write was accepted, or if a fault kind never had an effect.
+ * no write was accepted, or if a fault kind never had an effect (effects.ts).
  */
 import { machineMs } from "../../demo/machine-clock.ts";
 import type { ResourceMonitor } from "./resource-monitor.ts";
+import { ineffectiveKinds } from "./effects.ts";
 import { type Failover, failoversOf, gapsOf } from "./failovers.ts";
 import type { FaultKind } from "./kinds.ts";
 import { type Bounds, type Liveness, livenessOf } from "./liveness.ts";
@@ -18,7 +19,7 @@ export interface Verdict {
   readonly safety: readonly string[];
   /** Resource bounds that were exceeded. */
   readonly other: readonly string[];
-  /** Failures that load can cause: a late holder, a fault without effect, a workload that was not exercised. */
+  /** Failures that load can cause: a late holder, a fault kind without effect, a workload that was not exercised. */
   readonly timeouts: readonly string[];
   readonly claims: readonly Claim[];
   readonly faults: readonly FaultRecord[];
@@ -32,7 +33,6 @@ export interface Verdict {
 const NAMED_LOCK_LEASES = 2.5;
 /** The time to detect a dead connection and to reconnect after the maximum backoff. */
 const RECONNECT_MS = 3_500;
-const RATE_TOLERANCE = 0.01;
 
 /**
  * Replacing a crashed holder takes the expiry of the promises on the slowest clock, plus an election. A split vote, or
@@ -88,7 +88,7 @@ export function verdictOf(
     timeouts: [
       ...testbed.timeouts,
       ...late,
-      ...withoutEffect(faults),
+      ...ineffectiveKinds(runner.records).map(neverHadEffect),
       ...idle,
       ...unexercised.map((gap) => `not exercised: ${gap}`),
     ],
@@ -106,10 +106,9 @@ function clockRates(testbed: Testbed, runInterval: Interval): readonly FaultReco
   const edge = { fromMs: runInterval.fromMs, toMs: runInterval.fromMs };
   return testbed.pods
     .filter(({ rate }) => rate !== 1)
-    .map(({ name, rate, measuredRate }) => {
-      const isSeen = measuredRate !== null && Math.abs(measuredRate.rate - rate) < RATE_TOLERANCE;
+    .map(({ name, isRateProven, measuredRate }) => {
       const seen = `the log timestamps advance at ${measuredRate?.rate.toFixed(4)} times real time`;
-      const proof = isSeen ? seen : null;
+      const proof = isRateProven ? seen : null;
       return {
         round: 0,
         kind: "clock-rate",
@@ -123,8 +122,6 @@ function clockRates(testbed: Testbed, runInterval: Interval): readonly FaultReco
     });
 }
 
-function withoutEffect(faults: readonly FaultRecord[]): readonly string[] {
-  const kinds = new Set(faults.map(({ kind }) => kind));
-  const proven = new Set<FaultKind>(faults.filter(({ proof }) => proof !== null).map(({ kind }) => kind));
-  return [...kinds].filter((kind) => !proven.has(kind)).map((kind) => `${kind} was injected but never had an effect`);
+export function neverHadEffect(kind: FaultKind): string {
+  return `${kind} was injected but never had an effect`;
 }
