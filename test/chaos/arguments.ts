@@ -33,6 +33,7 @@ export const HELP = `npm run verify -- chaos [options]
 
 Injects faults into real sidecars, each with a witness application, and checks that no lock ever has two holders.
 Each witness contends for the default lock, for several named locks, and for a share of a partitioned set.
+The sidecars always use mutual TLS.
 As root on Linux, each pod gets its own network namespace. Otherwise all pods use loopback, and faults that need root
 are reported as skipped.
 
@@ -45,7 +46,7 @@ are reported as skipped.
   --slow RATE    clock rate of the slow pod (default: ${SLOW}); mutual exclusion is not guaranteed below 0.9
   --loopback     do not use network namespaces, even as root
   --no-named-locks
-                 use the default lock only, without named locks and shares
+                 use the default lock only, without named locks, shares and bursts
   --bundle FILE  the sidecar to test (default: dist/main.js, rebuilt if stale)
   --out DIR      save the records, logs and timeline in DIR; they are always saved after a failure
   --peer etcd    compare tenure with etcdctl under the same kills and pauses

@@ -6,6 +6,7 @@ import {
   run,
   type Step,
   tryRun,
+  withLock,
 } from "../../clients/typescript/src/index.ts";
 import { machineMs } from "../../demo/machine-clock.ts";
 import type { GiveUp, Grant, GrantStatus, LockDriver, TryResult, Work } from "./lock-driver.ts";
@@ -34,6 +35,15 @@ export class ClientDriver implements LockDriver {
     await run(workOnce, { ...this.#options, lock, signal: finished.signal });
     // The client has one way to give up: it closes its connection.
     return wasAcquired ? null : "disconnected";
+  }
+
+  /** Unlike `acquire`, this allows several concurrent calls for one lock. */
+  async withLock(lock: string, work: Work): Promise<void> {
+    try {
+      await withLock(lock, (hold) => work(this.#grantOf(hold)), { url: this.#options.url });
+    } catch (error) {
+      if (!(error instanceof LockLostError)) throw error;
+    }
   }
 
   async tryAcquire(lock: string, keepMs: number, work: Work): Promise<TryResult> {

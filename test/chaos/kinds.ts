@@ -29,6 +29,8 @@ export const KINDS = {
   starve: row("limit a sidecar to 1% to 2.5% of a core", ["cpu-cgroup"], 4, [0.5, 3], "process"),
   terminate: row("SIGTERM a sidecar, which drains and leaves; a new pod joins", [], 4, [0.05, 0.5], "process"),
   resign: row("the application resigns", [], 4, [0, 0.2], null),
+  burst: row("an application requests hundreds of named locks at once", [], 3, [0.1, 4], null),
+  "burst-leader": row("the leader's application requests hundreds of named locks at once", [], 3, [0.1, 4], null),
   cut: row("isolate a pod from all others", ["namespaces"], 8, [0.3, 4], null),
   "one-way": row("drop all inbound or all outbound packets of a pod", ["namespaces"], 6, [0.5, 4], null),
   partial: row("partition two pods from each other, but not from the rest", ["namespaces"], 5, [0.5, 4], null),

@@ -61,6 +61,8 @@ export class Pod {
   /** Null until the sidecar listens. */
   #apiPort: number | null = null;
   readonly #onResigned: ((status: number) => void)[] = [];
+  readonly #runningBursts = new Set<number>();
+  #lastBurstId = 0;
   lastResponse: LastResponse = NO_RESPONSE;
   /** Set this before stopping the sidecar on purpose. */
   expectsExit = false;
@@ -150,6 +152,7 @@ export class Pod {
       },
       ended: (signal, stderr) => {
         for (const resolve of this.#onResigned.splice(0)) resolve(0);
+        this.#runningBursts.clear();
         if (signal !== "SIGKILL")
           this.options.reported(this, { report: "violation", text: `the witness exited: ${stderr}` });
       },
@@ -165,6 +168,16 @@ export class Pod {
       this.#onResigned.push(resolve);
       this.#sendToWitness({ command: "resign" });
     });
+  }
+
+  /** Starts a burst in the application. The returned function tells whether the burst or the application has ended. */
+  burst(size: number, holdMs: number): () => boolean {
+    if (this.witness === null) throw new Error("the application is not running");
+    this.#lastBurstId += 1;
+    const id = this.#lastBurstId;
+    this.#runningBursts.add(id);
+    this.#sendToWitness({ command: "burst", id, size, holdMs });
+    return () => !this.#runningBursts.has(id);
   }
 
   /** Returns the value of a metric, or null. Unlike `Sidecar.metric`, this works inside the pod's network namespace. */
@@ -216,6 +229,7 @@ export class Pod {
   #onReport(report: Report, reported: PodOptions["reported"]): void {
     if (report.report === "response") this.lastResponse = report;
     if (report.report === "resigned") for (const resolve of this.#onResigned.splice(0)) resolve(report.status);
+    if (report.report === "burst-ended") this.#runningBursts.delete(report.id);
     reported(this, report);
   }
 

@@ -54,7 +54,7 @@ export function renderReport(input: ReportInput): string {
 
 function workloadLines({ testbed, runner }: ReportInput): readonly string[] {
   if (testbed.workload === null) return [];
-  const { namedLocks, partitions, outcomes } = testbed.workload.stats(runner.records);
+  const { namedLocks, partitions, burstLocks, outcomes } = testbed.workload.stats(runner.records);
   const line = (title: string, locks: readonly LockStats[]): string => {
     const sum = (field: keyof LockStats): number => locks.reduce((total, lock) => total + lock[field], 0);
     return (
@@ -66,6 +66,7 @@ function workloadLines({ testbed, runner }: ReportInput): readonly string[] {
   return [
     ...Object.entries(namedLocks).map(([lock, lockStats]) => line(`lock "${lock}"`, [lockStats])),
     line(`${Object.keys(partitions).length} partitions`, Object.values(partitions)),
+    line("bursts", Object.values(burstLocks)),
     `named-lock requests: ${counts.join(", ")}`,
   ];
 }

@@ -8,6 +8,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
 import { messageOf } from "../../src/base/errors.ts";
+import { BURST_FAULTS } from "./burst-faults.ts";
 import { DISK_FAULTS } from "./disk-faults.ts";
 import { type FaultKind, rowOf } from "./kinds.ts";
 import { skipReason } from "./capabilities.ts";
@@ -28,6 +29,7 @@ const EXECUTORS: Executors = {
   ...DISK_FAULTS,
   ...CERTIFICATE_FAULTS,
   ...MEMBER_FAULTS,
+  ...BURST_FAULTS,
 };
 /** Much longer than any liveness bound. */
 const TIMEOUT_MS = 30_000;

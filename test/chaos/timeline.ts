@@ -168,7 +168,7 @@ function legend(names: readonly string[]): string {
 
 function familyOf(kind: FaultKind): keyof typeof FAMILY_COLOURS {
   if (DISK_KINDS.has(kind)) return "disk";
-  if (kind === "resign") return "application";
+  if (kind === "resign" || kind === "burst" || kind === "burst-leader") return "application";
   return rowOf(kind).facet ?? "network";
 }
 

@@ -6,6 +6,8 @@ export type WitnessCommand =
   | { readonly command: "set-port"; readonly port: number | null }
   /** Stop working, then resign. */
   | { readonly command: "resign" }
+  /** Acquire `size` named locks at once, and hold each for `holdMs`. */
+  | { readonly command: "burst"; readonly id: number; readonly size: number; readonly holdMs: number }
   /** Acknowledges one stop report. */
   | { readonly command: "stop-recorded" };
 
@@ -49,5 +51,7 @@ export type Report =
     })
   | { readonly report: "outcome"; readonly outcome: Outcome }
   | { readonly report: "resigned"; readonly status: number }
+  /** Every lock of a burst has been acquired, and then released or lost. */
+  | { readonly report: "burst-ended"; readonly id: number }
   /** A single response violated the API contract, or the witness crashed. */
   | { readonly report: "violation"; readonly text: string };

@@ -166,8 +166,23 @@ async function resign(token: number): Promise<void> {
   sendReport({ report: "resigned", status });
 }
 
+const partitions = Number(PARTITIONS);
+const workload = new Workload({
+  port: relay.port,
+  leaseMs: Number(LEASE_MS),
+  partitions,
+  rate,
+  deadlineOf,
+});
+
+async function burst({ id, size, holdMs }: WitnessCommand & { readonly command: "burst" }): Promise<void> {
+  await workload.burst(size, holdMs);
+  sendReport({ report: "burst-ended", id });
+}
+
 process.on("message", (command: WitnessCommand) => {
   if (command.command === "resign") void resign(claim?.token ?? 0);
+  if (command.command === "burst") void burst(command);
   if (command.command !== "set-port") return;
   ({ port } = command);
   relay.target = port === null ? null : { host: "127.0.0.1", port };
@@ -175,12 +190,4 @@ process.on("message", (command: WitnessCommand) => {
 // Exit when the test bed is gone.
 process.on("disconnect", () => process.exit(0));
 
-const partitions = Number(PARTITIONS);
-const workload = new Workload({
-  port: relay.port,
-  leaseMs: Number(LEASE_MS),
-  partitions,
-  sharesClock: rate === null,
-  deadlineOf,
-});
 await Promise.all([poll(), act(), ...(partitions > 0 ? [workload.run()] : [])]);

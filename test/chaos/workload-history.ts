@@ -1,7 +1,14 @@
 /** The histories of all named locks and partitions of a run, with the progress and coverage checks. */
 import { LockHistory } from "./lock-history.ts";
 import { type Claim, type FaultRecord, podOf } from "./record.ts";
-import { NAMED_LOCKS, type Outcome, partitionNames, REQUIRED_OUTCOMES } from "./workload-plan.ts";
+import {
+  burstNames,
+  MAX_BURST_LOCKS,
+  NAMED_LOCKS,
+  type Outcome,
+  partitionNames,
+  REQUIRED_OUTCOMES,
+} from "./workload-plan.ts";
 
 export interface LockStats {
   readonly acquisitions: number;
@@ -15,6 +22,7 @@ export interface LockStats {
 export interface WorkloadStats {
   readonly namedLocks: Readonly<Record<string, LockStats>>;
   readonly partitions: Readonly<Record<string, LockStats>>;
+  readonly burstLocks: Readonly<Record<string, LockStats>>;
   readonly outcomes: Readonly<Partial<Record<Outcome, number>>>;
 }
 
@@ -24,6 +32,7 @@ export class WorkloadHistory {
   readonly #pods: readonly string[];
   readonly #namedLocks: Histories;
   readonly #partitions: Histories;
+  readonly #burstLocks: Histories = new Map(burstNames(MAX_BURST_LOCKS).map((lock) => [lock, new LockHistory()]));
   readonly #outcomes: Partial<Record<Outcome, number>> = {};
   readonly locks: Histories;
 
@@ -31,11 +40,17 @@ export class WorkloadHistory {
     this.#pods = pods;
     this.#namedLocks = new Map(Object.values(NAMED_LOCKS).map((lock) => [lock, new LockHistory()]));
     this.#partitions = new Map(partitionNames(pods.length).map((lock) => [lock, new LockHistory()]));
-    this.locks = new Map([...this.#namedLocks, ...this.#partitions]);
+    this.locks = new Map([...this.#namedLocks, ...this.#partitions, ...this.#burstLocks]);
   }
 
   count(outcome: Outcome): void {
     this.#outcomes[outcome] = (this.#outcomes[outcome] ?? 0) + 1;
+  }
+
+  /** The number of burst locks that the pod has acquired since `sinceMs`. */
+  burstLocksHeld(pod: string, sinceMs: number): number {
+    const isNew = ({ name, fromMs }: Claim): boolean => podOf(name) === pod && fromMs > sinceMs;
+    return [...this.#burstLocks.values()].filter(({ claims }) => claims.all.some(isNew)).length;
   }
 
   /**
@@ -85,6 +100,7 @@ export class WorkloadHistory {
     return {
       namedLocks: statsOf(this.#namedLocks),
       partitions: statsOf(this.#partitions),
+      burstLocks: statsOf(this.#burstLocks),
       outcomes: { ...this.#outcomes },
     };
   }

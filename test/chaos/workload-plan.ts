@@ -18,6 +18,14 @@ export function partitionNames(pods: number): readonly string[] {
   return Array.from({ length: 2 * pods + 1 }, (_, number) => `${SHARED_SET}/${number}`);
 }
 
+/** The smallest burst exceeds the 256 rows of one peer message, and the largest fills more than three messages. */
+export const MIN_BURST_LOCKS = 300;
+export const MAX_BURST_LOCKS = 900;
+
+export function burstNames(size: number): readonly string[] {
+  return Array.from({ length: size }, (_, number) => `burst/${number}`);
+}
+
 /** The outcome of a request, apart from the claims that it produced. */
 export type Outcome = "released" | "lost" | "kept" | "try-refused" | "timed-out" | "disconnected" | "requested-back";
 

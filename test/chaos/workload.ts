@@ -1,6 +1,6 @@
 /**
  * The named-lock part of the witness: contenders for the locks of workload-plan.ts, and one share of the partitioned
- * set. Each holder reports its claim and writes to the fenced store. Durations scale with the lease duration.
+ * set, and bursts on request. Each holder reports its claim and writes to the fenced store. Durations scale with the lease duration.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
@@ -8,17 +8,19 @@ import { ClientDriver } from "./client-driver.ts";
 import { type DeadlineOf, HttpDriver } from "./http-driver.ts";
 import type { GiveUp, Grant, LockDriver } from "./lock-driver.ts";
 import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./witness-channel.ts";
-import { CLOCK_DRIFT, NAMED_LOCKS, type Outcome, SHARED_SET } from "./workload-plan.ts";
+import { burstNames, CLOCK_DRIFT, NAMED_LOCKS, type Outcome, SHARED_SET } from "./workload-plan.ts";
 
 const WRITE_MS = 100;
+/** Hundreds of holders that wrote as often as the others would overload the test bed. */
+const BURST_WRITE_MS = 500;
 
 export interface WorkloadOptions {
   /** A loopback port that leads to the sidecar, also after the sidecar has restarted. */
   readonly port: number;
   readonly leaseMs: number;
   readonly partitions: number;
-  /** Whether the sidecar runs on the same monotonic clock as this process, which the TypeScript client requires. */
-  readonly sharesClock: boolean;
+  /** The rate of the sidecar's clock, or null if the sidecar uses the same clock as this process. */
+  readonly rate: number | null;
   readonly deadlineOf: DeadlineOf;
 }
 
@@ -41,8 +43,28 @@ export class Workload {
       this.#repeat(0.1, 0.5, () => this.#acquire(this.#httpDriver(), impatient, 0.2, 0.6)),
       this.#repeat(1, 3, () => this.#waitImpatiently()),
       this.#repeat(0.2, 0.8, () => this.#tryJob()),
-      this.#preferredDriver().share(SHARED_SET, this.#options.partitions, (grant) => this.#use(grant, 1, 20)),
+      this.#preferredDriver().share(SHARED_SET, this.#options.partitions, (grant) =>
+        this.#use(grant, this.#randomMs(1, 20)),
+      ),
     ]);
+  }
+
+  /** Always uses the TypeScript client, because only a session delivers hundreds of requests in one read. */
+  async burst(size: number, holdMs: number): Promise<void> {
+    const { port, rate } = this.#options;
+    const driver = new ClientDriver(port, this.#nextClient("burst"));
+    const startedMs = machineMs();
+    // The client assumes that the sidecar's clock runs at its own rate. A fast sidecar's TTL passes sooner than that.
+    // Every TTL counts from a time after the start of the burst, so scaling from the start is conservative.
+    const onSidecarClock = (grant: Grant): Grant => ({
+      ...grant,
+      status: async () => {
+        const { untilMs, wanted } = await grant.status();
+        return { untilMs: startedMs + (untilMs - startedMs) / Math.max(1, rate ?? 1), wanted };
+      },
+    });
+    const work = (grant: Grant): Promise<void> => this.#use(onSidecarClock(grant), holdMs, { writeMs: BURST_WRITE_MS });
+    await Promise.all(burstNames(size).map((lock) => driver.withLock(lock, work)));
   }
 
   async #repeat(minPause: number, maxPause: number, attempt: () => Promise<void>): Promise<never> {
@@ -53,7 +75,7 @@ export class Workload {
   }
 
   async #acquire(driver: LockDriver, lock: string, minHold: number, maxHold: number, giveUp?: GiveUp): Promise<void> {
-    const outcome = await driver.acquire(lock, (grant) => this.#use(grant, minHold, maxHold), giveUp);
+    const outcome = await driver.acquire(lock, (grant) => this.#use(grant, this.#randomMs(minHold, maxHold)), giveUp);
     if (outcome !== null) reportOutcome(outcome);
   }
 
@@ -68,16 +90,16 @@ export class Workload {
   async #tryJob(): Promise<void> {
     const keepMs = Math.round(this.#randomMs(0.4, 1));
     const keepUntilMs = machineMs() + keepMs;
-    const work = (grant: Grant): Promise<void> => this.#use(grant, 0, 0.2, keepUntilMs);
+    const work = (grant: Grant): Promise<void> => this.#use(grant, this.#randomMs(0, 0.2), { keepUntilMs });
     const result = await this.#preferredDriver().tryAcquire(NAMED_LOCKS.job, keepMs, work);
     if (result === "refused") reportOutcome("try-refused");
   }
 
-  /** Writes under a grant for a random time, or until the grant ends. Resolves once the stop is on record. */
-  async #use(grant: Grant, minHold: number, maxHold: number, keepUntilMs = 0): Promise<void> {
+  /** Writes under a grant for `holdMs`, or until the grant ends. Resolves once the stop is on record. */
+  async #use(grant: Grant, holdMs: number, { keepUntilMs = 0, writeMs = WRITE_MS } = {}): Promise<void> {
     const { lock, client, token } = grant;
     const holder = { lock, client, token };
-    const endMs = machineMs() + this.#randomMs(minHold, maxHold);
+    const endMs = machineMs() + holdMs;
     let claim: { readonly fromMs: number; readonly untilMs: number } | null = null;
     let outcome: Outcome = "lost";
     for (;;) {
@@ -92,7 +114,7 @@ export class Workload {
         outcome = wanted ? "requested-back" : "released";
         break;
       }
-      await delay(Math.min(WRITE_MS, endMs - nowMs));
+      await delay(Math.min(writeMs, endMs - nowMs));
     }
     if (claim === null) return;
     const atMs = machineMs();
@@ -103,9 +125,10 @@ export class Workload {
     scheduleStaleWrite({ ...holder, untilMs: claim.untilMs });
   }
 
+  /** Beside a faked clock, only the HTTP API gives the exact deadline. */
   #preferredDriver(): LockDriver {
-    const { sharesClock, port } = this.#options;
-    return sharesClock ? new ClientDriver(port, this.#nextClient("client")) : this.#httpDriver();
+    const { rate, port } = this.#options;
+    return rate === null ? new ClientDriver(port, this.#nextClient("client")) : this.#httpDriver();
   }
 
   #httpDriver(): LockDriver {
