@@ -10,6 +10,8 @@ import { COMPUTING, LONGEST } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
+/** This test keeps two cores busy at the default timing, so it cannot run alongside others. */
+const CAPACITY_TEST = "test/process/capacity.test.ts";
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict"].map((name) => `test/cluster/${name}.test.ts`);
@@ -60,6 +62,7 @@ export default defineConfig({
         test: {
           name: "process",
           include: PROCESS_TESTS,
+          exclude: [CAPACITY_TEST],
           pool: "forks",
           // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
           maxWorkers: 3,
@@ -79,6 +82,15 @@ export default defineConfig({
           fileParallelism: false,
           ...CLUSTER,
           sequence: { groupOrder: 3 },
+        },
+      },
+      {
+        test: {
+          name: "capacity",
+          include: [CAPACITY_TEST],
+          pool: "forks",
+          testTimeout: 120_000,
+          sequence: { groupOrder: 4 },
         },
       },
     ],

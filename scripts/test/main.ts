@@ -104,6 +104,9 @@ interface Tests {
   readonly minTests?: number;
 }
 
+/** These tests need the machine to themselves, so they run after all lanes have finished. */
+const CAPACITY: Tests = { name: "capacity", args: ["--project=capacity"] };
+
 /** Selects the process tests that SHORT_RUN lists. */
 function shortRun(): Tests {
   const files = new Set(SHORT_RUN.map(([file]) => `test/process/${file}.test.ts`));
@@ -233,8 +236,9 @@ async function main(options: readonly string[]): Promise<void> {
   const outcomes = await Promise.all(steps.map((step) => runStep(step, isFiltered)));
   const lanes = lanesOf(options);
   const firstRuns = await Promise.all(lanes.map((lane) => runLane(lane, lanes.length === 1)));
+  const lastRuns = await runLane(options.includes("--all") ? [CAPACITY] : [], true);
   const evaluations: Evaluation[] = [];
-  for (const firstRun of firstRuns.flat()) evaluations.push(await retryAndEvaluate(firstRun));
+  for (const firstRun of [...firstRuns.flat(), ...lastRuns]) evaluations.push(await retryAndEvaluate(firstRun));
   outcomes.push(...evaluations.map(({ outcome }) => outcome));
   const skipped = evaluations.flatMap((evaluation) => evaluation.skipped);
   if (skipped.length > 0) console.log(["\nskipped:", ...countByReason(skipped)].join("\n"));

@@ -20,6 +20,8 @@ export interface GroupSettings {
   readonly size: number;
   readonly leaseDuration?: string;
   readonly heartbeatInterval?: string;
+  /** Leaves the lease duration, the heartbeat interval and the application timeout at the sidecar's defaults. */
+  readonly defaultTiming?: boolean;
   /** Additional environment variables, for all members or by name. */
   readonly env?: Readonly<Record<string, string>> | ((name: string) => Readonly<Record<string, string>>);
   /** The program to run instead of dist/main.js. Called at each start. */
@@ -93,21 +95,24 @@ export class LocalGroup {
 
   environment(name: string): Record<string, string> {
     const { leaseDuration = "1s", heartbeatInterval = "100ms", env = {}, secure = false } = this.settings;
+    const timing = {
+      TENURE_LEASE_DURATION: leaseDuration,
+      TENURE_HEARTBEAT_INTERVAL: heartbeatInterval,
+      // Disabled, because the test's occasional requests must not be treated as an application that has gone idle.
+      TENURE_APPLICATION_TIMEOUT: "0",
+    };
     return {
       TENURE_NAME: name,
       TENURE_SERVICE: SERVICE,
       TENURE_GROUP_LEASE: `file:${join(this.directory, "group")}`,
       TENURE_DATA_DIR: this.dataDir(name),
-      TENURE_LEASE_DURATION: leaseDuration,
-      TENURE_HEARTBEAT_INTERVAL: heartbeatInterval,
       TENURE_DNS_SERVER: this.dns.address,
       TENURE_PEER_HOST: "127.0.0.1",
       TENURE_PEER_PORT: String(this.#peerPorts.get(name) ?? 0),
       TENURE_HTTP_PORT: "0",
       TENURE_OPS_HOST: "127.0.0.1",
       TENURE_OPS_PORT: "0",
-      // Disabled, because the test's occasional requests must not be treated as an application that has gone idle.
-      TENURE_APPLICATION_TIMEOUT: "0",
+      ...(this.settings.defaultTiming === true ? {} : timing),
       ...(secure ? { TENURE_TLS_DIR: this.tlsDir(name) } : { TENURE_INSECURE_PEERS: "true" }),
       ...(typeof env === "function" ? env(name) : env),
     };

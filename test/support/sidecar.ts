@@ -14,10 +14,12 @@ import { Timeout } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
-/** The Node.js flags and allocator settings of the container image. */
+/** The Node.js flags and the environment of the container image, except for its PATH. */
 const FLAGS = DOCKERFILE.match(/^ENTRYPOINT .*/mu)?.[0].match(/--[\w=-]+/gu) ?? [];
-const ALLOCATOR = Object.fromEntries<string>(
-  [...DOCKERFILE.matchAll(/(MALLOC_\w+)=(\d+)/gu)].map(([, key = "", value = ""]) => [key, value]),
+const IMAGE_ENV = Object.fromEntries<string>(
+  (DOCKERFILE.match(/^ENV .*/gmu) ?? [])
+    .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])
+    .flatMap(([, key = "", value = ""]) => (key === "PATH" ? [] : [[key, value] as const])),
 );
 
 export interface Leader {
@@ -93,7 +95,7 @@ export class Sidecar {
     this.name = name;
     const [program, ...rest] = [...command, process.execPath, ...FLAGS, main];
     const own = Object.fromEntries(Object.entries(process.env).filter(([key]) => !key.startsWith("TENURE_")));
-    this.child = spawn(program, rest, { env: { ...own, ...ALLOCATOR, ...env }, stdio: ["ignore", "pipe", "pipe"] });
+    this.child = spawn(program, rest, { env: { ...own, ...IMAGE_ENV, ...env }, stdio: ["ignore", "pipe", "pipe"] });
     children.add(this.child);
     this.exited = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
