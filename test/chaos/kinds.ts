@@ -66,6 +66,10 @@ export const FAULT_KINDS: readonly FaultKind[] = (Object.keys(KINDS) as FaultKin
  */
 export const SLOW_KINDS: readonly FaultKind[] = ["certificate-rotated", "certificate-expired", "certificate-foreign"];
 
+export function isBurst(kind: FaultKind): boolean {
+  return kind === "burst" || kind === "burst-leader";
+}
+
 export function isFaultKind(text: string): text is FaultKind {
   return Object.hasOwn(KINDS, text);
 }

@@ -3,7 +3,7 @@
  * without a holder. Each row covers ROW_MS, so a long campaign grows downward.
  */
 import { gapsOf } from "./failovers.ts";
-import { type FaultKind, rowOf } from "./kinds.ts";
+import { type FaultKind, isBurst, rowOf } from "./kinds.ts";
 import type { Claim, FaultRecord, Interval } from "./record.ts";
 
 export interface TimelineInput {
@@ -168,7 +168,7 @@ function legend(names: readonly string[]): string {
 
 function familyOf(kind: FaultKind): keyof typeof FAMILY_COLOURS {
   if (DISK_KINDS.has(kind)) return "disk";
-  if (kind === "resign" || kind === "burst" || kind === "burst-leader") return "application";
+  if (kind === "resign" || isBurst(kind)) return "application";
   return rowOf(kind).facet ?? "network";
 }
 

@@ -51,6 +51,19 @@ describe("availability after the faults stop at 1000 ms", () => {
   });
 });
 
+describe("the effect of a burst", () => {
+  it("counts only the burst locks that the pod has acquired since the burst began", () => {
+    const history = new WorkloadHistory(PODS);
+    hold(history, "burst/0", "a", 900, 1_100);
+    hold(history, "burst/1", "b", 1_100, 1_200);
+    hold(history, "queue", "a", 1_100, 1_200);
+    expect(history.burstLocksHeld("a", 1_000)).toBe(0);
+    hold(history, "burst/0", "a", 1_200, 1_300);
+    hold(history, "burst/1", "a", 1_200, 1_300);
+    expect(history.burstLocksHeld("a", 1_000)).toBe(2);
+  });
+});
+
 describe("coverage", () => {
   function exercised(): WorkloadHistory {
     const history = new WorkloadHistory(PODS);

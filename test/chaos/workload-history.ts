@@ -1,4 +1,5 @@
 /** The histories of all named locks and partitions of a run, with the progress and coverage checks. */
+import { isBurst } from "./kinds.ts";
 import { LockHistory } from "./lock-history.ts";
 import { type Claim, type FaultRecord, podOf } from "./record.ts";
 import {
@@ -22,6 +23,7 @@ export interface LockStats {
 export interface WorkloadStats {
   readonly namedLocks: Readonly<Record<string, LockStats>>;
   readonly partitions: Readonly<Record<string, LockStats>>;
+  /** For these locks, the bursts themselves do not count as faults. */
   readonly burstLocks: Readonly<Record<string, LockStats>>;
   readonly outcomes: Readonly<Partial<Record<Outcome, number>>>;
 }
@@ -95,12 +97,15 @@ export class WorkloadHistory {
   }
 
   stats(faults: readonly FaultRecord[]): WorkloadStats {
-    const statsOf = (histories: Histories): Record<string, LockStats> =>
-      Object.fromEntries([...histories].map(([lock, history]) => [lock, lockStats(history, faults)]));
+    const statsOf = (histories: Histories, during = faults): Record<string, LockStats> =>
+      Object.fromEntries([...histories].map(([lock, history]) => [lock, lockStats(history, during)]));
     return {
       namedLocks: statsOf(this.#namedLocks),
       partitions: statsOf(this.#partitions),
-      burstLocks: statsOf(this.#burstLocks),
+      burstLocks: statsOf(
+        this.#burstLocks,
+        faults.filter(({ kind }) => !isBurst(kind)),
+      ),
       outcomes: { ...this.#outcomes },
     };
   }
