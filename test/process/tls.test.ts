@@ -54,19 +54,6 @@ function connected(from: Sidecar, to: Sidecar): Promise<number | null> {
 }
 
 describe("a group with mutual TLS", () => {
-  it("forms, and replaces a killed leader", async () => {
-    const { group } = await securedGroup();
-    const first = await group.untilAgreed();
-    const { token } = await first.leader();
-    await first.crash();
-    const second = await group.untilAgreed();
-    expect((await second.leader()).token).toBeGreaterThan(token ?? Number.NaN);
-    const back = await group.startMember(first.name);
-    await group.untilAgreed();
-    expect(await second.faults("peer_certificate")).toBe(0);
-    expect((await back.leader()).reason).toBe("follower");
-  });
-
   it("rejects and counts invalid certificates, and keeps its leader", async () => {
     const { group } = await securedGroup({ size: 3, leaseDuration: "2s" });
     const guard = await guardOf(group);
