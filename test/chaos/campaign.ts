@@ -192,7 +192,7 @@ class Campaign {
     return violations.length === 0 && !this.#testbed.hasFailed && !this.#signal.aborted;
   }
 
-  /** Injects each kind that has had no effect yet again, in rounds of its own. Resolves with the last round's number. */
+  /** Injects each undecided kind again, in rounds of its own. Resolves with the last round's number. */
   async #injectUndecided(rounds: number): Promise<number> {
     const { records, missed } = this.#runner;
     let number = rounds;

@@ -27,8 +27,8 @@ export function undecidedKinds(faults: readonly Injected[], missed: Iterable<Fau
 }
 
 /**
- * Yields faults until every kind is decided or has used up its attempts. The caller injects each fault on its own before
- * it takes the next. The faults have their longest duration, and alternate between the holder and the other pods.
+ * Yields faults until every kind is decided or has used up its attempts. The caller injects each fault before it takes
+ * the next. The faults have their longest duration, and alternate between the holder and the other pods.
  */
 export function* extraFaults(undecided: () => readonly FaultKind[], leaseMs: number): Generator<PlannedFault, void> {
   for (let attempt = 0; attempt < MAX_EXTRA_ATTEMPTS; attempt += 1) {

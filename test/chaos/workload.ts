@@ -1,6 +1,7 @@
 /**
- * The named-lock part of the witness: contenders for the locks of workload-plan.ts, and one share of the partitioned
- * set, and bursts on request. Each holder reports its claim and writes to the fenced store. Durations scale with the lease duration.
+ * The named-lock part of the witness: contenders for the locks of workload-plan.ts, one share of the partitioned set,
+ * and bursts on request. Each holder reports its claim and writes to the fenced store. Durations scale with the lease
+ * duration.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
