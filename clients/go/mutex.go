@@ -91,7 +91,7 @@ func (l *Lock) acquireAny(
 	wake := make(chan struct{}, 1)
 	requests := make([]*request, len(names))
 	for i, name := range names {
-		requests[i] = l.submit(source, backend.Request{Name: name, TryUntil: tryUntil}, wake)
+		requests[i] = l.submit(source, backend.Request{Name: name, TryUntil: tryUntil, IsFIFO: tryUntil.IsZero()}, wake)
 	}
 	var winner *request
 	defer func() {

@@ -96,6 +96,7 @@ export class FakePolling {
     const client = query.get("client") ?? "";
     check(!query.has("client") || CLIENT_ID.test(client), "the client ID is invalid");
     check(!query.has("try") || !query.has("index"), "try cannot be combined with index");
+    check(!query.has("fifo"), "a sidecar without sessions does not support fifo");
     const body = JSON.parse(json || "{}") as Exchange["body"];
     const exchange = { socket, query, client: this.ignoresClientIds ? "" : client, body, response };
     if (method === "POST") return this.#resign(this.#state.lock(name), exchange);

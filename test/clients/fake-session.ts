@@ -52,8 +52,8 @@ export class FakeSessions {
     state.events.on("change", () => this.#sessions.forEach((session) => session.advance()));
   }
 
-  get waiters(): number {
-    return [...this.#sessions.values()].reduce((sum, session) => sum + session.waiters, 0);
+  get waiters(): readonly Acquire[] {
+    return [...this.#sessions.values()].flatMap((session) => session.waiters);
   }
 
   hasClient(client: string): boolean {
@@ -97,8 +97,11 @@ class Session {
     this.#socket = socket;
   }
 
-  get waiters(): number {
-    return this.#socket.destroyed ? 0 : [...this.#requests.values()].filter(({ isWaiting }) => isWaiting).length;
+  get waiters(): readonly Acquire[] {
+    if (this.#socket.destroyed) return [];
+    return [...this.#requests.values()].flatMap(({ message, isWaiting }) =>
+      isWaiting && message.op === "acquire" ? [message] : [],
+    );
   }
 
   open(head: Buffer): void {

@@ -56,6 +56,8 @@ export interface Counts {
   readonly holds: number;
   /** Requests in the queues of all locks. */
   readonly waiters: number;
+  /** Waiters whose request has `"fifo":true`. */
+  readonly fifoWaiters: number;
   readonly sessionRequests: number;
   readonly jobRequests: number;
   readonly renewals: number;
@@ -124,7 +126,8 @@ export class FakeSidecar {
   get counts(): Counts {
     return {
       holds: this.#state.locks.filter(({ owner }) => owner !== null).length,
-      waiters: this.#polling.waiters + this.#sessions.waiters,
+      waiters: this.#polling.waiters + this.#sessions.waiters.length,
+      fifoWaiters: this.#sessions.waiters.filter(({ fifo }) => fifo === true).length,
       sessionRequests: this.#state.sessionRequests,
       jobRequests: this.jobs.length,
       renewals: this.#sessions.log.renewals,

@@ -24,6 +24,7 @@ export interface Acquire {
   readonly name: string;
   readonly at: number;
   readonly try?: boolean;
+  readonly fifo?: boolean;
   readonly job?: Job;
   readonly token?: number;
 }
@@ -73,11 +74,12 @@ export function parseMessage(line: Uint8Array): ClientMessage {
   check(line.length <= MAX_MESSAGE_BYTES, "the message is too long");
   const message: unknown = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(line));
   check(isObject(message), "the message is not an object");
-  const { op, id, at, name, token } = message;
+  const { op, id, at, name, token, fifo } = message;
   if (op !== "renew") check(isIntegerIn(id, 1), "id must be a positive integer");
   if (op !== "release" && op !== "abandon") check(Number.isFinite(at), "at must be a number");
   check(token === undefined || isIntegerIn(token, 1), "token must be a positive integer");
   check(name === undefined || isName(name), "name is invalid");
+  check(fifo === undefined || op === "acquire", "only acquire has fifo");
   if (op === "acquire") checkAcquire(message);
   else if (op === "share") checkShare(message);
   else if (op === "release") checkRelease(message);
@@ -85,9 +87,12 @@ export function parseMessage(line: Uint8Array): ClientMessage {
   return message as unknown as ClientMessage;
 }
 
-function checkAcquire({ name, try: isTry, job }: Fields): void {
+function checkAcquire({ name, try: isTry, fifo, job, token }: Fields): void {
   check(name !== undefined, "name is missing");
   check(isTry === undefined || typeof isTry === "boolean", "try must be a boolean");
+  check(fifo === undefined || typeof fifo === "boolean", "fifo must be a boolean");
+  const isQueued = isTry !== true && job === undefined && token === undefined;
+  check(fifo !== true || isQueued, "fifo applies only to a request that queues");
   if (job === undefined) return;
   check(isObject(job), "job must be an object");
   const { run, calledAt, keepMs, dueAt, name: jobName } = job;

@@ -112,7 +112,7 @@ export class SessionRequest implements LockRequest, GrantOwner {
 
   /** Sends the request on a new connection, resuming the grants that are not lost. */
   submit(): void {
-    const { name, of, isTry = false, job } = this.#spec;
+    const { name, of, isTry = false, isFifo = false, job } = this.#spec;
     const held = [...this.#grants.values()].filter(({ isLost }) => !isLost);
     const at = performance.now();
     this.#wasSent = true;
@@ -121,7 +121,7 @@ export class SessionRequest implements LockRequest, GrantOwner {
       const options = { ...(!this.#acceptsMore && { more: false }), ...(held.length > 0 && { held: tokens }) };
       void this.#send({ op: "share", name, of, at, ...options });
     } else if (this.#grants.size === 0) {
-      void this.#send({ op: "acquire", name, at, try: isTry || undefined, job });
+      void this.#send({ op: "acquire", name, at, try: isTry || undefined, fifo: isFifo || undefined, job });
     } else if (held[0] !== undefined) {
       void this.#send({ op: "acquire", name, at, token: held[0].token });
     }

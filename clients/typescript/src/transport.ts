@@ -25,6 +25,8 @@ export interface RequestSpec {
   readonly of?: number | undefined;
   /** Requests the lock without queueing. */
   readonly isTry?: boolean;
+  /** Exempts a queued request from balancing, so that no later request passes it. Only a session supports it. */
+  readonly isFifo?: boolean;
   readonly job?: Job;
   readonly stopMs?: number | undefined;
   /** When the application made the call, on the clock of `performance.now()`. */

@@ -25,6 +25,8 @@ type Request struct {
 	Of int
 	// TryUntil, unless zero, makes the request a try, which does not queue. A polling backend gives up at this time.
 	TryUntil time.Time
+	// IsFIFO exempts a queued request from balancing, so that no later request passes it. Only a session supports it.
+	IsFIFO bool
 	// Job makes a try one run of a scheduled job.
 	Job *Job
 	// StopTime is how long before its deadline a holder stops working. Zero means a quarter of the lease.

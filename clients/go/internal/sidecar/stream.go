@@ -27,6 +27,7 @@ type clientMessage struct {
 	Name   string           `json:"name,omitempty"`
 	At     timestamp        `json:"at,omitempty"`
 	Try    bool             `json:"try,omitempty"`
+	FIFO   bool             `json:"fifo,omitempty"`
 	Job    *jobMessage      `json:"job,omitempty"`
 	Token  int64            `json:"token,omitempty"`
 	Of     int              `json:"of,omitempty"`

@@ -57,7 +57,7 @@ func (t *sessionTicket) sendRequest() {
 			message.Job.DueAt = &dueAt
 		}
 	default:
-		message.Try = t.request.IsTry()
+		message.Try, message.FIFO = t.request.IsTry(), t.request.IsFIFO
 	}
 	t.wasSent = true
 	t.session.send(message)

@@ -48,7 +48,8 @@ def lock(
     if timeout is not None and not (isinstance(timeout, (int, float)) and timeout >= 0):
         raise ValueError(f"timeout must be None or a number of seconds, at least 0, not {timeout!r}")
     names = [name] if permits == 1 else [f"{name}/{slot}" for slot in range(permits)]
-    slots = [Spec(slot, is_try=timeout == 0, stop_time=stop_time, max_hold=max_hold) for slot in names]
+    is_try = timeout == 0
+    slots = [Spec(slot, is_try=is_try, is_fifo=not is_try, stop_time=stop_time, max_hold=max_hold) for slot in names]
     check_spec(slots[-1])
     return Lock(name, slots, inf if timeout is None else timeout, url)
 

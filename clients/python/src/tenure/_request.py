@@ -40,6 +40,8 @@ class Spec:
     of: int | None = None
     #: Whether the request is denied rather than queued if the lock is unavailable. This is true for every job.
     is_try: bool = False
+    #: Whether a queued request is exempt from balancing, so that no later request passes it. Requires a session.
+    is_fifo: bool = False
     job: Job | None = None
     #: Whether the request acquires the lock again after a loss, and retries after the sidecar has reached a limit.
     repeats: bool = False

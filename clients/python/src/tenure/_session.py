@@ -300,6 +300,8 @@ class SessionChannel(Channel):
                 message["job"]["dueAt"] = job.due_at_ms
         elif spec.is_try:
             message["try"] = True
+        elif spec.is_fifo:
+            message["fifo"] = True
         self._is_sent = self._has_reached_sidecar = True
         self._session.send(message)
         self._session.renew_by(monotonic() + _MAX_RENEW_INTERVAL)

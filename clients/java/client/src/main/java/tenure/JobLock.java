@@ -61,7 +61,7 @@ final class JobLock {
     private static Lease acquire(Options options, Transport.Job job) throws InterruptedException {
         if (Thread.interrupted()) throw new InterruptedException();
         long until = job.requestedAt() + RESULT_TIMEOUT;
-        Transport.Spec spec = new Transport.Spec(options.name(), 0, true, job, options.stopTime());
+        Transport.Spec spec = new Transport.Spec(options.name(), 0, true, false, job, options.stopTime());
         while (true) {
             Claim claim = new Claim(Claim.Kind.JOB, options.address());
             long connectBy = Math.min(until, Clock.now() + CONNECT_TIMEOUT);

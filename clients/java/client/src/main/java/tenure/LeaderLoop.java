@@ -33,7 +33,7 @@ final class LeaderLoop {
         this.onOverrun = onOverrun;
         isShare = partitions > 0;
         claim = new Claim(Claim.Kind.LOOP, options.address());
-        Transport.Spec spec = new Transport.Spec(options.name(), partitions, false, null, options.stopTime());
+        Transport.Spec spec = new Transport.Spec(options.name(), partitions, false, false, null, options.stopTime());
         request = options.transport().open(spec, claim);
     }
 

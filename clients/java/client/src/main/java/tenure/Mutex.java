@@ -61,7 +61,7 @@ final class Mutex {
             List<Transport.Request> requests = new ArrayList<>();
             try {
                 for (String slot : slots) {
-                    Transport.Spec spec = new Transport.Spec(slot, 0, isTry, null, options.stopTime());
+                    Transport.Spec spec = new Transport.Spec(slot, 0, isTry, !isTry, null, options.stopTime());
                     requests.add(options.transport().open(spec, claim));
                 }
                 Lease lease = claim.awaitGrant(until);

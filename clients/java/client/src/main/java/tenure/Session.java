@@ -422,6 +422,7 @@ final class Session implements Transport {
         }
 
         private String modeField() {
+            if (spec.isFifo()) return ",\"fifo\":true";
             Job job = spec.job();
             if (job == null) return spec.isTry() ? ",\"try\":true" : "";
             return ",\"job\":{\"run\":\"" + job.run() + "\",\"calledAt\":" + job.calledAt() + ",\"keepMs\":"

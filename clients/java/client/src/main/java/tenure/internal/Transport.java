@@ -22,10 +22,12 @@ public interface Transport {
      * @param name the name of the lock or set, or null for the default lock
      * @param partitions the size of the set for a share, otherwise 0
      * @param isTry whether the request is denied instead of queued
+     * @param isFifo whether a queued request is exempt from balancing, so that no later request passes it; only a
+     *     session supports this
      * @param job the run to record, or null
      * @param stopTime the time that the work needs to stop, or null for a quarter of the lease
      */
-    record Spec(String name, int partitions, boolean isTry, Job job, Duration stopTime) {
+    record Spec(String name, int partitions, boolean isTry, boolean isFifo, Job job, Duration stopTime) {
         public boolean isShare() {
             return partitions > 0;
         }
