@@ -41,9 +41,11 @@ export class LimitMonitor {
       if (event.kind === "roleChanged") this.#hasReserved = false;
       if (event.kind === "snapshotTaken" && event.from === "self") counters.logCompacted += 1;
       if (event.kind === "tenureCommitted") this.#measure("historyFull", view.history.length);
+      if (event.kind === "jobsDecided" && event.results.some(({ kind }) => kind === "full")) counters.jobTableFull += 1;
     }
     for (const entry of effects.apply) {
       if (entry.kind !== "noop" || entry.job === undefined) continue;
+      if (entry.job.evicts !== undefined) counters.jobRecordEvicted += 1;
       this.#measure("jobOccurrencesFull", entry.job.record.occurrences.length);
     }
   }

@@ -13,7 +13,6 @@ const TRANSPORT_LIMITS = ["LOCK_BACKPRESSURE_BYTES", "MAX_PEER_QUEUE_BYTES"];
 /** The constants that limits.ts does not lower, by reason. */
 const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
   "scenario.ts lowers it, because the clients and checks depend on its value": [
-    "MAX_JOB_RECORDS",
     "MAX_LOCKS",
     "TOKEN_HEADROOM",
   ],
@@ -80,6 +79,7 @@ function constantsOf(source: string): readonly string[] {
 }
 
 function constantOf(field: string): string {
+  if (field === "maxJobs") return "MAX_JOB_RECORDS";
   return field.replaceAll(/[A-Z]/g, "_$&").toUpperCase();
 }
 

@@ -22,6 +22,8 @@ export const LIMIT_RANGES = {
   maxOpenRounds: [2, 16],
   maxHistory: [1, 8],
   maxInputQueue: [4, 32],
+  // The keep times of locks fill the table. `Swarm.maxJobs` takes precedence, because scheduled jobs need room.
+  maxJobs: [1, 4],
   maxJobOperations: [1, 3],
   snapshotPartRecords: [1, 4],
   maxLockRows: [1, 8],
@@ -53,6 +55,8 @@ export const LIMIT_EVENTS = {
   lockMessageDropped: "lockBackpressureBytes",
   tableUnderBackpressure: "lockBackpressureBytes",
   peerQueueFull: "maxPeerQueueBytes",
+  jobRecordEvicted: "maxJobs",
+  jobTableFull: "maxJobs",
   jobOccurrencesFull: "maxJobOccurrences",
 } as const;
 
