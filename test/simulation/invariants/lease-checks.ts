@@ -8,7 +8,8 @@
 import type { FencingToken, HolderMs, MemberId, Term } from "../../../src/base/types.ts";
 import { majoritySize } from "../../../src/lease/majority.ts";
 import type { Effects, Input } from "../../../src/raft/effect.ts";
-import type { CoreView } from "../../../src/raft/view.ts";
+import { isMemberOf } from "../../../src/raft/entry.ts";
+import type { CoreView, PeerView } from "../../../src/raft/view.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { Application } from "../application.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
@@ -211,10 +212,12 @@ export class LeaseChecks {
    * to release a group whose members are all leaving (G7).
    */
   #checkTransfer(sidecar: NodeProcess, view: CoreView, nowMs: number, ticked: boolean): void {
-    const { role, revoked, term, leaving, peers } = view;
+    const { role, revoked, term, leaving, peers, configuration } = view;
     const { position, settings } = sidecar.machine;
     const state = this.#stateOf(sidecar);
-    if (role !== "leader" || !revoked || (leaving && peers.every((peer) => peer.leaving))) {
+    // A member remains a peer until its removal is committed.
+    const isStaying = (peer: PeerView): boolean => !peer.leaving && isMemberOf(configuration, peer.member.id);
+    if (role !== "leader" || !revoked || (leaving && !peers.some(isStaying))) {
       state.transferSince = null;
       return;
     }
