@@ -230,10 +230,11 @@ paths:
       tags: [named locks]
       summary: Acquire or renew a named lock
       description: |
-        The first request adds the process to the lock's wait queue. Waiters acquire a lock in FIFO order. Locks that
-        share a prefix up to the last `/` are balanced instead: the waiting pod that holds the fewest of them goes
-        first. A process that stops polling for 2 s is removed from the queue. A process that disconnects, or whose long
-        poll times out, keeps its place for that time but is passed over until its next request.
+        The first request adds the process to the lock's wait queue. Waiters acquire a lock in FIFO order. Without
+        `fifo`, locks that share a prefix up to the last `/` are balanced: the waiting pod that holds the fewest of them
+        goes first, but no waiter is passed over more than three times. A process that stops polling for 2 s is removed
+        from the queue. A process that disconnects, or whose long poll times out, keeps its place for that time but is
+        passed over until its next request.
 
         The holder repeats the request to extend its deadline. If it stops polling, the lock is released once the
         deadline has passed and either its connection has closed or `TENURE_APPLICATION_TIMEOUT` has expired.
@@ -251,6 +252,7 @@ paths:
         - { $ref: "#/components/parameters/Index" }
         - { $ref: "#/components/parameters/Wait" }
         - { $ref: "#/components/parameters/Try" }
+        - { $ref: "#/components/parameters/Fifo" }
       responses:
         "200": { $ref: "#/components/responses/LockHolder" }
         "400": { $ref: "#/components/responses/BadRequest" }
@@ -679,6 +681,11 @@ components:
       description: The common prefix of the set's lock names, without the final `/`. Encoded like a lock name.
       schema: { type: string, minLength: 1 }
       example: orders
+    Fifo:
+      name: fifo
+      in: query
+      description: The process is served in order of arrival, whatever the lock's name. Use it for a mutex.
+      schema: { type: boolean, default: false }
     Try:
       name: try
       in: query

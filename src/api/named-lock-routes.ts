@@ -9,7 +9,15 @@ import { isLockName, isSetName } from "../lock-protocol/name.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
 import { parseLockResignation, parseShare, readJson } from "./body.ts";
-import { createClientTracker, hasDisconnected, parseLockQuery, parseLongPoll, pathOf, queryOf } from "./request.ts";
+import {
+  createClientTracker,
+  hasDisconnected,
+  parseFlag,
+  parseLockQuery,
+  parseLongPoll,
+  pathOf,
+  queryOf,
+} from "./request.ts";
 import { sendFailure, sendError, sendJson } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
@@ -64,7 +72,8 @@ export function createLockRoutes(
       const wants = req.method === "PUT" ? "lock" : "watch";
       const lockQuery = parseLockQuery(query);
       const isTry = wants === "lock" && lockQuery.tryMs !== null;
-      return handleLockRequest(res, { name, client, wants, isTry }, lockQuery, locks, waiters);
+      const request = { name, client, wants, isTry, ...(parseFlag(query, "fifo") && { isFifo: true }) } as const;
+      return handleLockRequest(res, request, lockQuery, locks, waiters);
     }
     const { token, keepMs } = parseLockResignation(await readJson(req));
     if (await hasDisconnected(req)) return;

@@ -91,6 +91,14 @@ export function parseLockQuery(query: URLSearchParams): LockQuery {
   return { tryMs: text === null ? null : parseWait("try", text), poll };
 }
 
+/** A parameter without a value is true. Throws `query_invalid`. */
+export function parseFlag(query: URLSearchParams, name: string): boolean {
+  const text = singleValue(query, name)?.toLowerCase() ?? "false";
+  if (text === "true" || text === "1" || text === "") return true;
+  if (text === "false" || text === "0") return false;
+  throw invalidParameter(name, text, "true or false");
+}
+
 function parseIndex(text: string): number {
   const index = DIGITS.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(index)) throw invalidParameter("index", text, "an integer from 0 to 2^53 - 1");

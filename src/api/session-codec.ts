@@ -35,6 +35,7 @@ const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
       name,
       at: time,
       try: flag,
+      fifo: flag,
       job: v.exactOptional(job),
       token: v.exactOptional(token),
     }),

@@ -249,6 +249,11 @@ export const MAX_MEMBER_SESSIONS = 2 * MAX_MEMBERS;
  */
 export const MAX_TRANSFERRED_WAITERS = 4;
 /**
+ * How often balancing may pass over a waiter for one lock. A standby worker is rarely passed over more often between
+ * two restarts of its pod, so the limit prevents starvation without unbalancing long-held locks.
+ */
+export const MAX_WAITER_BYPASSES = 3;
+/**
  * Log entries reserved in advance as fencing tokens. A lock consumes one when it changes holder, and different locks
  * can use the same entry. Half of the reserve lasts for the duration of a commit.
  */

@@ -10,6 +10,8 @@ export interface LockInterest {
   readonly kind: "lock" | "watch";
   readonly name: string;
   readonly client: string;
+  /** The waiter is served in order of arrival, instead of being balanced among the locks of its set. */
+  readonly isFifo?: boolean;
 }
 
 /** Identifies one client's share of a set. */
@@ -45,7 +47,7 @@ export function topicOf(interest: Interest): Topic {
   return interest.kind === "share" ? shareTopic(interest) : lockTopic(interest.name);
 }
 
-/** An opaque map key that is equal for repetitions of one request. It does not depend on `more`. */
+/** An opaque map key that is equal for repetitions of one request. It does not depend on `more` or `isFifo`. */
 export function keyOf(interest: Interest): string {
   return `${interest.kind} ${interest.client} ${topicOf(interest)}`;
 }

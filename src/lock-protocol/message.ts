@@ -65,6 +65,8 @@ export interface LockReportRow {
   readonly seat?: Assignee;
   /** Revision 4. The client has released the lock, and the member holds it only until its keep time has ended. */
   readonly retained?: true;
+  /** Revision 5. The waiting client must not be passed over in favor of a later waiter. */
+  readonly fifo?: true;
 }
 
 /** Sent by the leader to a member in response to a report or a heartbeat reply, or to grant a lock. */
@@ -145,7 +147,16 @@ export interface LockTableRow {
   /** The pod that released the lock with a keep time, and the remainder of that time. */
   readonly kept: { readonly by: string; readonly forMs: number } | null;
   /** The first MAX_TRANSFERRED_WAITERS waiters, in order. The successor learns of the others from reports. */
-  readonly waiting: readonly { readonly peer: number; readonly waitedMs: number }[];
+  readonly waiting: readonly LockTableWaiter[];
+}
+
+export interface LockTableWaiter {
+  readonly peer: number;
+  readonly waitedMs: number;
+  /** Revision 5. See `LockReportRow.fifo`. */
+  readonly fifo?: true;
+  /** Revision 5. How often the waiter has been passed over. Absent if never. */
+  readonly bypasses?: number;
 }
 
 export interface LockTableHolder {
@@ -191,6 +202,25 @@ export function decodeTableRecipient({ seat }: LockTableHolder): Recipient {
 
 export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder, "seat"> {
   return recipient.kind === "lock" ? { seat: null } : encodeRowRecipient(recipient);
+}
+
+/** Downgrades a message for a peer of revision 4 or earlier. */
+export function withoutRevision5(message: LockMessage): LockMessage {
+  switch (message.kind) {
+    case "lockAsk":
+      return { ...message, rows: message.rows.map(({ fifo: _, ...row }) => row) };
+    case "lockTell":
+      return message;
+    case "lockTable": {
+      const rows = message.rows.map((row) => ({
+        ...row,
+        waiting: row.waiting.map(({ peer, waitedMs }) => ({ peer, waitedMs })),
+      }));
+      return { ...message, rows };
+    }
+    default:
+      return unreachable(message);
+  }
 }
 
 /** Downgrades a message for a peer of revision 2, which treats partitions as ordinary locks. Holders keep them. */

@@ -42,6 +42,8 @@ export interface LockRequest {
   readonly wants: "lock" | "watch";
   /** The client does not queue. Such a request is also denied within the keep time of a job of the same name. */
   readonly isTry?: boolean;
+  /** The client is served in order of arrival, instead of being balanced among the locks of its set. */
+  readonly isFifo?: boolean;
 }
 
 /** A client's request for a share of a set. */

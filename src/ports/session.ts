@@ -22,6 +22,8 @@ export interface AcquireMessage {
   /** The client's clock before it sent the message. The sidecar only echoes it. */
   readonly at: number;
   readonly try?: boolean;
+  /** The request is served in order of arrival, instead of being balanced among the locks of its set. */
+  readonly fifo?: boolean;
   readonly job?: JobRun;
   /** Resumes the hold with this token after a reconnect. */
   readonly token?: FencingToken;

@@ -50,12 +50,14 @@ export const MIN_REVISION_SHARES = 3;
 export const MIN_REVISION_TICKETS = 4;
 /** The first protocol revision that supports job records. */
 export const MIN_REVISION_JOBS = 4;
+/** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
+export const MIN_REVISION_FAIRNESS = 5;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
  * unknown fields and kinds.
  */
-export const REVISION = 4;
+export const REVISION = 5;
 
 export interface TransportHandlers {
   /**

@@ -4,10 +4,11 @@
  */
 import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
-import { isLockMessage, withoutShares } from "../lock-protocol/message.ts";
+import { isLockMessage, withoutRevision5, withoutShares } from "../lock-protocol/message.ts";
 import { isJobMessage, withJobs } from "../ports/job-messages.ts";
 import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
 import {
+  MIN_REVISION_FAIRNESS,
   MIN_REVISION_JOBS,
   MIN_REVISION_LOCKS,
   MIN_REVISION_SHARES,
@@ -67,7 +68,8 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
 export function downgradeMessage(revision: number, message: PeerMessage): PeerMessage | null {
   if (isLockMessage(message)) {
     if (revision < MIN_REVISION_LOCKS) return null;
-    return revision < MIN_REVISION_SHARES ? withoutShares(message) : message;
+    const supported = revision < MIN_REVISION_FAIRNESS ? withoutRevision5(message) : message;
+    return revision < MIN_REVISION_SHARES ? withoutShares(supported) : supported;
   }
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;

@@ -19,6 +19,7 @@ import type {
   LockTableChunk,
   LockTablePeer,
   LockTableRow,
+  LockTableWaiter,
   LockUpdate,
   LockUpdateRow,
   Assignee,
@@ -67,6 +68,7 @@ const reportRow: Schema<LockReportRow> = v.object({
   looks: flag,
   seat: v.exactOptional(assignee),
   retained: optionalTrue,
+  fifo: optionalTrue,
 });
 
 const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
@@ -109,13 +111,20 @@ export const lockUpdateSchema: Schema<LockUpdate> = v.object({
 
 const tablePeer: Schema<LockTablePeer> = v.object({ member: memberSchema, life: count });
 
+const tableWaiter: Schema<LockTableWaiter> = v.object({
+  peer: count,
+  waitedMs,
+  fifo: optionalTrue,
+  bypasses: v.exactOptional(count),
+});
+
 const tableRow: Schema<LockTableRow> = v.object({
   name,
   holder: v.nullable(
     v.object({ peer: count, token, seat: v.exactOptional(v.nullable(assignee)), retained: optionalTrue }),
   ),
   kept: v.nullable(v.object({ by: nameSchema, forMs: keepMs })),
-  waiting: list(v.object({ peer: count, waitedMs }), 0, MAX_TRANSFERRED_WAITERS),
+  waiting: list(tableWaiter, 0, MAX_TRANSFERRED_WAITERS),
 });
 
 export const lockTableChunkSchema: Schema<LockTableChunk> = v.pipe(

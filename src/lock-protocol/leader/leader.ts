@@ -195,12 +195,12 @@ export class LockLeader {
   list(now: Now): readonly LockListing[] {
     const listings: LockListing[] = [];
     for (const lock of this.#table.locks) {
-      const { name, set, holder, token, kept, interests } = lock;
+      const { name, set, holder, token, kept, waiters } = lock;
       // A client that requests a share counts as a waiter for every free partition of the set.
       const requesters =
         set.isRequested(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
-      const waiting = [...interests, ...requesters.map(({ session, since }) => [session, since] as const)]
-        .flatMap(([{ member }, since]) => (since === null ? [] : [{ name: member.name, since }]))
+      const waiting = [...waiters.ordered, ...requesters]
+        .flatMap(({ session, since }) => (since === null ? [] : [{ name: session.member.name, since }]))
         .toSorted((a, b) => a.since - b.since);
       const keptMs = kept === null ? 0 : Math.max(0, kept.until - now.monotonicMs);
       if (holder === null && keptMs === 0 && waiting.length === 0) continue;
@@ -289,7 +289,7 @@ export class LockLeader {
 
   /** Queues the lock's new state for all members that wait for it or watch it. */
   #announce(lock: LockEntry): void {
-    for (const session of lock.interests.keys()) session.enqueueLock(lock);
+    for (const session of lock.subscribers) session.enqueueLock(lock);
   }
 
   /** If the lock is free, grants it to the waiter that its set chooses, under a new token. */
@@ -300,8 +300,7 @@ export class LockLeader {
     const index = next === null ? null : this.#tokens.allocate(lock.index, leading);
     if (next === null || index === null) return;
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
-    // The pod's longest waiter now holds the lock. The next report shows whether another client waits there.
-    if (next.recipient.kind === "lock") lock.interests.set(next.session, null);
+    lock.waiters.onGrant(next.recipient.kind === "lock" ? next.session : null);
     this.#announce(lock);
     next.session.enqueueGrant(lock);
     this.#due.add(next.session);
@@ -346,7 +345,7 @@ export class LockLeader {
   #rowOf(name: string, session: MemberSession<LockEntry>): LockUpdateRow | null {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
-    const { holder, token, kept, interests, isKnown } = lock;
+    const { holder, token, kept, waiters, isKnown } = lock;
     const row = { name, token: null, refused: false };
     if (holder !== null) {
       const heldRow = { ...row, holder: holder.session.member.name };
@@ -355,7 +354,6 @@ export class LockLeader {
       return { ...heldRow, token, ...encodeRowRecipient(recipient), ...(revoking.has(lock) && { wanted: true }) };
     }
     if (kept !== null) return { ...row, holder: kept.by };
-    const isWaiting = (interests.get(session) ?? null) !== null;
-    return isWaiting || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
+    return waiters.has(session) || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
   }
 }

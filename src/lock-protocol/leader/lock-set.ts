@@ -3,6 +3,7 @@
  * (docs/internals/named-locks.md, "Placement"). A lock without a `/` in its name is a set of one.
  *
  * - Fewest first: a free lock goes to the waiter that holds the fewest locks of its set. Ties go to the longest waiter.
+ *   The lock's queue limits which waiters may be passed over (wait-queue.ts).
  * - Rebalance: while one client holds at least two partitions more than another, the leader requests the release of the
  *   surplus. This revocation is cooperative, and never takes a lock away.
  *
@@ -14,6 +15,7 @@ import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type N
 import type { Recipient, ShareRecipient } from "../message.ts";
 import type { Keep } from "./keep.ts";
 import type { MemberSession } from "./member-session.ts";
+import type { WaitQueue } from "./wait-queue.ts";
 
 /** One lock in the leader's table. */
 export interface LockEntry {
@@ -32,8 +34,10 @@ export interface LockEntry {
   isKnown: boolean;
   /** The pod that released the lock with a keep time, and the end of that time. */
   kept: (Keep & { readonly isRecorded: boolean }) | null;
-  /** The members that subscribe to the lock, with the time at which each began to wait, or null if it only watches. */
-  readonly interests: Map<MemberSession<LockEntry>, MonotonicMs | null>;
+  /** The members that wait for the lock or watch it. They are notified of each new holder. */
+  readonly subscribers: Set<MemberSession<LockEntry>>;
+  /** The subscribers that wait. */
+  readonly waiters: WaitQueue<MemberSession<LockEntry>>;
 }
 
 /** The member to which a lock is granted, and on whose behalf that member holds the lock. */
@@ -168,12 +172,12 @@ export class LockSet {
   /** Chooses the next holder of a free lock, fewest first. Returns null if no responsive member waits for it. */
   chooseGrantee(lock: LockEntry, isResponsive: IsResponsive, now: Now): Grantee | null {
     let best: (Grantee & Contender) | null = null;
-    for (const [session, since] of lock.interests) {
-      if (since === null || !isResponsive(session)) continue;
+    const { waiters, isOverdue } = lock.waiters.candidates(isResponsive);
+    for (const { session, since } of waiters) {
       const contender = { session, recipient: BY_NAME, held: this.#find(session, BY_NAME)?.holds.size ?? 0, since };
       if (best === null || precedes(contender, best)) best = contender;
     }
-    if (!this.includes(lock) || !(this.#hasAssigned || this.isStable(now))) return best;
+    if (isOverdue || !this.includes(lock) || !(this.#hasAssigned || this.isStable(now))) return best;
     for (const allocation of this.#allocations) {
       const { session, recipient, since, holds, revoking } = allocation;
       if (since === null || !this.#isAssignable(allocation) || !isResponsive(session)) continue;

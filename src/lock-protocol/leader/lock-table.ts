@@ -14,6 +14,7 @@ import { decodeRowRecipient, type LockReportRow, type ShareReportRow } from "../
 import { partitionOf, setOf } from "../name.ts";
 import type { MemberSession } from "./member-session.ts";
 import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock-set.ts";
+import { WaitQueue, type Waiter } from "./wait-queue.ts";
 
 export class LockTable {
   readonly #maxLocks: number;
@@ -77,11 +78,10 @@ export class LockTable {
     for (const lock of [...this.#awaited].toReversed()) {
       if (this.#freeCapacity >= 0) return;
       if (lock.kept?.isRecorded === false || lock.set.includes(lock)) continue;
-      for (const session of lock.interests.keys()) {
-        session.interests.delete(lock);
+      for (const session of lock.subscribers) {
+        unsubscribe(lock, session);
         session.enqueueRefusal(lock.name);
       }
-      lock.interests.clear();
       this.#reindex(lock, now);
     }
   }
@@ -99,27 +99,28 @@ export class LockTable {
       index: null,
       isKnown: false,
       kept: null,
-      interests: new Map(),
+      subscribers: new Set(),
+      waiters: new WaitQueue(),
     };
     this.#locks.set(name, lock);
     set.locks.add(lock);
     return lock;
   }
 
-  /** Subscribes the member to the lock. `since` is when it began to wait, or null if it only watches. */
-  addInterest(lock: LockEntry, session: MemberSession<LockEntry>, since: MonotonicMs | null, now: Now): void {
-    lock.interests.set(session, since);
-    session.interests.add(lock);
+  /** Adds a waiter from the predecessor's table. */
+  importWaiter(lock: LockEntry, { session, bypasses, ...request }: Waiter<MemberSession<LockEntry>>, now: Now): void {
+    subscribe(lock, session);
+    lock.waiters.set(session, request, bypasses);
     this.#reindex(lock, now);
   }
 
   /** Applies one row of a member's report. Returns true if the lock's holder has changed. */
   applyReport(lock: LockEntry, session: MemberSession<LockEntry>, row: LockReportRow, now: Now): boolean {
-    const { token, held, renewed, keepMs, waitedMs, looks: isSubscribed } = row;
-    if (waitedMs === null && !isSubscribed) {
-      lock.interests.delete(session);
-      session.interests.delete(lock);
-    } else this.addInterest(lock, session, waitedMs === null ? null : monotonicMs(now.monotonicMs - waitedMs), now);
+    const { token, held, renewed, keepMs, waitedMs, looks: isSubscribed, fifo } = row;
+    if (waitedMs === null && !isSubscribed) unsubscribe(lock, session);
+    else subscribe(lock, session);
+    if (waitedMs === null) lock.waiters.delete(session);
+    else lock.waiters.set(session, { since: monotonicMs(now.monotonicMs - waitedMs), isFifo: fifo === true });
     let hasChanged = false;
     // A release must name the current token. A row that predates the grant releases nothing (N7).
     if (lock.holder?.session === session && !held && token !== null && token >= (lock.token ?? 0)) {
@@ -165,6 +166,7 @@ export class LockTable {
     const freed = [...session.holds];
     for (const lock of freed) {
       this.#free(lock);
+      lock.waiters.onExpiry();
       this.#reindex(lock, now);
     }
     return freed;
@@ -194,10 +196,9 @@ export class LockTable {
   /** Withdraws all lock and share requests of the session. */
   removeInterests(session: MemberSession<LockEntry>, now: Now): void {
     for (const lock of session.interests) {
-      lock.interests.delete(session);
+      unsubscribe(lock, session);
       this.#reindex(lock, now);
     }
-    session.interests.clear();
     for (const set of this.#sets.values()) if (set.cancelRequests(session)) this.#unresolved.add(set);
   }
 
@@ -344,16 +345,25 @@ export class LockTable {
 
   /** Updates the lock's membership in #awaited and #idle. */
   #reindex(lock: LockEntry, now: Now): void {
-    const { holder, kept, interests, set } = lock;
-    const isRequested = holder === null && set.isRequested(lock);
-    const isWaitedFor = isRequested || (holder === null && [...interests.values()].some((since) => since !== null));
-    if (isWaitedFor) this.#awaited.add(lock);
+    const { holder, kept, subscribers, waiters, set } = lock;
+    if (holder === null && (waiters.size > 0 || set.isRequested(lock))) this.#awaited.add(lock);
     else this.#awaited.delete(lock);
     // A recorded keep time is loaded again if the lock is requested after its entry has been evicted.
     const needsEntry = kept?.isRecorded === false;
     // A sharded set keeps all its partitions in the table, because capacity is not checked again when a client joins.
-    const isIdle = holder === null && !needsEntry && interests.size === 0 && !set.includes(lock);
+    const isIdle = holder === null && !needsEntry && subscribers.size === 0 && !set.includes(lock);
     if (!isIdle) this.#idle.delete(lock);
     else if (!this.#idle.has(lock)) this.#idle.set(lock, now.monotonicMs);
   }
+}
+
+function subscribe(lock: LockEntry, session: MemberSession<LockEntry>): void {
+  lock.subscribers.add(session);
+  session.interests.add(lock);
+}
+
+function unsubscribe(lock: LockEntry, session: MemberSession<LockEntry>): void {
+  lock.subscribers.delete(session);
+  lock.waiters.delete(session);
+  session.interests.delete(lock);
 }

@@ -25,7 +25,7 @@ export function encodeTable(
   now: Now,
 ): readonly LockTableChunk[] {
   const locks = [...table.locks].filter(
-    ({ holder, kept, interests }) => holder !== null || kept?.isRecorded === false || interests.size > 0,
+    ({ holder, kept, waiters }) => holder !== null || kept?.isRecorded === false || waiters.size > 0,
   );
   const parts = Math.max(1, Math.ceil(locks.length / maxLockRows));
   const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
@@ -43,9 +43,7 @@ function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): 
     indexes.set(session, index);
     return index;
   };
-  const rows = locks.map(({ name, holder, isRetained, token, kept, interests }): LockTableRow => {
-    const waiting = [...interests].flatMap(([session, since]) => (since === null ? [] : [{ session, since }]));
-    const longest = waiting.toSorted((a, b) => a.since - b.since).slice(0, maxWaiters);
+  const rows = locks.map(({ name, holder, isRetained, token, kept, waiters }): LockTableRow => {
     return {
       name,
       holder:
@@ -59,7 +57,12 @@ function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): 
             },
       // The successor has its own copy of a recorded keep time.
       kept: kept === null || kept.isRecorded ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
-      waiting: longest.map(({ session, since }) => ({ peer: indexOf(session), waitedMs: now.monotonicMs - since })),
+      waiting: waiters.ordered.slice(0, maxWaiters).map(({ session, since, isFifo, bypasses }) => ({
+        peer: indexOf(session),
+        waitedMs: now.monotonicMs - since,
+        ...(isFifo && { fifo: true }),
+        ...(bypasses > 0 && { bypasses }),
+      })),
     };
   });
   return { peers: [...indexes.keys()].map(({ member, bootId }) => ({ member, life: bootId })), rows };
@@ -99,7 +102,7 @@ export function decodeTable(
     const sessionAt = (index: number): MemberSession<LockEntry> =>
       present(sessions[index], "a row must refer to a peer of its chunk");
     for (const { name, holder, kept, waiting } of chunk.rows) {
-      // A lock that was only watched is added when a watcher reports it. Otherwise it would occupy the table for good.
+      // Earlier versions also send locks that are only watched. Without a subscriber, they would never be evicted.
       if (holder === null && kept === null && waiting.length === 0) continue;
       const lock = table.add(name);
       if (holder !== null) {
@@ -108,8 +111,9 @@ export function decodeTable(
         if (holder.retained === true) table.retain(lock);
       }
       if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
-      for (const { peer, waitedMs } of waiting) {
-        table.addInterest(lock, sessionAt(peer), monotonicMs(now.monotonicMs - waitedMs), now);
+      for (const { peer, waitedMs, fifo, bypasses = 0 } of waiting) {
+        const since = monotonicMs(now.monotonicMs - waitedMs);
+        table.importWaiter(lock, { session: sessionAt(peer), since, isFifo: fifo === true, bypasses }, now);
       }
     }
   }

@@ -66,6 +66,7 @@ interface Subscriber {
 
 interface Waiter extends Subscriber {
   readonly since: MonotonicMs;
+  isFifo: boolean;
   /** A suspended waiter keeps its place in the queue but is passed over. */
   isSuspended: boolean;
 }
@@ -98,7 +99,7 @@ export class LocalLock {
   }
 
   /** Returns false if nothing has changed that the leader needs to know. */
-  subscribe({ kind, client }: LockInterest, now: Now): boolean {
+  subscribe({ kind, client, isFifo = false }: LockInterest, now: Now): boolean {
     if (kind === "watch") {
       if (this.#watchers.has(client)) return false;
       this.#watchers.set(client, { reportedAt: null });
@@ -106,10 +107,11 @@ export class LocalLock {
     }
     const waiter = this.#waiters.get(client);
     if (waiter === undefined) {
-      this.#waiters.set(client, { since: now.monotonicMs, reportedAt: null, isSuspended: false });
+      this.#waiters.set(client, { since: now.monotonicMs, isFifo, reportedAt: null, isSuspended: false });
       return true;
     }
-    if (!waiter.isSuspended) return false;
+    if (!waiter.isSuspended && waiter.isFifo === isFifo) return false;
+    waiter.isFifo = isFifo;
     waiter.isSuspended = false;
     if (this.firstWaiter?.client !== client) return false;
     waiter.reportedAt = null;
@@ -134,9 +136,9 @@ export class LocalLock {
   }
 
   /** The longest-waiting client that is not suspended, if any. */
-  get firstWaiter(): LocalGrantee | null {
-    for (const [client, { since, isSuspended }] of this.#waiters) {
-      if (!isSuspended) return { client, since, share: null };
+  get firstWaiter(): (LocalGrantee & { readonly isFifo: boolean }) | null {
+    for (const [client, { since, isFifo, isSuspended }] of this.#waiters) {
+      if (!isSuspended) return { client, since, isFifo, share: null };
     }
     return null;
   }
@@ -184,17 +186,18 @@ export class LocalLock {
   toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
     for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
     const { name, token, hold, endedIn, keepUntil } = this;
-    const since = isEligible && !this.isBlocked(now) ? this.firstWaiter?.since : undefined;
+    const waiter = isEligible && !this.isBlocked(now) ? this.firstWaiter : null;
     return {
       name,
       token,
       held: hold !== null,
       renewed: (hold?.confirmedBy ?? endedIn) === session,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
-      waitedMs: since === undefined ? null : now.monotonicMs - since,
+      waitedMs: waiter === null ? null : now.monotonicMs - waiter.since,
       looks: this.hasSubscribers,
       ...(hold !== null && hold.share !== null && encodeRowRecipient({ kind: "share", ...hold.share.id })),
       ...(hold?.client === null && { retained: true }),
+      ...(waiter?.isFifo === true && { fifo: true }),
     };
   }
 

@@ -376,8 +376,8 @@ function interestOf(request: LockRequest | ShareRequest): Interest {
   return request.wants === "share" ? shareInterestOf(request) : lockInterestOf(request);
 }
 
-function lockInterestOf({ wants, name, client }: LockRequest): LockInterest {
-  return { kind: wants, name, client: client ?? "" };
+function lockInterestOf({ wants, name, client, isFifo = false }: LockRequest): LockInterest {
+  return { kind: wants, name, client: client ?? "", isFifo };
 }
 
 function shareInterestOf({ set, size, more, client }: ShareRequest): ShareInterest {

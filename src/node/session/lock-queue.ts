@@ -22,7 +22,7 @@ interface QueuedRequest extends Waiter {
 }
 
 export class LockQueue extends Target {
-  protected readonly interest: LockInterest;
+  protected interest: LockInterest;
   /** By request ID, oldest first. */
   readonly #waiting = new Map<number, QueuedRequest>();
   /** The grant that is being renewed. */
@@ -44,6 +44,8 @@ export class LockQueue extends Target {
   add(message: AcquireMessage, now: Now): void {
     const { id, token } = message;
     if (token !== undefined) return this.#resume(id, token, now);
+    // The process is a single waiter, so one request for FIFO order covers the others in this queue.
+    if (message.fifo === true) this.interest = { ...this.interest, isFifo: true };
     const onChange = (): void => this.#onJobChange(request);
     const job = message.job && new JobRequest(this.context.host, this.interest.name, message.job, now, onChange);
     const request: QueuedRequest = { id, isTry: message.try === true, job: job ?? null, reported: null };
