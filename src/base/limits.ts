@@ -273,6 +273,8 @@ export const MAX_SHARED_LOCKS = 1_024;
  */
 export const REBALANCE_DELAY_MS = 3_000;
 export const MAX_REBALANCE_DELAY_MS = 10_000;
+/** The least of that delay on a new leader, which learns of old requests from one member after another. */
+export const MIN_REBALANCE_DELAY_MS = 250;
 /** Maximum keep time (lock-delay) of a released lock. An hour is more than any realistic clock skew. */
 export const MAX_LOCK_KEEP_MS = 3_600_000;
 /**

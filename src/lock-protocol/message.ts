@@ -139,6 +139,8 @@ export interface LockTablePeer {
   readonly member: Member;
   /** The boot ID, which distinguishes the member's sidecar processes (N8). */
   readonly life: number;
+  /** Revision 5. The time until every update that the sender has sent to this process has expired (N4). */
+  readonly expiresInMs?: number;
 }
 
 export interface LockTableRow {
@@ -216,7 +218,7 @@ export function withoutRevision5(message: LockMessage): LockMessage {
         ...row,
         waiting: row.waiting.map(({ peer, waitedMs }) => ({ peer, waitedMs })),
       }));
-      return { ...message, rows };
+      return { ...message, peers: message.peers.map(({ member, life }) => ({ member, life })), rows };
     }
     default:
       return unreachable(message);

@@ -79,6 +79,7 @@ export class LockStateMachine {
     const view = core.leadershipView();
     const outbox = new LockOutbox(self);
     this.#member.tick(view, now, outbox);
+    this.#assembler.discardOlderThan(this.#timing.ttlMs, now);
     this.#syncLeadership(view, now, outbox);
     this.#dispatch(input, view, now, outbox);
     if (this.#skipsGracePeriod && this.#leader !== null) {
@@ -142,7 +143,7 @@ export class LockStateMachine {
 
   /** The number of entries in the collections of each side. It measures the memory that the state machine retains. */
   get footprint(): LockFootprint {
-    return { member: this.#member.footprint, leader: this.#leader?.footprint ?? 0 };
+    return { member: this.#member.footprint + this.#assembler.size, leader: this.#leader?.footprint ?? 0 };
   }
 
   /** Lists the locks of the whole group, or returns null if this node does not lead. */
@@ -171,7 +172,7 @@ export class LockStateMachine {
     };
     const leader = isSameLeadership && previous !== null ? previous : new LockLeader(options, view, leading, now);
     this.#leader = leader;
-    const table = leading.tookOver ? this.#assembler.complete(term, leading.firstRound - 1) : null;
+    const table = leader.awaitsTable ? this.#assembler.complete(term, leading.firstRound - 1) : null;
     if (table !== null) leader.importTable(table, now);
   }
 
@@ -217,7 +218,7 @@ export class LockStateMachine {
       case "lockTell":
         return this.#member.onUpdate(from, message, view, now, outbox);
       case "lockTable":
-        return this.#assembler.add(message);
+        return this.#assembler.add(message, now);
       default:
         unreachable(message);
     }

@@ -109,7 +109,11 @@ export const lockUpdateSchema: Schema<LockUpdate> = v.object({
   shares: v.exactOptional(list(shareUpdateRow, 0, MAX_LOCK_ROWS)),
 });
 
-const tablePeer: Schema<LockTablePeer> = v.object({ member: memberSchema, life: count });
+const tablePeer: Schema<LockTablePeer> = v.object({
+  member: memberSchema,
+  life: count,
+  expiresInMs: v.exactOptional(ttlMs),
+});
 
 const tableWaiter: Schema<LockTableWaiter> = v.object({
   peer: count,

@@ -146,6 +146,7 @@ const MUTANTS: readonly Case[] = [
   locks("N4, a removal frees the member's locks", "refuted", "MUTANT_REMOVAL_FREES"),
   sampled(locks("N5, no grace period", "refuted", "MUTANT_UNKNOWN_AT_ONCE")),
   locks("N5, no grace period without the table", "refuted", "HANDOVER", "MUTANT_HANDOVER_OPENS"),
+  locks("N4, a handover shortens the lease of a holder", "refuted", "HANDOVER", "MUTANT_HANDOVER_SHORTENS"),
   locks("N5, no grace period after a failover", "refuted", "PAIR", "MUTANT_FOUNDER_OPENS"),
   locks("N5, a report alone identifies the last holder", "refuted", "U=2", "L=4", "KNOWN", "MUTANT_KNOWN_BY_WORD"),
   locks("N6, a renewal covers unconfirmed locks", "refuted", "MUTANT_RENEWS_UNSEEN"),

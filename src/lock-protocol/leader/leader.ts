@@ -11,6 +11,7 @@
  * - A lock is reassigned only after its holder has released it, or every update to that holder has expired (N4).
  * - During the grace period, a free lock is granted only if no earlier grant of it can still be valid (N5).
  */
+import { assert } from "../../base/assert.ts";
 import { MAX_TRANSFERRED_WAITERS } from "../../base/limits.ts";
 import {
   type FencingToken,
@@ -71,7 +72,7 @@ export class LockLeader {
   readonly #grantable = new Set<LockEntry>();
   /** The reports that arrived while the predecessor's table was awaited. */
   readonly #bufferedReports: { readonly from: Member; readonly report: LockReport; readonly at: Now }[] = [];
-  /** The initial lease expiry of every session, because the member may hold a grant of an earlier leader (N4). */
+  /** The initial lease expiry of a session that was not imported, because the member may hold a grant of an earlier leader (N4). */
   readonly #priorGrantsExpireAt: MonotonicMs;
 
   constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {
@@ -88,9 +89,13 @@ export class LockLeader {
     this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + leaseDurationMs / 2) : null;
   }
 
-  /** Imports the predecessor's complete table, unless this leader has stopped waiting for it. */
+  get awaitsTable(): boolean {
+    return this.#awaitsTableUntil !== null;
+  }
+
+  /** Imports the predecessor's complete table. */
   importTable(chunks: readonly LockTableChunk[], now: Now): void {
-    if (!this.#awaitsTable) return;
+    assert(this.awaitsTable, "a table must be imported before the first report is applied");
     const graceMs = chunks[0]?.closedMs ?? null;
     if (graceMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + graceMs));
     decodeTable(chunks, this.#table, (member, bootId) => this.#sessionOf(member, bootId), now);
@@ -105,7 +110,8 @@ export class LockLeader {
 
   /** Encodes the table for a successor. This leader must send no updates afterwards. */
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
-    if (this.#awaitsTable) return [];
+    // Without a table, the successor would start its own wait and grace period, and so would each one after it.
+    this.#stopAwaitingTable();
     return encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, this.#options.limits, now);
   }
 
@@ -113,7 +119,7 @@ export class LockLeader {
   onReport(from: Member, report: LockReport, at: Now): void {
     const { word: origin, heard: ackedSeq, rows } = report;
     if (report.term !== this.term || report.round < this.firstRound) return;
-    if (this.#awaitsTable) return void this.#bufferedReports.push({ from, report, at });
+    if (this.awaitsTable) return void this.#bufferedReports.push({ from, report, at });
     const session = this.#sessionOf(from, origin.life);
     // A report that was overtaken by a newer one could revive a released grant (N7).
     if (session.lastReportAt !== null && origin.at < session.lastReportAt) return;
@@ -148,7 +154,7 @@ export class LockLeader {
 
   /** Grants free locks and sends the updates that are due, provided that this leader is known to be current (N2). */
   grantAndRenew(leading: LeadingView, now: Now, outbox: LockOutbox): void {
-    if (this.#awaitsTable || !mayGrant(leading, now)) return;
+    if (this.awaitsTable || !mayGrant(leading, now)) return;
     if (!this.#isGraceOver && this.#gracePeriod.isOver(now)) this.#endGracePeriod();
     for (const set of this.#table.resolveSetSizes(
       this.#isGraceOver,
@@ -218,10 +224,6 @@ export class LockLeader {
       if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
     }
     return listings;
-  }
-
-  get #awaitsTable(): boolean {
-    return this.#awaitsTableUntil !== null;
   }
 
   /** Called when the predecessor's table has arrived or the wait has timed out. */

@@ -10,7 +10,7 @@
  * Invariant: while a client holds a partition under one partition count, none is assigned under another, because the
  * same key could map to both partitions.
  */
-import { MAX_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
+import { MAX_REBALANCE_DELAY_MS, MIN_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Recipient, ShareRecipient } from "../message.ts";
 import type { Keep } from "./keep.ts";
@@ -70,8 +70,11 @@ export class LockSet {
   readonly #allocations: Allocation[] = [];
   /** Whether a partition has been assigned under the current count. Until then, assignment waits for `isStable`. */
   #hasAssigned = false;
-  /** When the first and the latest client joined since the last rebalancing, or null if none has. */
-  #joinWindow: { readonly first: MonotonicMs; readonly last: MonotonicMs } | null = null;
+  /**
+   * The clients that have joined since the last rebalancing: when the first and the latest made their requests, and when
+   * this leader learned of the first. Null if none has. Request times survive a leader change, so the delay does too.
+   */
+  #joinWindow: { readonly first: number; readonly last: number; readonly openedAt: MonotonicMs } | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -116,8 +119,10 @@ export class LockSet {
   /** Registers a share request that was made at `since`, or withdraws it if `since` is null. */
   setRequest(session: MemberSession<LockEntry>, recipient: ShareRecipient, since: MonotonicMs | null, now: Now): void {
     const allocation = this.#getOrCreate(session, recipient);
-    const isNew = allocation.since === null && allocation.holds.size === 0 && since !== null;
-    if (isNew) this.#joinWindow = { first: this.#joinWindow?.first ?? now.monotonicMs, last: now.monotonicMs };
+    if (allocation.since === null && allocation.holds.size === 0 && since !== null) {
+      const { first = since, last = since, openedAt = now.monotonicMs } = this.#joinWindow ?? {};
+      this.#joinWindow = { first: Math.min(first, since), last: Math.max(last, since), openedAt };
+    }
     allocation.since = since;
     this.#dropIfUnused(allocation);
   }
@@ -193,8 +198,9 @@ export class LockSet {
    */
   get rebalanceAt(): MonotonicMs | null {
     if (this.#joinWindow === null) return null;
-    const { first, last } = this.#joinWindow;
-    return monotonicMs(Math.min(last + REBALANCE_DELAY_MS, first + MAX_REBALANCE_DELAY_MS));
+    const { first, last, openedAt } = this.#joinWindow;
+    const quietAt = Math.min(last + REBALANCE_DELAY_MS, first + MAX_REBALANCE_DELAY_MS);
+    return monotonicMs(Math.max(quietAt, openedAt + MIN_REBALANCE_DELAY_MS));
   }
 
   isStable(now: Now): boolean {

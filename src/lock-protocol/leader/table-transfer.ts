@@ -65,20 +65,36 @@ function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): 
       })),
     };
   });
-  return { peers: [...indexes.keys()].map(({ member, bootId }) => ({ member, life: bootId })), rows };
+  const peers = [...indexes.keys()].map(({ member, bootId, leaseExpiresAt }) => ({
+    member,
+    life: bootId,
+    expiresInMs: Math.max(0, leaseExpiresAt - now.monotonicMs),
+  }));
+  return { peers, rows };
 }
 
 /** Reassembles the newest table from its chunks. */
 export class TableAssembler {
   #chunks: (LockTableChunk | undefined)[] = [];
+  #receivedAt = -Infinity;
 
-  add(chunk: LockTableChunk): void {
+  get size(): number {
+    return this.#chunks.length;
+  }
+
+  add(chunk: LockTableChunk, now: Now): void {
+    this.#receivedAt = now.monotonicMs;
     const known = this.#chunks.find((received) => received !== undefined);
     const isNewer =
       known === undefined || chunk.term > known.term || (chunk.term === known.term && chunk.round > known.round);
     if (isNewer) this.#chunks = Array.from({ length: chunk.parts });
     else if (chunk.term !== known.term || chunk.round !== known.round || chunk.parts !== known.parts) return;
     if (chunk.part < chunk.parts) this.#chunks[chunk.part] = chunk;
+  }
+
+  /** Frees the memory of a table that has been imported long ago, or will never be. */
+  discardOlderThan(ageMs: number, now: Now): void {
+    if (this.#chunks.length > 0 && now.monotonicMs - this.#receivedAt >= ageMs) this.#chunks = [];
   }
 
   /** Returns the table of the leadership that ended in the given round, or null if a chunk is missing. */
@@ -98,7 +114,12 @@ export function decodeTable(
   now: Now,
 ): void {
   for (const chunk of chunks) {
-    const sessions = chunk.peers.map(({ member, life: bootId }) => sessionOf(member, bootId));
+    const sessions = chunk.peers.map(({ member, life: bootId, expiresInMs }) => {
+      const session = sessionOf(member, bootId);
+      // If every successor started a new lease, frequent handovers would keep the locks of a crashed pod forever.
+      if (expiresInMs !== undefined) session.leaseExpiresAt = monotonicMs(now.monotonicMs + expiresInMs);
+      return session;
+    });
     const sessionAt = (index: number): MemberSession<LockEntry> =>
       present(sessions[index], "a row must refer to a peer of its chunk");
     for (const { name, holder, kept, waiting } of chunk.rows) {

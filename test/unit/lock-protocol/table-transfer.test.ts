@@ -2,7 +2,12 @@
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs, term } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
-import type { LockMessage, LockTableChunk, LockUpdate } from "../../../src/lock-protocol/message.ts";
+import {
+  type LockMessage,
+  type LockTableChunk,
+  type LockUpdate,
+  withoutRevision5,
+} from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { reportOf, LockFixture, TTL } from "./support/fixture.ts";
 import { D } from "../../support/timing.ts";
@@ -25,7 +30,7 @@ function tableOf(): readonly LockTableChunk[] {
 }
 
 /** A node that has taken over from a leader whose last round was 8. */
-function successor(chunks: readonly LockTableChunk[], voters = 1): LockFixture {
+function successor(chunks: readonly LockMessage[], voters = 1): LockFixture {
   const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO });
   for (const chunk of chunks) fixture.receive(0, ONE, chunk);
   const voterIds = Array.from({ length: voters }, (_, position) => memberAt(position).id);
@@ -51,8 +56,8 @@ describe("a leader that hands over", () => {
         parts: 1,
         closedMs: 0,
         peers: [
-          { member: ONE, life: 1 },
-          { member: TWO, life: 1 },
+          { member: ONE, life: 1, expiresInMs: TTL - 40 },
+          { member: TWO, life: 1, expiresInMs: TTL - 10 },
         ],
         rows: [
           {
@@ -93,12 +98,31 @@ describe("a successor", () => {
     });
   });
 
-  it("waits one TTL for the grants of its predecessor to expire (N4)", () => {
-    const fixture = successor(tableOf());
-    fixture.receive(TTL - 1, TWO, reportOf(TTL - 1, { waitedMs: 0, looks: true }, { round: 9 }));
-    expect(fixture.locks.table(fixture.now(TTL - 1))).toMatchObject([{ name: "x", holder: { name: "m1" } }]);
+  it.each([
+    ["for as long as the predecessor would have", tableOf(), TTL - 40],
+    ["for one TTL if the table does not state their expiry", tableOf().map(withoutRevision5), TTL],
+  ])("waits for the predecessor's grants %s (N4)", (_, table, endMs) => {
+    const fixture = successor(table);
+    fixture.receive(endMs - 1, TWO, reportOf(endMs - 1, { waitedMs: 0, looks: true }, { round: 9 }));
+    expect(fixture.locks.table(fixture.now(endMs - 1))).toMatchObject([{ name: "x", holder: { name: "m1" } }]);
+    fixture.step(endMs);
+    expect(fixture.locks.table(fixture.now(endMs))).toMatchObject([
+      { name: "x", holder: { name: "m2", token: 1_021 } },
+    ]);
+  });
+
+  it("passes its grace period on if it hands over before the table has arrived (N5)", () => {
+    const fixture = successor([]);
+    fixture.setView({ leads: null, leader: null, handedOverTo: TWO, round: 10 });
+    expect(fixture.step(100).send).toMatchObject([{ to: TWO, message: { kind: "lockTable", closedMs: TTL - 100 } }]);
+  });
+
+  it("does not retain the chunks of the table", () => {
+    const fixture = new LockFixture();
+    for (const chunk of tableOf()) fixture.receive(0, ONE, chunk);
+    expect(fixture.locks.footprint.member).toBeGreaterThan(0);
     fixture.step(TTL);
-    expect(fixture.locks.table(fixture.now(TTL))).toMatchObject([{ name: "x", holder: { name: "m2", token: 1_021 } }]);
+    expect(fixture.locks.footprint.member).toBe(0);
   });
 
   it("sends no updates before the table has arrived", () => {
