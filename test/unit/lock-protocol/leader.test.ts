@@ -273,3 +273,30 @@ describe("the grace period of a new leader", () => {
     expect(sendReport(fixture, 20, ONE, WAITING, { round: 6 })).toMatchObject({ token: 1_011 });
   });
 });
+
+describe("a waiter whose grant expires", () => {
+  function grantAndExpire(afterGrant: (fixture: LockFixture) => void): LockFixture {
+    const fixture = new LockFixture({ earlierPromiseEnd: monotonicMs(-3_600_000), leads: {} });
+    fixture.step(0);
+    fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, looks: true }));
+    expect(fixture.locks.table(fixture.now(10))).toMatchObject([{ holder: { token: 1_011 }, waiting: [] }]);
+    afterGrant(fixture);
+    fixture.step(20 + TTL);
+    // The stalled member resumes, and has no change to report.
+    const contact = { word: { life: 1, at: holderMs(30 + TTL) }, at: holderMs(30 + TTL) };
+    fixture.setView({ leads: { lastContactOf: () => contact } });
+    fixture.step(30 + TTL);
+    return fixture;
+  }
+
+  it("is granted the lock again if its pod has not confirmed the first grant", () => {
+    const fixture = grantAndExpire(() => undefined);
+    expect(fixture.locks.table(fixture.now(30 + TTL))).toMatchObject([{ holder: { name: "m1", token: 1_012 } }]);
+  });
+
+  it("does not return to the queue if its pod has", () => {
+    const held = reportOf(20, { token: fencingToken(1_011), held: true });
+    const fixture = grantAndExpire((granted) => void granted.receive(20, ONE, held));
+    expect(fixture.locks.table(fixture.now(30 + TTL))).toEqual([]);
+  });
+});
