@@ -3,7 +3,8 @@
  *
  * A member sends reports (the locks that it holds and requests) and receives updates (grants and renewals). Reports are
  * stop-and-wait: at most one is in flight, changes made in the meantime are batched into the next, and a report that is
- * not acknowledged within one heartbeat interval is retransmitted.
+ * not acknowledged within one heartbeat interval is retransmitted. A retransmission has the same items, so a leader that
+ * acknowledges nothing learns of only one batch, however many requests come and go behind it.
  *
  * A session lasts for one leadership. When the leader changes, the member opens a new one and reports everything again.
  */
@@ -11,7 +12,7 @@ import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
 import type { LockUpdate } from "../message.ts";
 
 interface UnacknowledgedReport<Item> {
-  /** The send time doubles as the report's ID, which the leader echoes to acknowledge it. */
+  /** The leader acknowledges the report by echoing this time, or that of a retransmission. */
   readonly sentAt: HolderMs;
   readonly items: readonly Item[];
   /** The previous report has the same ID, so an acknowledgement does not prove that this one arrived (N7). */
@@ -69,6 +70,12 @@ export class LeaderSession<Item> {
     if (!this.#urgent.has(item)) this.#deferred.add(item);
   }
 
+  /** Removes an item that has never been reported, and has nothing left to report. */
+  withdraw(item: Item): void {
+    this.#urgent.delete(item);
+    this.#deferred.delete(item);
+  }
+
   /** Whether the leader has acknowledged the item's latest state. */
   isSynced(item: Item): boolean {
     return !this.#urgent.has(item) && !this.#deferred.has(item) && this.#inFlight?.items.includes(item) !== true;
@@ -88,7 +95,7 @@ export class LeaderSession<Item> {
   }
 
   /**
-   * Dequeues the items for the next report, and marks that report as in flight.
+   * Returns the items of the next report or retransmission, and marks that report as in flight.
    *
    * @returns null if no report is due. An empty batch must still be sent: it opens the session or acknowledges updates.
    */
@@ -96,29 +103,14 @@ export class LeaderSession<Item> {
     // The leader would acknowledge a report with an older timestamp, but discard its rows as overtaken (N7).
     if (this.#lastSentAt !== null && now.holderMs < this.#lastSentAt) return null;
     const hasIntervalElapsed = this.#lastSentAt === null || now.holderMs - this.#lastSentAt >= heartbeatMs;
-    if (this.#inFlight !== null) {
-      if (!hasIntervalElapsed) return null;
-      for (const item of this.#inFlight.items) this.enqueue(item);
-      this.#inFlight = null;
-    }
-    const hasDeferredWork = this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq;
-    if (this.#urgent.size === 0 && this.#isEstablished && !this.#mustAckNow && !(hasIntervalElapsed && hasDeferredWork))
-      return null;
-    const items: Item[] = [];
-    for (const queue of [this.#urgent, this.#deferred]) {
-      for (const item of queue) {
-        if (items.length === this.link.maxRows) break;
-        queue.delete(item);
-        items.push(item);
-      }
-    }
+    if (this.#inFlight === null ? !this.#isReportDue(hasIntervalElapsed) : !hasIntervalElapsed) return null;
     // All loopback reports of one step have the same ID, but none is lost. Repeating them would never end the step.
     const isAmbiguous = now.holderMs === this.#lastSentAt && !this.link.isLoopback;
-    this.#inFlight = { sentAt: now.holderMs, items, isAmbiguous };
+    this.#inFlight ??= { sentAt: now.holderMs, items: this.#dequeue(), isAmbiguous };
     this.#lastSentAt = now.holderMs;
     this.#ackedSeq = this.receivedSeq;
     this.#mustAckNow = false;
-    return items;
+    return this.#inFlight.items;
   }
 
   /**
@@ -143,6 +135,23 @@ export class LeaderSession<Item> {
     this.#isEstablished = true;
     if (report.isAmbiguous) for (const item of report.items) this.enqueueDeferred(item);
     return report.items;
+  }
+
+  #isReportDue(hasIntervalElapsed: boolean): boolean {
+    if (this.#urgent.size > 0 || !this.#isEstablished || this.#mustAckNow) return true;
+    return hasIntervalElapsed && (this.#deferred.size > 0 || this.receivedSeq > this.#ackedSeq);
+  }
+
+  #dequeue(): readonly Item[] {
+    const items: Item[] = [];
+    for (const queue of [this.#urgent, this.#deferred]) {
+      for (const item of queue) {
+        if (items.length === this.link.maxRows) return items;
+        queue.delete(item);
+        items.push(item);
+      }
+    }
+    return items;
   }
 }
 

@@ -78,6 +78,8 @@ export class LocalLock {
   hold: Hold | null = null;
   /** The session that confirmed the last grant that has ended or was declined. */
   endedIn: LeaderSession<ReportItem> | null = null;
+  /** Whether any report has contained the lock. If none has, no leader needs to learn of a cancellation. */
+  wasReported = false;
   /** When this pod last received the acknowledgement of a report that contained the lock. */
   acknowledgedAt: HolderMs | null = null;
   /** The client of an expired hold may act until its issued deadline. The pod does not request the lock before then. */
@@ -184,6 +186,7 @@ export class LocalLock {
 
   /** Builds the row for a report that is being sent now. */
   toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
+    this.wasReported = true;
     for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
     const { name, token, hold, endedIn, keepUntil } = this;
     const waiter = isEligible && !this.isBlocked(now) ? this.firstWaiter : null;
@@ -275,6 +278,8 @@ export class LocalShare {
   readonly holds = new Set<LocalLock>();
   /** When the client requested the share, or null if it accepts no further partitions. */
   since: MonotonicMs | null = null;
+  /** See `LocalLock.wasReported`. */
+  wasReported = false;
   /** The send time of the first report that contained the request. */
   #reportedAt: HolderMs | null = null;
   /** The send time of the latest report that the leader had processed when it sent a row for this set. */
@@ -315,6 +320,7 @@ export class LocalShare {
 
   /** Builds the row for a report that is being sent now. */
   toReportRow(mayAcquire: boolean, now: Now): ShareReportRow {
+    this.wasReported = true;
     this.#reportedAt ??= now.holderMs;
     const waitedMs = this.since === null || !mayAcquire ? null : now.monotonicMs - this.since;
     const { set, client, size } = this.id;

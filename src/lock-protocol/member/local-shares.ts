@@ -43,6 +43,7 @@ export class LocalShares {
     const share = this.#getOrCreate({ set: setOf(lock), size, client });
     if (share.since !== null) return { client, since: share.since, share };
     // The leader may have missed the cancellation, and would then grant the lock to this client again and again.
+    share.wasReported = true;
     this.#cancelled.add(share);
     session.enqueue(share);
     return null;
@@ -102,13 +103,15 @@ export class LocalShares {
     return shares.map((share) => share.toReportRow(this.#isEligible && !blockedSets.has(share.id.set), now));
   }
 
-  /** Removes the cancelled shares that hold no locks, once the leader has acknowledged the cancellation. */
+  /** Removes the cancelled shares that hold no locks, unless a leader has yet to learn of the cancellation. */
   prune(session: LeaderSession<ReportItem> | null): void {
     for (const share of this.#cancelled) {
       const isActive = share.since !== null;
-      if (!isActive && (share.holds.size > 0 || session?.isSynced(share) === false)) continue;
+      if (!isActive && (share.holds.size > 0 || (share.wasReported && session?.isSynced(share) === false))) continue;
       this.#cancelled.delete(share);
-      if (!isActive) this.#shares.delete(shareKey(share.id));
+      if (isActive) continue;
+      this.#shares.delete(shareKey(share.id));
+      session?.withdraw(share);
     }
   }
 

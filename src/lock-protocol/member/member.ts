@@ -123,7 +123,7 @@ export class LockMember {
     if (lock?.unsubscribe(interest) !== true) return;
     if (lock.hold === null) this.#session?.enqueue(lock);
     else this.#session?.enqueueDeferred(lock);
-    this.#tombstoneIfUnused(lock);
+    this.#retireIfUnused(lock);
   }
 
   /** Releases the lock if `token` is that of the current hold (N7). The pod retains the lock during a keep time. */
@@ -190,10 +190,7 @@ export class LockMember {
       this.#session?.enqueue(lock);
       this.shares.requeue(this.#session, setOf(lock.name));
     }
-    for (const lock of this.#tombstones.evictExpired(this.#session, now)) {
-      this.#locks.delete(lock.name);
-      this.#unreported.delete(lock);
-    }
+    for (const lock of this.#tombstones.evictExpired(this.#session, now)) this.#forget(lock);
     this.shares.prune(this.#session);
     this.#syncSession(view, outbox);
   }
@@ -277,17 +274,18 @@ export class LockMember {
   /**
    * Held locks are reported first, because they expire unless the new leader renews them in time, and those that a
    * client is using precede the retained ones. A release that a leader has acknowledged is in no later table, so it is
-   * not repeated.
+   * not repeated. Unacknowledged changes precede other requests, so that successive leaders that acknowledge nothing all
+   * receive the same batch.
    */
   #openSession(session: LeaderSession<ReportItem>): void {
     this.#saveUnreported();
     this.#session = session;
     for (const lock of this.#held) if (lock.hold?.client !== null) session.enqueue(lock);
     for (const lock of this.#held) session.enqueue(lock);
-    for (const lock of this.#locks.values()) if (lock.hasSubscribers) session.enqueue(lock);
-    this.shares.requeue(session);
     for (const lock of this.#unreported) session.enqueue(lock);
     this.#unreported.clear();
+    for (const lock of this.#locks.values()) if (lock.hasSubscribers) session.enqueue(lock);
+    this.shares.requeue(session);
   }
 
   #saveUnreported(): void {
@@ -317,7 +315,7 @@ export class LockMember {
     this.#applyGrant(lock, row, session, now, outbox);
     if (lock.applyUpdate(row, update.heard)) outbox.markAnswered(lockTopic(lock.name));
     if (lock.visibleState !== before) this.#markChanged(lock, outbox);
-    this.#tombstoneIfUnused(lock);
+    this.#retireIfUnused(lock);
   }
 
   /** Applies a row that names this pod as the holder: it confirms an existing hold, or grants the lock. */
@@ -384,12 +382,20 @@ export class LockMember {
     this.#kept.delete(lock);
     this.#session?.enqueue(lock);
     this.#markChanged(lock, outbox);
-    this.#tombstoneIfUnused(lock);
+    this.#retireIfUnused(lock);
   }
 
-  #tombstoneIfUnused(lock: LocalLock): void {
+  /** A lock without a holder or a subscriber becomes a tombstone, unless no leader has ever associated it with this pod. */
+  #retireIfUnused(lock: LocalLock): void {
     if (lock.hold !== null || lock.hasSubscribers) return;
+    if (!lock.wasReported && lock.token === null) return this.#forget(lock);
     this.#tombstones.add(lock);
     if (this.#session === null) this.#unreported.add(lock);
+  }
+
+  #forget(lock: LocalLock): void {
+    this.#locks.delete(lock.name);
+    this.#unreported.delete(lock);
+    this.#session?.withdraw(lock);
   }
 }

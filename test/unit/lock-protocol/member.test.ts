@@ -303,8 +303,10 @@ describe("LockMember", () => {
       reports.flatMap(({ rows }) => rows.map(({ name }) => name));
     expect(names(request(0, "a"))).toEqual(["a"]);
     expect(request(1, "b")).toEqual([]);
-    expect(names(reportsOf(fixture.step(H).send)).toSorted()).toEqual(["a", "b"]);
-    expect(reportsOf(fixture.receive(H + 1, LEADER, updateOf(H, null)))).toEqual([]);
+    expect(names(reportsOf(fixture.step(H).send))).toEqual(["a"]);
+    // The round trip has taken longer than the timeout, so the first transmission is the one that is acknowledged.
+    expect(names(reportsOf(fixture.receive(H + 1, LEADER, updateOf(0, null))))).toEqual(["b"]);
+    expect(reportsOf(fixture.receive(H + 2, LEADER, updateOf(H + 1, null)))).toEqual([]);
   });
 
   it("requests no lock while the pod is ineligible", () => {

@@ -62,6 +62,6 @@ describe.each(["a handover", "an election"])("after %s, a member", (change) => {
     member.release("early");
     if (change === "an election") member.loseLeader();
     member.release("late");
-    expect(member.elect()).toEqual(["other", "early", "late"]);
+    expect(member.elect()).toEqual(["early", "late", "other"]);
   });
 });
