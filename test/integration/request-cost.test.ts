@@ -1,9 +1,12 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
+import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
+import { SessionClient } from "./support/session-client.ts";
 
 const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
@@ -60,4 +63,29 @@ it("a request does not rebalance a set that has a client on an unresponsive pod"
   onTestFinished(() => rebalance.mockRestore());
   for (const name of NAMES) expect(pods.request(leader, name, "a").isLeader).toBe(true);
   expect(rebalance).not.toHaveBeenCalled();
+});
+
+it.each([
+  ["releases it", (client: SessionClient) => client.send({ op: "release", id: 1 })],
+  ["abandons it", (client: SessionClient) => client.send({ op: "abandon", id: 1 })],
+  ["crashes", (client: SessionClient) => client.close()],
+  ["freezes", (client: SessionClient) => void (client.isFrozen = true)],
+])("the partitions of a share move in batches when a client in the leader's pod %s", async (_, end) => {
+  const pods = await LockPods.start(3, { applicationTimeoutMs: 3 * D });
+  const [leader = 0] = pods.byRole;
+  const client = new SessionClient(pods, leader, "consumer");
+  client.send({ op: "share", id: 1, name: "orders", of: MAX_SHARED_LOCKS });
+  const first = await client.until("granted");
+  await pods.world.run(D);
+  const reports = vi.spyOn(LockLeader.prototype, "onReport");
+  onTestFinished(() => reports.mockRestore());
+  end(client);
+  const tokenOfFirst = (): number | undefined =>
+    pods
+      .locks(leader)
+      .list()
+      .held.find(({ name }) => name === first.name)?.token;
+  await pods.world.until("the partitions are released", () => tokenOfFirst() !== first.token);
+  await pods.world.run(D);
+  expect(reports.mock.calls.length).toBeLessThan(MAX_SHARED_LOCKS / 16);
 });

@@ -222,9 +222,11 @@ export class LockSet {
     const surplus = new Map(surplusOf(counts, free).map((count, index) => [ordered[index], count]));
     return this.#allocations.flatMap((allocation) => {
       const { holds, revoking } = allocation;
+      const count = surplus.get(allocation) ?? 0;
+      if (count === revoking.size) return [];
       // Locks that are already being revoked come first, followed by the most recently granted ones.
       const candidates = [...holds].toReversed().toSorted((a, b) => Number(revoking.has(b)) - Number(revoking.has(a)));
-      const toRevoke = new Set(candidates.slice(0, surplus.get(allocation) ?? 0));
+      const toRevoke = new Set(candidates.slice(0, count));
       const changed = [...holds].filter((lock) => toRevoke.has(lock) !== revoking.has(lock));
       revoking.clear();
       for (const lock of toRevoke) revoking.add(lock);

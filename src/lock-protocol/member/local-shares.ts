@@ -98,8 +98,8 @@ export class LocalShares {
    * it reports no active request for their sets.
    */
   toReportRows(items: readonly ReportItem[], blocked: Iterable<LocalLock>, now: Now): readonly ShareReportRow[] {
-    const blockedSets = new Set([...blocked].map(({ name }) => setOf(name)));
     const shares = items.filter((item) => item instanceof LocalShare);
+    const blockedSets = new Set(shares.length === 0 ? [] : [...blocked].map(({ name }) => setOf(name)));
     return shares.map((share) => share.toReportRow(this.#isEligible && !blockedSets.has(share.id.set), now));
   }
 

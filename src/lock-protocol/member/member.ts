@@ -44,7 +44,7 @@ export class LockMember {
   readonly #held = new Set<LocalLock>();
   readonly #tombstones: Tombstones;
   /** The locks whose hold has expired before the deadline that was issued for it. See `LocalLock.blockedUntil`. */
-  readonly #blocked = new Set<LocalLock>();
+  readonly #blocked = new DeadlineQueue<LocalLock>();
   /** The locks that were released with a keep time, by the end of that time. */
   readonly #kept = new DeadlineQueue<LocalLock>();
   /** While no leader is known: the locks with a change that no leader has acknowledged. */
@@ -184,9 +184,7 @@ export class LockMember {
   tick(view: LeadershipView, now: Now, outbox: LockOutbox): void {
     if (this.#nextExpiry !== null && now.holderMs >= this.#nextExpiry) this.#expire(now, outbox);
     for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
-    for (const lock of this.#blocked) {
-      if (lock.isBlocked(now)) continue;
-      this.#blocked.delete(lock);
+    for (const lock of this.#blocked.takeDue(now.monotonicMs)) {
       this.#session?.enqueue(lock);
       this.shares.requeue(this.#session, setOf(lock.name));
     }
@@ -217,7 +215,7 @@ export class LockMember {
     const session = this.#session;
     const items = session?.nextBatch(now, this.#timing.heartbeatMs) ?? null;
     if (session === null || items === null) return;
-    const shares = this.shares.toReportRows(items, this.#blocked, now);
+    const shares = this.shares.toReportRows(items, this.#blocked.items, now);
     outbox.send(session.leader, {
       kind: "lockAsk",
       term: session.term,
@@ -235,8 +233,7 @@ export class LockMember {
   /** The next time at which a hold, a keep time or a block may expire, if any. */
   wakeAt(now: Now): MonotonicMs | null {
     let next = this.#nextExpiry === null ? Infinity : now.monotonicMs + (this.#nextExpiry - now.holderMs);
-    next = Math.min(next, this.#kept.next ?? Infinity);
-    for (const { blockedUntil } of this.#blocked) next = Math.min(next, blockedUntil ?? Infinity);
+    next = Math.min(next, this.#kept.next ?? Infinity, this.#blocked.next ?? Infinity);
     return next === Infinity ? null : monotonicMs(next);
   }
 
@@ -363,9 +360,9 @@ export class LockMember {
         next = Math.min(next, end);
         continue;
       }
-      if (hold.issued.isOutstanding(now)) {
+      if (hold.issued.until !== null && hold.issued.isOutstanding(now)) {
         lock.blockedUntil = hold.issued.until;
-        this.#blocked.add(lock);
+        this.#blocked.add(lock, lock.blockedUntil);
         this.shares.requeue(this.#session, setOf(name));
       }
       this.#end(lock, outbox);

@@ -48,6 +48,8 @@ export class NamedLockDriver {
   readonly #stateMachine: LockStateMachine;
   readonly #timer: DeadlineTimer;
   #isBatching = false;
+  /** Whether a batched step has queued changes that no later step has reported. */
+  #hasBatchedSteps = false;
 
   /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
   constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
@@ -69,6 +71,7 @@ export class NamedLockDriver {
   step(input: LockInput, now = this.#options.clock.now()): void {
     const { send, offer, observe, changed, answered } = this.#options;
     const effects = this.#stateMachine.step(input, now, this.#isBatching);
+    this.#hasBatchedSteps = this.#isBatching;
     for (const { to, message } of effects.send) send(to, message);
     if (effects.reserve > 0) offer({ kind: "reserve", entries: effects.reserve });
     const expired: string[] = [];
@@ -85,16 +88,18 @@ export class NamedLockDriver {
 
   /**
    * Sends the changes of all steps in `work` to the leader in one report. Only one report is in flight at a time, so a
-   * release would otherwise delay the next acquisition by a round trip.
+   * release would otherwise delay the next acquisition by a round trip. In the leader's own pod, each step would also
+   * grant and rebalance on its own. Batches may be nested.
    */
   batch(work: () => void): void {
+    if (this.#isBatching) return work();
     this.#isBatching = true;
     try {
       work();
     } finally {
       this.#isBatching = false;
     }
-    this.step({ kind: "endBatch" });
+    if (this.#hasBatchedSteps) this.step({ kind: "endBatch" });
   }
 
   issueStatus(interest: LockInterest, now: Now): LockStatus {

@@ -117,10 +117,19 @@ export class PendingRequests {
     const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
     this.#driver = driver;
     if (this.#isDraining) driver?.step({ kind: "setEligible", eligible: false });
-    for (const { interest, isSuspended } of this.#requests.values()) {
+    this.batchEach(this.#requests.values(), ({ interest, isSuspended }) => {
       if (!isSuspended) driver?.step({ kind: "request", interest });
-    }
+    });
     this.notify([...topics], "change");
+  }
+
+  /** Runs the action for each item, and reports all changes in one batch. Use it for every loop that changes locks. */
+  batchEach<Item>(items: Iterable<Item>, action: (item: Item) => void): void {
+    const work = (): void => {
+      for (const item of items) action(item);
+    };
+    if (this.#driver === null) work();
+    else this.#driver.batch(work);
   }
 
   /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
@@ -131,11 +140,11 @@ export class PendingRequests {
       if (this.clients.isConnected(client)) return;
       const requests = this.#connected.get(client) ?? [];
       this.#connected.delete(client);
-      for (const request of requests) {
+      this.batchEach(requests, (request) => {
         if (!request.hasDisconnected) this.suspend(request.interest);
         request.hasDisconnected = true;
         if (this.has(request.interest)) this.#review(request, this.#clock.now());
-      }
+      });
     };
   }
 
@@ -183,7 +192,8 @@ export class PendingRequests {
     request.isSuspended = true;
     this.#driver?.step({ kind: "suspend", interest });
     // No deadline was issued for these, so nothing can be running under them.
-    for (const hold of this.holdsOf(interest)) if (hold.issuedDeadline === null) this.release(hold, 0);
+    const unused = this.holdsOf(interest).filter((hold) => hold.issuedDeadline === null);
+    this.batchEach(unused, (hold) => this.release(hold, 0));
   }
 
   /** The client leaves the queue. It keeps the locks that it holds, and its share gets no more. */
@@ -241,7 +251,7 @@ export class PendingRequests {
     this.#drainUntil = this.#isDraining ? Math.min(until, this.#drainUntil) : until;
     this.#isDraining = true;
     this.#driver?.step({ kind: "setEligible", eligible: false });
-    for (const request of this.#requests.values()) this.#review(request, this.#clock.now());
+    this.batchEach(this.#requests.values(), (request) => this.#review(request, this.#clock.now()));
   }
 
   /** The pod may acquire locks again. Those that it held during the drain are still released. */
@@ -257,11 +267,13 @@ export class PendingRequests {
     // A grant or an expiry does not trigger a review, so a request is reviewed periodically unless a poll is open.
     let next = this.hasOpenPoll(interest) ? Infinity : at + WAITER_TIMEOUT_MS;
     let isHolding = false;
+    const due: LocalHold[] = [];
     for (const hold of this.holdsOf(interest)) {
       const releaseAt = this.#releaseTimeOf(hold, request);
-      if (releaseAt <= at) this.release(hold, 0);
+      if (releaseAt <= at) due.push(hold);
       else [next, isHolding] = [Math.min(next, releaseAt), true];
     }
+    this.batchEach(due, (hold) => this.release(hold, 0));
     const expiresAt = this.hasOpenPoll(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
     if (expiresAt > at) next = Math.min(next, expiresAt);
     else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
@@ -310,12 +322,12 @@ export class PendingRequests {
 
   #reviewDue(): void {
     const now = this.#clock.now();
-    for (const request of this.#reviews.takeDue(now.monotonicMs)) this.#review(request, now);
-    for (const name of this.#expiries.takeDue(now.monotonicMs)) {
+    this.batchEach(this.#reviews.takeDue(now.monotonicMs), (request) => this.#review(request, now));
+    this.batchEach(this.#expiries.takeDue(now.monotonicMs), (name) => {
       const [token, hold] = [this.#expiring.get(name), this.#driver?.holdOf(name) ?? null];
       this.#expiring.delete(name);
       if (hold !== null && hold.token === token) this.expire(hold);
-    }
+    });
     this.#timer.rearm(now);
   }
 }

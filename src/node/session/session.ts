@@ -52,21 +52,16 @@ export class LockSession implements Session {
     host.pod.lockRequests.clients.touch(client);
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
-    if (wasPaused) for (const target of this.#targets()) target.activate();
-    const handleAll = (): void => {
-      for (const message of messages) this.#handle(message, now);
-    };
-    const { driver } = host.pod.lockRequests;
-    if (driver !== null && messages.length > 1) driver.batch(handleAll);
-    else handleAll();
+    if (wasPaused) this.#forEachTarget((target) => target.activate());
+    host.pod.lockRequests.batchEach(messages, (message) => this.#handle(message, now));
     // After the messages, which may cancel requests that would otherwise be queued again.
-    if (wasPaused) for (const target of this.#targets()) target.refresh(now);
+    if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
   }
 
   close(): void {
     this.#timer.stop();
-    for (const target of this.#targets()) target.close();
+    this.#forEachTarget((target) => target.close());
     this.#context.host.requestCount -= this.#requests.size;
     this.#requests.clear();
     this.#queues.clear();
@@ -165,7 +160,7 @@ export class LockSession implements Session {
     if (now.monotonicMs - this.#lastRenewalAt >= MIN_RENEWAL_INTERVAL_MS) {
       this.#lastRenewalAt = now.monotonicMs;
       this.#context.beginRenewal();
-      for (const target of this.#targets()) target.renew(now);
+      this.#forEachTarget((target) => target.renew(now));
     }
     this.#context.sendRenewal();
   }
@@ -178,10 +173,10 @@ export class LockSession implements Session {
   #pauseIfSilent(): void {
     if (this.#isPaused || this.#context.host.clock.monotonic() < this.#silentAt) return;
     this.#isPaused = true;
-    for (const target of this.#targets()) target.pause();
+    this.#forEachTarget((target) => target.pause());
   }
 
-  #targets(): readonly Target[] {
-    return [...this.#queues.values(), ...this.#shares.values()];
+  #forEachTarget(action: (target: Target) => void): void {
+    this.#context.host.pod.lockRequests.batchEach([...this.#queues.values(), ...this.#shares.values()], action);
   }
 }
