@@ -248,7 +248,7 @@ function holderWithoutSeat(holder: LockTableHolder | null): LockTableHolder | nu
 }
 
 /**
- * Whether a congested connection may drop the message. Reports and updates are retransmitted. A table is sent only once,
+ * Whether a congested connection may drop the message. Reports and updates are retransmitted. A table is sent once,
  * and all in one step, so its own first chunks would displace the others.
  */
 export function yieldsToBackpressure({ kind }: { readonly kind: string }): boolean {

@@ -86,6 +86,7 @@ export class LockStateMachine {
       this.#skipsGracePeriod = false;
       this.#leader.skipGracePeriod(now);
     }
+    assert((this.#leader === null) === (view.leading === null), "only the Raft leader may have a lock table");
     if (!isBatched) this.#flush(view, now, outbox);
     return outbox.finish(view.leading === null ? 0 : (this.#leader?.missingTokens(view.leading, now) ?? 0));
   }

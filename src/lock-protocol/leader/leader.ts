@@ -37,6 +37,7 @@ import {
 } from "../message.ts";
 import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
 import type { RecordedKeeps } from "./keep.ts";
+import { checkGrant } from "./invariants.ts";
 import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
 import type { LockEntry } from "./lock-set.ts";
@@ -276,6 +277,7 @@ export class LockLeader {
     const isRunning = isCurrent || leading.lastContactOf(member.id)?.word.life === session.bootId;
     if (isRunning && leading.hasMember(member.id)) return;
     this.#table.removeInterests(session, now);
+    assert(session.interests.size === 0, "no lock may refer to a session that has ended");
     this.#sessions.delete(`${member.id}/${session.bootId}`);
     if (isCurrent) this.#currentSessions.delete(member.id);
     this.#due.delete(session);
@@ -301,6 +303,7 @@ export class LockLeader {
     const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
     const index = next === null ? null : this.#tokens.allocate(lock.index, leading);
     if (next === null || index === null) return;
+    checkGrant(lock, next, index, leading);
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
     lock.waiters.onGrant(next.recipient.kind === "lock" ? next.session : null);
     this.#announce(lock);
@@ -330,6 +333,7 @@ export class LockLeader {
     const { ttlMs, usableTtlMs } = this.#options.timing;
     const grantMs = grantTtlMs(leading, receivedAt, usableTtlMs);
     if (grantMs <= 0) return;
+    assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");
     const { term, firstRound } = this;
     const until = this.#isGraceOver ? now.monotonicMs : this.#gracePeriod.until;
     const closedMs = until === null ? null : Math.max(0, until - now.monotonicMs);

@@ -10,6 +10,7 @@
  * Invariant: while a client holds a partition under one partition count, none is assigned under another, because the
  * same key could map to both partitions.
  */
+import { assert } from "../../base/assert.ts";
 import { MAX_REBALANCE_DELAY_MS, MIN_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Recipient, ShareRecipient } from "../message.ts";
@@ -145,6 +146,7 @@ export class LockSet {
   }
 
   release(lock: LockEntry, allocation: Allocation): void {
+    assert(allocation.holds.has(lock), "a lock must be released from the allocation that holds it");
     allocation.holds.delete(lock);
     allocation.revoking.delete(lock);
     this.#dropIfUnused(allocation);
@@ -257,7 +259,9 @@ export class LockSet {
 
   #dropIfUnused(allocation: Allocation): void {
     if (allocation.since !== null || allocation.holds.size > 0) return;
-    this.#allocations.splice(this.#allocations.indexOf(allocation), 1);
+    const position = this.#allocations.indexOf(allocation);
+    assert(position >= 0, "an allocation must be dropped only once");
+    this.#allocations.splice(position, 1);
   }
 }
 

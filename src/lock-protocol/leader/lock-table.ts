@@ -12,6 +12,7 @@ import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { decodeRowRecipient, type LockReportRow, type ShareReportRow } from "../message.ts";
 import { partitionOf, setOf } from "../name.ts";
+import { checkEntry } from "./invariants.ts";
 import type { MemberSession } from "./member-session.ts";
 import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock-set.ts";
 import { WaitQueue, type Waiter } from "./wait-queue.ts";
@@ -153,6 +154,7 @@ export class LockTable {
     this.#kept.delete(lock);
     this.#released.delete(lock);
     this.#idle.delete(lock);
+    checkEntry(lock);
   }
 
   /** Records that the holder's client has released the lock, and that the holder retains it for a keep time. */
@@ -163,6 +165,7 @@ export class LockTable {
 
   /** Frees and returns the locks of a session whose lease has expired (N4). */
   freeAll(session: MemberSession<LockEntry>, now: Now): readonly LockEntry[] {
+    assert(now.monotonicMs >= session.leaseExpiresAt, "a holder's lease must expire before its locks are freed (N4)");
     const freed = [...session.holds];
     for (const lock of freed) {
       this.#free(lock);
@@ -268,6 +271,7 @@ export class LockTable {
     const evicted: LockEntry[] = [];
     for (const [lock, since] of this.#idle) {
       if (since >= before) break;
+      assert(lock.holder === null && lock.subscribers.size === 0, "only an unused lock can be evicted");
       this.#idle.delete(lock);
       this.#kept.delete(lock);
       this.#locks.delete(lock.name);
@@ -345,6 +349,7 @@ export class LockTable {
 
   /** Updates the lock's membership in #awaited and #idle. */
   #reindex(lock: LockEntry, now: Now): void {
+    checkEntry(lock);
     const { holder, kept, subscribers, waiters, set } = lock;
     if (holder === null && (waiters.size > 0 || set.isRequested(lock))) this.#awaited.add(lock);
     else this.#awaited.delete(lock);

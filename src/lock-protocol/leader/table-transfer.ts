@@ -15,7 +15,7 @@ import type { LockTable } from "./lock-table.ts";
 
 /**
  * @param graceEnd the end of the sender's grace period, or null if no quorum has reported yet.
- * @returns no chunks if one would refer to more than MAX_MEMBER_SESSIONS processes. The successor treats that as a loss.
+ * @returns no chunks if one would refer to more than MAX_MEMBER_SESSIONS processes. The table then counts as lost.
  */
 export function encodeTable(
   table: LockTable,
@@ -130,8 +130,7 @@ export function decodeTable(
         const grantee = { session: sessionAt(holder.peer), recipient: decodeTableRecipient(holder) };
         table.setHolder(lock, grantee, holder.token, null);
         if (holder.retained === true) table.retain(lock);
-      }
-      if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
+      } else if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
       for (const { peer, waitedMs, fifo, bypasses = 0 } of waiting) {
         const since = monotonicMs(now.monotonicMs - waitedMs);
         table.importWaiter(lock, { session: sessionAt(peer), since, isFifo: fifo === true, bypasses }, now);

@@ -4,6 +4,7 @@
  * Balancing may pass over an earlier waiter, but never one that has requested FIFO order, and no other more than
  * MAX_WAITER_BYPASSES times.
  */
+import { assert } from "../../base/assert.ts";
 import { MAX_WAITER_BYPASSES } from "../../base/limits.ts";
 import type { MonotonicMs } from "../../base/types.ts";
 
@@ -73,6 +74,7 @@ export class WaitQueue<Session> {
 
   /** @param session the pod whose waiter has been granted the lock, or null if the lock has gone to a share. */
   onGrant(session: Session | null): void {
+    assert(this.#served === null, "the previous grant must have been released or have expired");
     this.#served = session === null ? null : (this.#waiters.get(session) ?? null);
     if (session !== null) this.#waiters.delete(session);
     const servedSince = this.#served?.since ?? Infinity;

@@ -5,6 +5,7 @@
  * A hold expires on the holder clock (N1). Every deadline that is issued to a client is recorded, because the client
  * may act until then even if the hold ends earlier.
  */
+import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
@@ -234,6 +235,9 @@ export class LocalLock {
 
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
   acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>, now: Now): void {
+    assert(this.hold === null, "a pod must not hold a lock twice");
+    assert(this.token !== null, "a hold must have a token");
+    assert(!this.isBlocked(now), "a lock must not be accepted before the deadline of its expired hold");
     const initial = {
       since: now.monotonicMs,
       keptUntil: null,

@@ -12,6 +12,7 @@
  * - Each grant is accepted at most once, and a release names its token (N7).
  * - Updates that are addressed to an earlier process of this sidecar are ignored (N8).
  */
+import { assert } from "../../base/assert.ts";
 import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import {
   type FencingToken,
@@ -207,6 +208,7 @@ export class LockMember {
     for (const row of update.rows) this.#applyRow(row, update, session, now, outbox);
     this.shares.applyUpdate(update, outbox);
     session.renewals.add(until);
+    assert(this.#held.size <= this.#locks.size, "every held lock must be known by its name");
     if (this.#held.size > 0) this.#nextExpiry = holderMs(Math.min(this.#nextExpiry ?? until, until));
   }
 
@@ -215,6 +217,9 @@ export class LockMember {
     const session = this.#session;
     const items = session?.nextBatch(now, this.#timing.heartbeatMs) ?? null;
     if (session === null || items === null) return;
+    const locks = items.filter((item) => item instanceof LocalLock);
+    // The row of a forgotten lock could contradict that of a new lock with the same name.
+    for (const lock of locks) assert(this.#locks.get(lock.name) === lock, "a forgotten lock must not be reported");
     const shares = this.shares.toReportRows(items, this.#blocked.items, now);
     outbox.send(session.leader, {
       kind: "lockAsk",
@@ -223,9 +228,7 @@ export class LockMember {
       heard: session.receivedSeq,
       word: { life: view.bootId, at: now.holderMs },
       promisedMs: Math.max(0, this.#priorGrants.end(view) - now.monotonicMs),
-      rows: items.flatMap((item) =>
-        item instanceof LocalLock ? [item.toReportRow(session, this.#isEligible, now)] : [],
-      ),
+      rows: locks.map((lock) => lock.toReportRow(session, this.#isEligible, now)),
       ...(shares.length > 0 && { shares }),
     });
   }
@@ -382,7 +385,7 @@ export class LockMember {
     this.#retireIfUnused(lock);
   }
 
-  /** A lock without a holder or a subscriber becomes a tombstone, unless no leader has ever associated it with this pod. */
+  /** A lock without a holder or a subscriber becomes a tombstone, unless it was never reported or granted. */
   #retireIfUnused(lock: LocalLock): void {
     if (lock.hold !== null || lock.hasSubscribers) return;
     if (!lock.wasReported && lock.token === null) return this.#forget(lock);
@@ -391,6 +394,8 @@ export class LockMember {
   }
 
   #forget(lock: LocalLock): void {
+    assert(lock.hold === null && !lock.hasSubscribers, "a lock that is in use must not be forgotten");
+    assert(this.#locks.get(lock.name) === lock, "a lock must be forgotten only once");
     this.#locks.delete(lock.name);
     this.#unreported.delete(lock);
     this.#session?.withdraw(lock);

@@ -9,6 +9,7 @@
  * Invariant: an update that repeats a grant either finds the grant's token, or is below the watermark. This does not
  * depend on the retention time, which only keeps the watermark from rejecting updates that are still useful.
  */
+import { assert } from "../../base/assert.ts";
 import type { HolderMs, Now } from "../../base/types.ts";
 import type { LeaderSession } from "./leader-session.ts";
 import type { LocalLock, ReportItem } from "./local-lock.ts";
@@ -58,6 +59,7 @@ export class Tombstones {
       const { acknowledgedAt } = lock;
       if (acknowledgedAt === null || now.holderMs - acknowledgedAt < this.#retentionMs || lock.isBlocked(now)) break;
       if (session?.isSynced(lock) !== true) break;
+      assert(lock.hold === null, "the token of a held lock must not be evicted (N7)");
       this.#watermark = Math.max(this.#watermark, acknowledgedAt);
       evicted.push(lock);
     }
