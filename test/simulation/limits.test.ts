@@ -22,6 +22,7 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
     "INELIGIBLE_SKIPPED_ATTEMPTS",
     "MAX_JOB_OCCURRENCES",
     "MAX_VOTERS",
+    "MAX_WAITER_BYPASSES",
   ],
   "it exceeds the largest supported group, and the checked guarantees do not hold beyond it": [
     "MAX_KNOWN_PEERS",

@@ -73,7 +73,7 @@ export class LockLeader {
   readonly #grantable = new Set<LockEntry>();
   /** The reports that arrived while the predecessor's table was awaited. */
   readonly #bufferedReports: { readonly from: Member; readonly report: LockReport; readonly at: Now }[] = [];
-  /** The initial lease expiry of a session that was not imported, because the member may hold a grant of an earlier leader (N4). */
+  /** The initial lease expiry of a session, because the member may hold a grant of an earlier leader (N4). */
   readonly #priorGrantsExpireAt: MonotonicMs;
 
   constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {

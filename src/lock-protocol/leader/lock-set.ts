@@ -72,8 +72,9 @@ export class LockSet {
   /** Whether a partition has been assigned under the current count. Until then, assignment waits for `isStable`. */
   #hasAssigned = false;
   /**
-   * The clients that have joined since the last rebalancing: when the first and the latest made their requests, and when
-   * this leader learned of the first. Null if none has. Request times survive a leader change, so the delay does too.
+   * The clients that have joined since the last rebalancing: when the first and the latest made their requests, and
+   * when this leader learned of the first. Null if none has. Request times survive a leader change, and so does the
+   * delay.
    */
   #joinWindow: { readonly first: number; readonly last: number; readonly openedAt: MonotonicMs } | null = null;
 

@@ -3,8 +3,8 @@
  *
  * A member sends reports (the locks that it holds and requests) and receives updates (grants and renewals). Reports are
  * stop-and-wait: at most one is in flight, changes made in the meantime are batched into the next, and a report that is
- * not acknowledged within one heartbeat interval is retransmitted. A retransmission has the same items, so a leader that
- * acknowledges nothing learns of only one batch, however many requests come and go behind it.
+ * not acknowledged within one heartbeat interval is retransmitted. A retransmission has the same items, so a leader
+ * that acknowledges nothing learns of only one batch, however many requests come and go behind it.
  *
  * A session lasts for one leadership. When the leader changes, the member opens a new one and reports everything again.
  */

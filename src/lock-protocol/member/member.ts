@@ -274,8 +274,8 @@ export class LockMember {
   /**
    * Held locks are reported first, because they expire unless the new leader renews them in time, and those that a
    * client is using precede the retained ones. A release that a leader has acknowledged is in no later table, so it is
-   * not repeated. Unacknowledged changes precede other requests, so that successive leaders that acknowledge nothing all
-   * receive the same batch.
+   * not repeated. Unacknowledged changes precede other requests, so that successive leaders that acknowledge nothing
+   * all receive the same batch.
    */
   #openSession(session: LeaderSession<ReportItem>): void {
     this.#saveUnreported();
