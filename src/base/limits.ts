@@ -24,8 +24,11 @@ export const MAX_APPEND_CHARACTERS = 262_144;
  * fast, while amortizing the two syncs of a snapshot over many changes of holder.
  */
 export const COMPACT_AFTER_ENTRIES = 256;
-/** Maximum send queue for a slow peer. Further messages are dropped, and the protocol retransmits them. */
-export const MAX_PEER_QUEUE_BYTES = 4 * MAX_FRAME_BYTES;
+/**
+ * Maximum send queue for a slow peer. Further messages are dropped, and the protocol retransmits them. It holds the
+ * largest lock table, which a leader writes at once and never retransmits.
+ */
+export const MAX_PEER_QUEUE_BYTES = 8 * MAX_FRAME_BYTES;
 /**
  * Maximum frame size before the handshake completes, which limits the memory that an unauthenticated client can
  * consume. A hello frame contains only four short names.
@@ -235,7 +238,7 @@ export const MAX_LOCK_NAME_BYTES = 128;
 /** Maximum named locks per group that are held or requested. A new leader receives all of them within tens of ms. */
 export const MAX_LOCKS = 4_096;
 /**
- * Named-lock messages to a peer are dropped while its send queue exceeds this, because a full queue would drop
+ * Lock reports and updates to a peer are dropped while its send queue exceeds this, because a full queue would drop
  * heartbeats. The lock protocol retransmits them.
  */
 export const LOCK_BACKPRESSURE_BYTES = 262_144;
