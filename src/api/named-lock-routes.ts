@@ -72,8 +72,8 @@ export function createLockRoutes(
       const wants = req.method === "PUT" ? "lock" : "watch";
       const lockQuery = parseLockQuery(query);
       const isTry = wants === "lock" && lockQuery.tryMs !== null;
-      const request = { name, client, wants, isTry, ...(parseFlag(query, "fifo") && { isFifo: true }) } as const;
-      return handleLockRequest(res, request, lockQuery, locks, waiters);
+      const isFifo = parseFlag(query, "fifo");
+      return handleLockRequest(res, { name, client, wants, isTry, isFifo }, lockQuery, locks, waiters);
     }
     const { token, keepMs } = parseLockResignation(await readJson(req));
     if (await hasDisconnected(req)) return;

@@ -1,6 +1,6 @@
 /** The HTTP API of named locks and shares: responses, long polls, cancellation and validation. */
 import { connect } from "node:net";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
 import { json, openRawConnection } from "../support/http.ts";
@@ -31,6 +31,19 @@ describe("requesting a named lock", () => {
       }
     }
     expect(locks.list().held.map(({ name }) => name)).toEqual(names);
+  });
+
+  it.each([
+    ["", false],
+    ["&fifo=false", false],
+    ["&fifo=true", true],
+    ["&fifo=True", true],
+    ["&fifo", true],
+  ])("requests FIFO order with the query client=a%s: %s", async (query, isFifo) => {
+    const { request: send, locks } = await startApiFixture();
+    const requestLock = vi.spyOn(locks, "requestLock");
+    expect((await send(put(`/locks/orders/7/leader?client=a${query}`))).status).toBe(200);
+    expect(requestLock.mock.calls[0]?.[0].isFifo).toBe(isFifo);
   });
 
   it("holds a long poll until the client acquires the lock", async () => {
@@ -229,6 +242,7 @@ describe("an invalid request", () => {
     ["a control character", put("/locks/a%00b/leader"), "lock_invalid"],
     ["a broken encoding", put("/locks/100%/leader"), "lock_invalid"],
     ["a duration without a unit", put("/locks/a/leader?try=10"), "query_invalid"],
+    ["a flag that is neither true nor false", put("/locks/a/leader?fifo=maybe"), "query_invalid"],
     ["a try-lock combined with an index", put("/locks/a/leader?try=10s&index=1"), "query_invalid"],
     ["an invalid client ID", put("/locks/a/leader?client=a%20b"), "query_invalid"],
     ["an unknown action", put("/locks/a/transfer"), "not_found"],

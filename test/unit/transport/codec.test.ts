@@ -75,6 +75,18 @@ describe("golden frames", () => {
 
 describe("frame validation", () => {
   const strict = golden.filter((each) => each.value.kind !== "refusal");
+  // These fields are optional, because earlier releases do not send them.
+  const optional = new Set([
+    "ineligible",
+    "seat",
+    "shares",
+    "wanted",
+    "tokenCeiling",
+    "job",
+    "evicts",
+    "fifo",
+    "bypasses",
+  ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
     const paths = pathsOf(each.value).filter((at) => at.length > 0);
@@ -88,11 +100,7 @@ describe("frame validation", () => {
         // Unknown kinds are ignored rather than rejected.
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
         if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;
-        // These fields are optional, because earlier releases do not send them.
-        const isNew = ["ineligible", "seat", "shares", "wanted", "tokenCeiling", "job", "evicts"].includes(
-          String(field),
-        );
-        if (wrong === undefined && isNew) continue;
+        if (wrong === undefined && optional.has(String(field))) continue;
         // An address is optional except in the handshake.
         if (wrong === undefined && field === "address" && at[0] !== "from") continue;
         const value = changed(each.value, at, wrong);
