@@ -55,6 +55,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   "keep time": "a keep time is ignored",
   "lock limit": "a follower forgets a refusal before the client receives it",
   "even shares": "surplus partitions are never revoked",
+  footprint: "cancelled requests are retained until they are acknowledged",
   "job once": "a started occurrence is not recognized",
   "job liveness": "a job waits for a reply that is never sent",
   assertion: "a voter votes twice in a term",

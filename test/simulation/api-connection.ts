@@ -84,8 +84,8 @@ export class ApiConnection {
   }
 
   /** `PUT /locks/NAME/leader`. */
-  acquire(name: string, query: LockQuery, onResponse: OnResponse<LockResponse>): void {
-    const request = { name, client: this.#client, wants: "lock" } as const;
+  acquire(name: string, query: LockQuery, onResponse: OnResponse<LockResponse>, isFifo = false): void {
+    const request = { name, client: this.#client, wants: "lock", isFifo } as const;
     this.#request(onResponse, (res, waiters) => handleLockRequest(res, request, query, this.sidecar.locks, waiters));
   }
 

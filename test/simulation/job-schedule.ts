@@ -7,7 +7,7 @@
 import { unixMs } from "../../src/node/jobs/wall-clock.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
 import { describeNodes, longestLeaseMs } from "./liveness.ts";
-import { isServed, recoveryMs, responseMs } from "./lock-liveness.ts";
+import { isServed, recoveryMs, responseMs } from "./lock-service.ts";
 import { check } from "./violation.ts";
 import type { World } from "./world.ts";
 

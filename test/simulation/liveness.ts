@@ -128,7 +128,7 @@ export function ticketOwners({ machines, groupLease }: Environment): readonly Ma
   return machines.filter(({ sidecar }) => tickets.includes(sidecar?.node.replica?.core.ticket.id ?? ""));
 }
 
-function connect(world: World): void {
+export function connect(world: World): void {
   const { scheduler, machines, swarm } = world;
   const isSettled = (): boolean => machines.every(({ sidecar }) => sidecar === null || sidecar.transport.settled);
   const [untilMs, stepMs] = [scheduler.nowMs + CONNECT_MS, swarm.unitMs / 20];

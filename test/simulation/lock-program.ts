@@ -16,6 +16,12 @@ export function renewalMs(remainingMs: number, paceMs: number): number {
   return Math.max(20, Math.min(remainingMs / 3, paceMs));
 }
 
+/** Whether clients may start requests in this pod. A workload may put all load in one. */
+export function isLoaded({ leads, position }: Machine, { swarm }: Environment): boolean {
+  const { hotPod } = swarm.workload;
+  return hotPod === null || (hotPod === "leader" ? leads : position === 0);
+}
+
 export interface Session {
   readonly client: string;
   /** The pod in which the session started; see `Machine.pods`. */
@@ -41,13 +47,20 @@ export abstract class LockProgram<S extends Session> {
 
   /** Starts the next session after a pause. */
   start(): void {
-    const { scheduler, prng, swarm } = this.env;
+    const { scheduler, prng, swarm, counters } = this.env;
+    if (this.#isStopped) return;
     scheduler.after(prng.exponential(swarm.paceMs / 2), () => {
       if (this.#isStopped) return;
-      if (!this.machine.running) return this.start();
-      this.#sessions += 1;
-      this.begin({ client: `${this.#name}-${this.#sessions}`, pod: this.machine.pods, connection: null });
+      if (!this.machine.running || !isLoaded(this.machine, this.env)) return this.start();
+      if (swarm.workload.hotPod !== null) counters.requestInHotPod += 1;
+      this.#beginNext();
     });
+  }
+
+  /** Starts one session immediately, and no other. */
+  runOnce(): void {
+    this.#isStopped = true;
+    this.#beginNext();
   }
 
   /** Ends the current session gracefully. */
@@ -115,5 +128,10 @@ export abstract class LockProgram<S extends Session> {
     connection?.close();
     multiplexed?.process.abandon(multiplexed.request);
     this.start();
+  }
+
+  #beginNext(): void {
+    this.#sessions += 1;
+    this.begin({ client: `${this.#name}-${this.#sessions}`, pod: this.machine.pods, connection: null });
   }
 }

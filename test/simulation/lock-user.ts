@@ -9,25 +9,54 @@
 import type { LockQuery } from "../../src/api/request.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
+import type { Environment } from "./environment.ts";
+import type { Machine } from "./machine.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
 
 /** The longest work after the fault phase, and the longest keep time, in multiples of `paceMs`. */
-export const LIVENESS_WORK_PACES = 1;
+const LIVENESS_WORK_PACES = 1;
 export const KEEP_PACES = 2;
 
-interface Attempt extends Session {
+/** An attempt whose parameters are given instead of drawn. The callbacks may be called from within the sidecar. */
+export interface LockCall {
   readonly lock: string;
-  readonly style: "longPoll" | "poll" | "try";
+  readonly usesSession: boolean;
+  /** Whether the client requests order of arrival, as a mutex does, or may be balanced, as a worker is. */
+  readonly isFifo: boolean;
+  /** Null: the client waits for as long as it takes. */
+  readonly timeoutMs: number | null;
+  /** Null: the client works until it loses the lock or is finished. */
+  readonly workMs: number | null;
+  readonly onGranted?: () => void;
+  readonly onEnd?: () => void;
+}
+
+export interface Wait {
+  readonly machine: Machine;
+  readonly lock: string;
+  readonly isFifo: boolean;
+  /** In true time. */
   readonly sinceMs: number;
+}
+
+interface Attempt extends Session, Wait {
+  readonly style: "longPoll" | "poll" | "try";
   hold: Hold | null;
   /** It sends no more requests, but its connection stays open. */
   isHung: boolean;
 }
 
 export class LockUser extends LockProgram<Attempt> {
-  /** The lock that it is waiting for, and since when in true time; null if it is not waiting. */
-  get waiting(): { readonly lock: string; readonly sinceMs: number } | null {
+  readonly #call: LockCall | null;
+
+  constructor(machine: Machine, env: Environment, name: string, call: LockCall | null = null) {
+    super(machine, env, name);
+    this.#call = call;
+  }
+
+  /** The same object for as long as one attempt waits; null if the client is not waiting. */
+  get waiting(): Wait | null {
     return this.session?.hold === null ? this.session : null;
   }
 
@@ -39,20 +68,47 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   protected begin(session: Session): void {
-    const { scheduler, prng, isFaultPhase, swarm, counters } = this.env;
-    const style = prng.pick(["longPoll", "longPoll", "longPoll", "try", isFaultPhase ? "poll" : "longPoll"] as const);
-    const lock = `lock-${prng.below(swarm.namedLocks)}`;
-    const attempt: Attempt = { ...session, lock, style, sinceMs: scheduler.nowMs, hold: null, isHung: false };
+    const { scheduler, prng, counters } = this.env;
+    const { lock, style, timeoutMs, usesSession, isFifo } =
+      this.#call === null ? this.#draw() : { ...this.#call, style: "longPoll" as const };
+    const { machine } = this;
+    const attempt: Attempt = {
+      ...session,
+      machine,
+      lock,
+      isFifo,
+      style,
+      sinceMs: scheduler.nowMs,
+      hold: null,
+      isHung: false,
+    };
     this.session = attempt;
-    if (prng.happens(0.5)) {
-      this.later(attempt, swarm.paceMs * prng.logUniform(0.01, 3), () => {
+    if (timeoutMs !== null) {
+      this.later(attempt, timeoutMs, () => {
         if (attempt.hold !== null) return;
         counters.waiterCancelled += 1;
         this.end();
       });
     }
-    if (style !== "poll" && prng.happens(0.5)) return this.#acquireInSession(attempt);
+    if (usesSession) return this.#acquireInSession(attempt);
     this.#acquire(attempt, { tryMs: style === "try" ? prng.logUniform(1, 10_000) : null, poll: null });
+  }
+
+  protected override end(): void {
+    if (this.session !== null) this.#call?.onEnd?.();
+    super.end();
+  }
+
+  #draw(): Pick<LockCall, "lock" | "timeoutMs" | "usesSession" | "isFifo"> & Pick<Attempt, "style"> {
+    const { prng, isFaultPhase, swarm } = this.env;
+    const style = prng.pick(["longPoll", "longPoll", "longPoll", "try", isFaultPhase ? "poll" : "longPoll"] as const);
+    return {
+      style,
+      lock: `lock-${prng.below(swarm.namedLocks)}`,
+      timeoutMs: prng.happens(0.5) ? swarm.paceMs * prng.logUniform(0.01, 3) : null,
+      usesSession: style !== "poll" && prng.happens(0.5),
+      isFifo: prng.happens(0.5),
+    };
   }
 
   #acquireInSession(attempt: Attempt): void {
@@ -61,6 +117,7 @@ export class LockUser extends LockProgram<Attempt> {
       name: attempt.lock,
       of: null,
       isTry: attempt.style === "try",
+      isFifo: attempt.isFifo,
       onGranted: (hold) => {
         attempt.hold = hold;
         this.#work(attempt);
@@ -77,7 +134,7 @@ export class LockUser extends LockProgram<Attempt> {
   #acquire(attempt: Attempt, query: LockQuery): void {
     if (attempt.isHung) return;
     this.send(attempt, (connection) => {
-      connection.acquire(attempt.lock, query, (response) => this.#onResponse(attempt, response));
+      connection.acquire(attempt.lock, query, (response) => this.#onResponse(attempt, response), attempt.isFifo);
     });
   }
 
@@ -117,6 +174,11 @@ export class LockUser extends LockProgram<Attempt> {
     counters.lockGranted += 1;
     if (attempt.style === "try") counters.tryLockGranted += 1;
     this.env.onRiskyMoment("lockGrant", this.machine);
+    if (this.#call !== null) {
+      const { onGranted, workMs } = this.#call;
+      if (workMs !== null) this.later(attempt, workMs, () => this.finish());
+      return onGranted?.();
+    }
     const paces = isFaultPhase
       ? prng.exponential(prng.pick([0.02, 0.1, 1, 5]))
       : prng.logUniform(0.02, LIVENESS_WORK_PACES);

@@ -16,8 +16,11 @@ import { Requests } from "./requests.ts";
 import { Disk } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
 import type { FaultCounter, NodeSettings } from "./swarm.ts";
+import { Violation } from "./violation.ts";
 
 const NS_PER_MS = 1e6;
+/** Far more than the backlog of the longest pause, which a sidecar handles in one event. */
+const MAX_STEPS_PER_EVENT = 100_000;
 /** How long the kubelet lets containers run after their grace period has ended. */
 export const MAX_SURVIVAL_MS = 2_000;
 
@@ -48,6 +51,9 @@ export class Machine {
   #downSinceMs: number | null = 0;
   #pausedSinceMs: number | null = null;
   #pauses = 0;
+  /** The steps that the sidecar has taken during the most recent event in which it took any. */
+  #steps = 0;
+  #lastStepEvent = 0;
   /** Actions deferred until the pause ends. */
   #deferred: { readonly sidecar: NodeProcess; readonly action: () => void }[] = [];
 
@@ -208,7 +214,7 @@ export class Machine {
   }
 
   /** Is never called from within the sidecar, so it may run microtasks between the deferred actions. */
-  resume(): void {
+  resume(order: "random" | "socketsFirst" = "random"): void {
     const { prng, counters } = this.#env;
     this.#log(4, () => "resumes");
     this.#pauses -= 1;
@@ -219,7 +225,7 @@ export class Machine {
       counters.readAfterPause += 1;
       this.poll();
     }
-    if (prng.happens(0.5)) this.sidecar?.clock.fireDueTimers();
+    if (order === "random" && prng.happens(0.5)) this.sidecar?.clock.fireDueTimers();
     const deferred = this.#deferred;
     this.#deferred = [];
     const together = prng.happens(0.5);
@@ -270,6 +276,15 @@ export class Machine {
     if (sidecar.ended) return;
     if (this.paused) this.#deferred.push({ sidecar, action });
     else action();
+  }
+
+  /** Bounds the work that one event causes, so that a livelock fails the seed instead of hanging the simulator. */
+  countStep(): void {
+    const { events } = this.#env.scheduler;
+    this.#steps = events === this.#lastStepEvent ? this.#steps + 1 : 1;
+    this.#lastStepEvent = events;
+    if (this.#steps <= MAX_STEPS_PER_EVENT) return;
+    throw new Violation("bounds", `n${this.position} takes more than ${MAX_STEPS_PER_EVENT} steps in one event`);
   }
 
   /** A crash point between two effects. Returns true if the process has crashed. */

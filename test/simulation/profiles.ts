@@ -136,6 +136,7 @@ export const PROFILES = {
       crashInStep: swarm.crashInStep / 4,
       diskFault: swarm.diskFault / 4,
       ...(hasClients ? { lockClients: 1, shareClients: Math.min(1, swarm.shareClients) } : NO_CLIENTS),
+      workload: NO_SCENARIO.workload,
       processes: 0,
       stableLeases: 10,
       history: 0,

@@ -8,6 +8,7 @@ import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { drawLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 import { type NodeSettings, type PodTemplate, RISKY_MOMENTS, type FaultKind, type Swarm } from "./swarm.ts";
+import { drawWorkload } from "./workload.ts";
 
 /** The longest default group lease, that of three or more voters. */
 export const LONGEST_DEFAULT_GROUP_LEASE_MS = 300_000;
@@ -74,6 +75,7 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   const operatorEveryMs = prng.happens(0.3) ? paceMs * prng.logUniform(0.5, 5) : 0;
   // With the default retention, a delayed grant has almost always expired by the time its token is evicted (N7).
   const tombstoneHeartbeats = hasClients && prng.happens(0.5) ? prng.pick([1, 1, 2]) : 0;
+  const limits = drawLimits(prng);
   return {
     ...scenario,
     minPledgeMs,
@@ -83,7 +85,8 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
     maxJobs,
     operatorEveryMs,
     tombstoneHeartbeats,
-    limits: drawLimits(prng),
+    limits,
+    workload: hasClients ? drawWorkload(prng, limits) : base.workload,
   };
 }
 

@@ -14,7 +14,7 @@ import type { NodeProcess } from "./node-process.ts";
 
 const MIN_RENEWAL_INTERVAL_MS = 50;
 /** Half of the longest interval that the protocol allows, so that a slow clock does not exceed it. */
-const MAX_RENEWAL_INTERVAL_MS = 500;
+export const MAX_RENEWAL_INTERVAL_MS = 500;
 /** The client ID of every session starts with this. */
 export const SESSION_CLIENT_PREFIX = "process-";
 
@@ -25,6 +25,7 @@ export interface RequestOptions {
   /** The partition count of a share; null for a single lock. */
   readonly of: number | null;
   readonly isTry: boolean;
+  readonly isFifo: boolean;
   /** Called from within the sidecar, and only until the request is released or abandoned. */
   readonly onGranted: (hold: Hold) => void;
   readonly onWanted: (hold: Hold) => void;
@@ -173,13 +174,13 @@ export class SessionProcess {
     if (connection !== null) this.#deliver(connection, () => connection.session?.close());
   }
 
-  #submit({ id, name, of, isTry, holds, renewed }: SessionRequest): void {
+  #submit({ id, name, of, isTry, isFifo, holds, renewed }: SessionRequest): void {
     const at = this.#now();
     const held = Object.fromEntries([...renewed.keys()].map(({ lock, token }) => [lock, token]));
     const token: FencingToken | undefined = held[name];
     if (of !== null) this.#send({ op: "share", id, name, of, at, held });
     else if (token !== undefined) this.#send({ op: "acquire", id, name, at, token });
-    else if (holds.size === 0) this.#send({ op: "acquire", id, name, at, try: isTry });
+    else if (holds.size === 0) this.#send({ op: "acquire", id, name, at, try: isTry, fifo: isFifo });
   }
 
   #send(message: ClientMessage): void {

@@ -11,8 +11,7 @@ import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-progr
 import type { Hold } from "./invariants/named-lock-checks.ts";
 import { SessionProcess } from "./session-process.ts";
 
-/** The partition count of the set, and the conflicting count that a few sessions use. */
-export const PARTITIONS = 8;
+/** The conflicting partition count that a few sessions use. */
 const OTHER_PARTITIONS = 5;
 /** The longest delay before a revoked lock is released, in multiples of `paceMs`. */
 export const REVOCATION_PACES = 0.5;
@@ -25,6 +24,10 @@ interface Membership extends Session {
 }
 
 export class ShareUser extends LockProgram<Membership> {
+  get isRequesting(): boolean {
+    return this.session !== null;
+  }
+
   /** The number of partitions under which it is working. */
   get partitions(): number {
     const { namedLocks } = this.env.checks;
@@ -40,11 +43,12 @@ export class ShareUser extends LockProgram<Membership> {
 
   protected begin(session: Session): void {
     const { prng, isFaultPhase, swarm } = this.env;
-    const of = isFaultPhase && prng.happens(0.1) ? OTHER_PARTITIONS : PARTITIONS;
+    const { partitions } = swarm.workload;
+    const of = isFaultPhase && prng.happens(0.1) ? OTHER_PARTITIONS : partitions;
     const membership: Membership = { ...session, of, holds: new Map(), releasing: new WeakSet() };
     this.session = membership;
     if (isFaultPhase) {
-      const lifetimeMs = prng.exponential(swarm.paceMs * (of === PARTITIONS ? prng.pick([10, 100]) : 10));
+      const lifetimeMs = prng.exponential(swarm.paceMs * (of === partitions ? prng.pick([10, 100]) : 10));
       this.later(membership, lifetimeMs, () => (prng.happens(0.5) ? this.finish() : this.end()));
     }
     const usesSession = prng.happens(0.5) && !SessionProcess.of(this.machine, this.env).hasShare();
@@ -62,6 +66,7 @@ export class ShareUser extends LockProgram<Membership> {
       name: "shared",
       of: membership.of,
       isTry: false,
+      isFifo: false,
       onGranted: (hold) => {
         counters.partitionGranted += 1;
         membership.holds.set(hold.lock, hold);

@@ -8,6 +8,7 @@ import { LIMIT_RANGES, type LimitName } from "./limits.ts";
 import { withNodes } from "./profiles.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_KINDS, type Swarm } from "./swarm.ts";
+import { NO_WORKLOAD } from "./workload.ts";
 
 type ShrinkStep = (swarm: Swarm) => Swarm | null;
 
@@ -58,6 +59,13 @@ const STEPS: readonly ShrinkStep[] = [
     (key): ShrinkStep =>
       (swarm) =>
         swarm[key] === 0 ? null : { ...swarm, [key]: 0 },
+  ),
+  ...(["burstLocks", "hasNestedLocks", "hasStream", "partitions", "hotPod", "disturbsFaultPhase"] as const).map(
+    (key): ShrinkStep =>
+      (swarm) =>
+        swarm.workload[key] === NO_WORKLOAD[key]
+          ? null
+          : { ...swarm, workload: { ...swarm.workload, [key]: NO_WORKLOAD[key] } },
   ),
   (swarm) => (swarm.riskyMoments.length === 0 ? null : { ...swarm, riskyMoments: [] }),
   (swarm) => (swarm.templates.length <= 1 ? null : { ...swarm, templates: swarm.templates.slice(0, 1) }),

@@ -5,14 +5,12 @@ import { injectResidualFaults } from "./residual-faults.ts";
 import { Prng } from "./prng.ts";
 import { FaultInjector } from "./faults.ts";
 import { JobSchedule } from "./job-schedule.ts";
+import { LockClients } from "./lock-clients.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
-import { LockUser } from "./lock-user.ts";
-import type { Machine } from "./machine.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { withScenario } from "./scenario.ts";
-import { ShareUser } from "./share-user.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 import { isChecked, Violation } from "./violation.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
@@ -43,29 +41,22 @@ export interface Outcome {
 
 /** Runs the fault phase and the liveness phase with the seed's lock clients. Throws the first `Violation`. */
 export function play(world: World): LivenessResult {
-  const { scheduler, env, machines, swarm } = world;
-  const inEachPod = <T>(count: number, create: (machine: Machine, id: string) => T): readonly T[] =>
-    machines.flatMap((machine) =>
-      Array.from({ length: count }, (_, nth) => create(machine, `${machine.position}-${nth}`)),
-    );
-  const lockUsers = inEachPod(swarm.lockClients, (machine, id) => new LockUser(machine, env, `lock-client-${id}`));
-  const shareUsers = inEachPod(swarm.shareClients, (machine, id) => new ShareUser(machine, env, `share-client-${id}`));
+  const { env, swarm } = world;
+  const clients = new LockClients(env);
   const jobs = swarm.maxJobs > 0 ? new JobSchedule(world) : null;
   const faults = new FaultInjector(env);
   world.faults = faults;
-  const clients = [...lockUsers, ...shareUsers];
   try {
     return withSimulatedTimers(env, () => {
-      for (const client of clients) client.start();
+      clients.start();
       world.begin();
       jobs?.start();
       scheduleOperatorCommands(env);
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
-      for (const client of clients) scheduler.after(0, () => client.finish());
+      clients.finishSessions();
       const liveness = runLivenessPhase(world, faults);
-      checkLockLiveness(world, { lockUsers, shareUsers }, liveness.stableSinceMs);
-      jobs?.checkLiveness();
+      checkLockLiveness(world, clients, liveness.stableSinceMs, () => jobs?.checkLiveness());
       return liveness;
     });
   } catch (error) {

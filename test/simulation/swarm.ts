@@ -9,6 +9,7 @@ import type { LeaseTiming } from "../../src/lease/timing.ts";
 import { usableLeaseMs } from "../../src/lease/timing.ts";
 import { LIMIT_COUNTERS, type LimitCounter, type LoweredLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
+import { NO_WORKLOAD, type Workload } from "./workload.ts";
 
 /**
  * The faults whose rates `drawSwarm` draws. "rebirth" deletes one pod with its disk, "totalLoss" deletes all pods,
@@ -133,6 +134,19 @@ export const COVERAGE_COUNTERS = [
   "revokedFromPoller",
   "revokedFromSession",
   "transferredRemotely",
+  "burstInLeader",
+  "burstInFollower",
+  "requestInHotPod",
+  "nestedLockGranted",
+  "streamTimedOut",
+  "largeShareAssigned",
+  "handoverAmidFaults",
+  "handoverWhileHealthy",
+  "shareAmidHandovers",
+  "longStall",
+  "deadHolderSucceeded",
+  "footprintInOutage",
+  "footprintIdle",
 ] as const;
 export type CoverageCounter = (typeof COVERAGE_COUNTERS)[number];
 
@@ -219,6 +233,7 @@ export interface Swarm {
   /** Clients in each pod that use named locks, and clients that request a share. */
   readonly lockClients: number;
   readonly shareClients: number;
+  readonly workload: Workload;
   /** The time scale of clients and operators: `unitMs`, or a multiple of it where leases are long. */
   readonly paceMs: number;
   /** The limit of locks in a group, and the distance of the token ceiling from the log; 0: the default. */
@@ -297,6 +312,7 @@ export const NO_SCENARIO = {
   namedLocks: 0,
   lockClients: 0,
   shareClients: 0,
+  workload: NO_WORKLOAD,
   paceMs: 0,
   maxLocks: 0,
   maxJobs: 0,

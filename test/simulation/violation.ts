@@ -50,6 +50,7 @@ export const RULES = [
   "keep time",
   "lock limit",
   "even shares",
+  "footprint",
   "job once",
   "job liveness",
   "assertion",

@@ -3,6 +3,7 @@
  * tokens rise, and a set is in use with only one partition count at a time. Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
+import type { LockUpdate } from "../../../src/lock-protocol/message.ts";
 import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
@@ -24,13 +25,19 @@ interface LockState {
   /** When the client stopped working, in true time; null if it works until its deadline. */
   stoppedAtMs: number | null;
   keepMs: number;
+  /** How often the lock has been granted. */
+  readonly grants: number;
 }
 
 export class NamedLockChecks {
   readonly #context: CheckContext;
   readonly #locks = new Map<string, LockState>();
+  /** The latest hold of each lock that was part of a share. */
+  readonly #partitions = new Map<string, Hold>();
   /** Keep times are enforced from this instant on. They are not guaranteed across sidecar failures. */
   keepsFromMs = Infinity;
+  /** False while the only leader changes are graceful handovers on a healthy network. */
+  allowsGracePeriod = true;
   /** How often a lock was granted under a new token. */
   moves = 0;
 
@@ -48,13 +55,23 @@ export class NamedLockChecks {
     }
     if (state !== undefined) this.#checkSuccession(state, grant);
     if (grant.of !== null) this.#checkPartitionCount(grant);
-    this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0 });
+    this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0, grants: this.grantsOf(lock) + 1 });
+    if (grant.of !== null) this.#partitions.set(lock, grant);
     this.moves += 1;
     const { scheduler, transcript } = this.#context;
     const leftMs = deadline - grant.machine.holderNow();
     const text = (): string => `${client} acquires ${lock} with token ${token} for ${leftMs.toFixed(0)} ms`;
     transcript.add(scheduler.nowMs, grant.machine.position, lock.length, text);
     return grant;
+  }
+
+  /** An update announces the rest of its leader's grace period (N5). */
+  onUpdate({ position }: Machine, { closedMs }: LockUpdate): void {
+    check(
+      this.allowsGracePeriod || closedMs === 0,
+      "named liveness",
+      () => `n${position} observes a grace period of ${closedMs?.toFixed(0)} ms after a graceful handover`,
+    );
   }
 
   /** The client has stopped working under this token. */
@@ -74,6 +91,10 @@ export class NamedLockChecks {
     for (const { hold } of this.#locks.values()) this.onStop(hold.lock, hold.token);
   }
 
+  grantsOf(lock: string): number {
+    return this.#locks.get(lock)?.grants ?? 0;
+  }
+
   get isAnyActive(): boolean {
     return this.activeHolds.length > 0;
   }
@@ -89,10 +110,12 @@ export class NamedLockChecks {
 
   /** The true time until which the lock was, or will be, in use or kept, assuming the slowest clock. */
   busyUntilMs(lock: string): number {
-    const { scheduler, driftBound } = this.#context;
+    const { scheduler, driftBound, swarm } = this.#context;
     const state = this.#locks.get(lock);
     if (state === undefined) return 0;
-    if (state.stoppedAtMs !== null) return state.stoppedAtMs + state.keepMs / (1 - driftBound);
+    // A later leader derives the rest of a keep time from its own wall clock (J3).
+    const keepMs = state.keepMs === 0 ? 0 : state.keepMs + 2 * swarm.wallErrorMs;
+    if (state.stoppedAtMs !== null) return state.stoppedAtMs + keepMs / (1 - driftBound);
     const { machine, deadline } = state.hold;
     return scheduler.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
   }
@@ -119,9 +142,9 @@ export class NamedLockChecks {
   /** With two partition counts, one key would belong to two locks. */
   #checkPartitionCount(grant: Hold): void {
     if (!this.#context.clocksInBound) return;
-    for (const { hold } of this.#locks.values()) {
+    for (const hold of this.#partitions.values()) {
       check(
-        hold.of === null || hold.of === grant.of || !this.isActive(hold),
+        hold.of === grant.of || !this.isActive(hold),
         "named exclusion",
         () => `${describe(grant)} of ${grant.of} is granted while ${describe(hold)} of ${hold.of} is valid`,
       );

@@ -11,8 +11,8 @@ import type { Environment } from "../environment.ts";
 type QueueEnvironment = Pick<Environment, "scheduler" | "swarm" | "counters" | "network" | "isFaultPhase">;
 
 /** Typical encoded sizes. Encoding every message would slow the simulation down. */
-const MESSAGE_BYTES = 200;
-const ITEM_BYTES = 100;
+export const MESSAGE_BYTES = 200;
+export const ITEM_BYTES = 100;
 
 export class SendQueue {
   readonly #from: number;
