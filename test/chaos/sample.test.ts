@@ -8,7 +8,6 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -62,6 +61,7 @@ async function chaos(args: readonly string[], { isUnsafe = false } = {}): Promis
   const temporary = await createTemporaryDirectory();
   onTestFinished(() => temporary.remove());
   const child = spawn(process.execPath, [MAIN, "--out", temporary.path, ...args], {
+    env: { ...process.env, TMPDIR: temporary.path },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const closed = once(child, "close");
@@ -77,6 +77,7 @@ async function chaos(args: readonly string[], { isUnsafe = false } = {}): Promis
   const [status] = (await closed) as [number | null];
   const records = readRecords(temporary.path);
   expect(readFileSync(join(temporary.path, "timeline.svg"), "utf8")).toContain("</svg>");
+  expect(testbedsIn(temporary.path)).toEqual([]);
   return { status, output, records };
 }
 
@@ -93,13 +94,19 @@ function expectProgress(what: string, count: number, minimum: number, output: st
   if (count < minimum) throw new Timeout(`${what}: ${count}, expected at least ${minimum}\n${output}`);
 }
 
-/** Lists the test bed directories. Each contains the name of its run. */
-function leftDirectories(): readonly string[] {
-  return readdirSync(tmpdir()).filter((name) => name.startsWith("tenure-chaos-tc"));
+/**
+ * Lists the test bed directories, each of which contains the name of its run. Every campaign gets its own TMPDIR,
+ * because other test files create test beds concurrently.
+ */
+function testbedsIn(directory: string): readonly string[] {
+  return readdirSync(directory).filter((name) => name.startsWith("tenure-chaos-tc"));
 }
 
-function loops(): string {
-  return spawnSync("losetup", ["--list", "--noheadings"], { encoding: "utf8" }).stdout ?? "";
+/** Lists the loop devices with the device and inode of their files, whose paths change when they are unmounted. */
+function loops(containing = ""): readonly string[] {
+  const args = ["--list", "--noheadings", "--raw", "--output", "NAME,BACK-MAJ:MIN,BACK-INO,BACK-FILE"];
+  const rows = (spawnSync("losetup", args, { encoding: "utf8" }).stdout ?? "").split("\n");
+  return rows.filter((row) => row !== "" && row.includes(containing)).map((row) => row.split(" ", 3).join(" "));
 }
 
 const missing = missingCapabilities("tcprobe", false);
@@ -110,11 +117,9 @@ describe("a chaos campaign", () => {
     `finds no violation with every kind of fault (${ROUNDS} rounds)`,
     async () => {
       const loopback = noNetwork === null ? [] : ["--loopback"];
-      const before = leftDirectories();
       const args = ["--seed", String(SEED), "--rounds", String(ROUNDS), "--minutes", "6", ...loopback];
       const run = await chaos(args);
       const { output, records } = run;
-      expect(leftDirectories()).toEqual(before);
       expectPassed(run);
       expectProgress("accepted writes", records.ledger.accepted, 101, output);
       expectProgress("rejected stale writes", records.ledger.refused, 1, output);
@@ -209,27 +214,31 @@ describe("the test bed", () => {
   );
 
   it.each(["SIGINT", "SIGKILL"] as const)("leaves nothing behind after %s", async (signal) => {
-    const [before, loopsBefore] = [leftDirectories(), loops()];
     const out = await createTemporaryDirectory();
     onTestFinished(() => out.remove());
     const args = ["--out", out.path, "--minutes", "5", "--seed", "2", "--fault", "kill,pause"];
-    const child = spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(process.execPath, [MAIN, ...args], {
+      env: { ...process.env, TMPDIR: out.path },
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     onTestFinished(() => void child.kill("SIGKILL"));
     // A killed campaign writes no records.
     checkSafetyAtEnd(() => (existsSync(join(out.path, "records.json")) ? readRecords(out.path).violations.safety : []));
     for await (const line of createInterface({ input: child.stdout })) if (line.includes("round 1,")) break;
-    const directory = leftDirectories().find((name) => !before.includes(name)) ?? "";
+    const [directory = ""] = testbedsIn(out.path);
     const [, runName = ""] = /^tenure-chaos-(tc[a-z0-9]+)-/u.exec(directory) ?? [];
     expect(processesOf(runName).length).toBeGreaterThan(6);
+    const loopDevices = loops(directory);
+    expect(loopDevices).toHaveLength(missing.has("loop") ? 0 : 3);
     const ended = once(child, "exit");
     child.kill(signal);
     await ended;
     // After SIGKILL, the cleanup process needs some time to finish.
-    await waitFor(() => expect(leftDirectories()).not.toContain(directory), 30_000);
+    await waitFor(() => expect(testbedsIn(out.path)).toEqual([]), 30_000);
     expect(processesOf(runName)).toEqual([]);
     expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(directory);
     expect(spawnSync("ip", ["netns", "list"], { encoding: "utf8" }).stdout ?? "").not.toContain(runName);
-    expect(loops()).toEqual(loopsBefore);
+    expect(loops().filter((device) => loopDevices.includes(device))).toEqual([]);
     if (signal === "SIGINT") expectPassed({ status: child.exitCode, output: "", records: readRecords(out.path) }, 130);
   });
 });
