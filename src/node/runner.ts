@@ -54,7 +54,7 @@ export class CoreRunner {
     this.#arm(this.#options.clock.now());
   }
 
-  /** Enqueues an input, or returns false if the queue is full. Only peer messages may be dropped like this. */
+  /** Enqueues an input, or returns false if the queue is full. Use it only for inputs that their source repeats. */
   offer(input: Input): boolean {
     if (this.#queue.length >= this.#options.maxInputQueue) return false;
     this.#enqueue({ input });

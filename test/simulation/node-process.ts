@@ -9,7 +9,7 @@ import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { NodeOperator } from "../../src/node/services/operator.ts";
 import { TenureNode } from "../../src/node/node.ts";
-import { capacityLimits } from "../../src/node/options.ts";
+import { type CapacityLimits, capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import { type PeerMessage, REVISION } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/raft/core.ts";
@@ -53,12 +53,13 @@ export class NodeProcess {
   readonly transport: SimulatedTransport;
   readonly groupLease: SimulatedGroupLease;
   readonly node: TenureNode;
+  readonly limits: CapacityLimits;
   readonly application: NodeApplication;
   readonly locks: NodeLocks;
   /** Null in seeds without operator commands. */
   readonly operator: NodeOperator | null;
   readonly #env: Environment;
-  readonly #limits: LimitMonitor;
+  readonly #monitor: LimitMonitor;
   /** Whether a graceful shutdown has begun. */
   leaving = false;
   ended = false;
@@ -111,7 +112,8 @@ export class NodeProcess {
       },
       ...settings.overrides,
     });
-    this.#limits = new LimitMonitor(machine.position, capacityLimits(this.node.options), env);
+    this.limits = capacityLimits(this.node.options);
+    this.#monitor = new LimitMonitor(machine.position, this.limits, env);
     this.application = new NodeApplication(this.node);
     this.locks = new NodeLocks(this.node, this.application);
     this.operator = swarm.operatorEveryMs > 0 ? new NodeOperator(this.node) : null;
@@ -164,7 +166,7 @@ export class NodeProcess {
 
   onSend(to: Member, message: PeerMessage): PeerMessage {
     this.#env.checks.onSend(this, to, message);
-    this.#limits.onSend(to, message);
+    this.#monitor.onSend(to, message);
     return { ...message };
   }
 
@@ -191,7 +193,7 @@ export class NodeProcess {
       if (effects.snapshot !== null) mirror?.install(effects.snapshot);
       const step = { input, effects, before, view, now };
       checks.onStep(this, step);
-      this.#limits.onStep(step);
+      this.#monitor.onStep(step);
       this.lastView = view;
       // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
       if (view.held !== null && view.held.end !== before?.held?.end) machine.poll();
@@ -222,7 +224,7 @@ export class NodeProcess {
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
-    this.#limits.onEvent(event);
+    this.#monitor.onEvent(event);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }

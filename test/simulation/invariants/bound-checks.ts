@@ -1,11 +1,5 @@
-/** Checks that messages, voters, the log, timers and the history stay within the limits of src/base/limits.ts. */
-import {
-  COMPACT_AFTER_ENTRIES,
-  COMPACT_ENTRIES_PER_JOB,
-  MAX_APPEND_ENTRIES,
-  MAX_HISTORY,
-  MAX_VOTERS,
-} from "../../../src/base/limits.ts";
+/** Checks that voters, the log and timers stay within their limits. limit-monitor.ts checks the sizes of messages. */
+import { COMPACT_ENTRIES_PER_JOB, MAX_VOTERS } from "../../../src/base/limits.ts";
 import type { ObservedStep } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
@@ -20,18 +14,11 @@ const MAX_TIMERS = 11;
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  onStep({ machine, clock, mirror, core, operatorRequests }: NodeProcess, { effects, view }: ObservedStep): void {
-    for (const { message } of effects.send) {
-      if (message.kind !== "appendRequest") continue;
-      const { length } = message.entries;
-      check(length <= MAX_APPEND_ENTRIES, "bounds", () => `n${machine.position} sends ${length} entries in one append`);
-    }
+  onStep({ machine, clock, mirror, core, limits, operatorRequests }: NodeProcess, { view }: ObservedStep): void {
     const voters = view.configuration.voters.length;
     check(voters <= MAX_VOTERS, "bounds", () => `n${machine.position} counts ${voters} voters`);
-    const { length } = view.history;
-    check(length <= MAX_HISTORY, "bounds", () => `n${machine.position} remembers ${length} tenures`);
     const entries = mirror?.length ?? 0;
-    const compactAfter = COMPACT_AFTER_ENTRIES + COMPACT_ENTRIES_PER_JOB * (core?.jobs.size ?? 0);
+    const compactAfter = limits.compactAfterEntries + COMPACT_ENTRIES_PER_JOB * (core?.jobs.size ?? 0);
     check(
       view.lastIndex - view.commitIndex > UNCOMMITTED || entries < compactAfter + UNCOMMITTED,
       "bounds",
