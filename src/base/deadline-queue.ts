@@ -45,10 +45,10 @@ export class DeadlineQueue<Item> {
     this.#entries.delete(item);
   }
 
-  /** Removes and returns the items whose deadline is at or before `now`, earliest first. */
-  takeDue(now: MonotonicMs): readonly Item[] {
+  /** Removes and returns up to `limit` items whose deadline is at or before `now`, earliest first. */
+  takeDue(now: MonotonicMs, limit = Infinity): readonly Item[] {
     const due: Item[] = [];
-    for (let top = this.#top(); top !== undefined && top.at <= now; top = this.#top()) {
+    for (let top = this.#top(); top !== undefined && top.at <= now && due.length < limit; top = this.#top()) {
       this.#entries.delete(top.item);
       due.push(top.item);
     }

@@ -269,6 +269,11 @@ export const LOCK_TOKEN_RESERVE = 128;
 /** A client that has not polled for this long leaves the wait queue. Longer than any gap between two requests. */
 export const WAITER_TIMEOUT_MS = 2_000;
 /**
+ * Expired holds that a pod releases before it yields to the event loop, as after the crash of a client that held
+ * thousands. The partitions of one share are released together, even if they exceed it.
+ */
+export const MAX_RELEASES_PER_TURN = 256;
+/**
  * Minimum time after its request before a waiter is notified of a different holder. Otherwise every waiter in a long
  * queue would poll again each time the lock changes holder.
  */

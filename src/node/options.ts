@@ -3,6 +3,7 @@ import {
   MAX_INPUT_QUEUE,
   MAX_JOB_OPERATIONS,
   MAX_JOB_RECORDS,
+  MAX_RELEASES_PER_TURN,
   SNAPSHOT_PART_RECORDS,
   TOKEN_HEADROOM,
 } from "../base/limits.ts";
@@ -34,6 +35,8 @@ export interface CapacityLimits extends CoreLimits, LockLimits {
   readonly maxInputQueue: number;
   /** Pairs of a client and a lock or share that one pod tracks. Default: twice `maxLocks`. */
   readonly maxLockRequests: number;
+  /** Expired holds that are released in one turn of the event loop. Default: MAX_RELEASES_PER_TURN. */
+  readonly maxReleasesPerTurn: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
   readonly tokenHeadroom: number;
   /** The shortest pledge of one of three or more voters, and so the time to recover from quorum loss. Default: 10 s. */
@@ -52,6 +55,7 @@ export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): Capacit
     ...LOCK_LIMITS,
     maxInputQueue: MAX_INPUT_QUEUE,
     maxLockRequests: 2 * (limits?.maxLocks ?? LOCK_LIMITS.maxLocks),
+    maxReleasesPerTurn: MAX_RELEASES_PER_TURN,
     tokenHeadroom: TOKEN_HEADROOM,
     minPledgeMs: MIN_PLEDGE_MS,
     maxJobs: MAX_JOB_RECORDS,

@@ -22,7 +22,7 @@ export class PodState {
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
     const sessions = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
-    this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs);
+    this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs, limits.maxReleasesPerTurn);
   }
 
   /** Whether the application or an operator allows this pod to hold locks. */

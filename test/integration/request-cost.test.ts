@@ -1,7 +1,7 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
+import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
 import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
 import { D } from "../support/timing.ts";
@@ -88,4 +88,20 @@ it.each([
   await pods.world.until("the partitions are released", () => tokenOfFirst() !== first.token);
   await pods.world.run(D);
   expect(reports.mock.calls.length).toBeLessThan(MAX_SHARED_LOCKS / 16);
+});
+
+it("the locks of a crashed client are released over several turns of the event loop", async () => {
+  const pods = await LockPods.start(1);
+  const client = new SessionClient(pods, 0, "shop");
+  const ids = Array.from({ length: 3 * MAX_RELEASES_PER_TURN }, (_, at) => at + 1);
+  client.send(...ids.map((id) => ({ op: "acquire", id, name: `orders/${id}` }) as const));
+  await pods.world.run(D);
+  client.close();
+  await pods.world.run(D);
+  const counts = new Set([pods.held(0).length]);
+  while (!counts.has(0) && pods.world.clock.nowMs < client.deadlineMs + D / 4) {
+    await pods.world.run(5, 5);
+    counts.add(pods.held(0).length);
+  }
+  expect([...counts]).toEqual([3, 2, 1, 0].map((turns) => turns * MAX_RELEASES_PER_TURN));
 });

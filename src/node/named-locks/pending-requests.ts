@@ -19,7 +19,7 @@ import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ClientSessions } from "../client-sessions.ts";
-import { DeadlineTimer } from "../timers.ts";
+import { DeadlineTimer, Debouncer } from "../timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
@@ -53,6 +53,10 @@ export class PendingRequests {
   readonly #expiring = new Map<string, FencingToken>();
   readonly #expiries = new DeadlineQueue<string>();
   readonly #timer: DeadlineTimer;
+  /** Continues with the due reviews and expiries that did not fit into one turn. */
+  readonly #nextTurn: Debouncer;
+  readonly #maxReleasesPerTurn: number;
+  #releasesInTurn = 0;
   #driver: NamedLockDriver | null = null;
   #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
   #hasSeenRequest = false;
@@ -61,8 +65,10 @@ export class PendingRequests {
   #drainUntil = Infinity;
 
   /** @param timeoutMs a connected holder loses a lock that it has not polled for this long. 0 disables the timeout. */
-  constructor(clock: Clock, clients: ClientSessions, timeoutMs: number) {
+  constructor(clock: Clock, clients: ClientSessions, timeoutMs: number, maxReleasesPerTurn: number) {
     this.#clock = clock;
+    this.#maxReleasesPerTurn = maxReleasesPerTurn;
+    this.#nextTurn = new Debouncer(clock, MIN_REVIEW_INTERVAL_MS, () => this.#reviewDue());
     this.clients = clients;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#timer = new DeadlineTimer(
@@ -209,6 +215,7 @@ export class PendingRequests {
   release({ name, share, client, token }: LocalHold, keepMs: number): void {
     const request = share === null ? this.#requests.get(keyOf({ kind: "lock", name, client })) : undefined;
     if (request !== undefined) this.#delete(request);
+    this.#releasesInTurn += 1;
     this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
@@ -322,13 +329,22 @@ export class PendingRequests {
 
   #reviewDue(): void {
     const now = this.#clock.now();
-    this.batchEach(this.#reviews.takeDue(now.monotonicMs), (request) => this.#review(request, now));
-    this.batchEach(this.#expiries.takeDue(now.monotonicMs), (name) => {
+    this.#releasesInTurn = 0;
+    this.batchEach(this.#takeDue(this.#reviews, now), (request) => this.#review(request, now));
+    this.batchEach(this.#takeDue(this.#expiries, now), (name) => {
       const [token, hold] = [this.#expiring.get(name), this.#driver?.holdOf(name) ?? null];
       this.#expiring.delete(name);
       if (hold !== null && hold.token === token) this.expire(hold);
     });
+    if (this.#releasesInTurn >= this.#maxReleasesPerTurn) this.#nextTurn.trigger();
     this.#timer.rearm(now);
+  }
+
+  /** Yields the due items one at a time, until this turn has released as many holds as it may. */
+  *#takeDue<Item>(queue: DeadlineQueue<Item>, now: Now): Iterable<Item> {
+    while (this.#releasesInTurn < this.#maxReleasesPerTurn && (queue.next ?? Infinity) <= now.monotonicMs) {
+      yield* queue.takeDue(now.monotonicMs, 1);
+    }
   }
 }
 
