@@ -141,6 +141,8 @@ export interface LockTablePeer {
   readonly life: number;
   /** Revision 5. The time until every update that the sender has sent to this process has expired (N4). */
   readonly expiresInMs?: number;
+  /** Revision 5. The time since a leader last received a message from this process. Absent if that is unknown. */
+  readonly silentMs?: number;
 }
 
 export interface LockTableRow {

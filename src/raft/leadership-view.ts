@@ -59,6 +59,8 @@ export interface LeadingView {
    */
   readonly groupLeaseEnd: HolderMs | null;
   readonly voters: readonly MemberId[];
+  /** The voters and learners of the latest configuration. */
+  readonly members: readonly Member[];
   /** Whether a handover is pending, during which no entries can be reserved. */
   readonly isResigning: boolean;
   /** Whether the latest configuration has this member. */
@@ -99,6 +101,7 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     leaseEnd: limit(leaseEnd(state), defaultLockCover(state, leadership)),
     groupLeaseEnd: limit(state.groupLeaseEnd, namedLockCover(state, leadership)),
     voters: state.voterIds,
+    members: state.log.members,
     isResigning: resignation !== null,
     hasMember: (member) => state.isMember(member),
     lastContactOf: (member) => {

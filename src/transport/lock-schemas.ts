@@ -113,6 +113,7 @@ const tablePeer: Schema<LockTablePeer> = v.object({
   member: memberSchema,
   life: count,
   expiresInMs: v.exactOptional(ttlMs),
+  silentMs: v.exactOptional(waitedMs),
 });
 
 const tableWaiter: Schema<LockTableWaiter> = v.object({

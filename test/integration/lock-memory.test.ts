@@ -49,3 +49,24 @@ it.each([
   await world.run(10 * D);
   expect(footprints(pods).toSorted((a, b) => a - b)).toEqual(idle.toSorted((a, b) => a - b));
 });
+
+it("requests that end while their pod knows no leader are removed from the table when it returns", async () => {
+  const pods = await LockPods.start(3);
+  const { world } = pods;
+  const [leader = 0, holder = 0, isolated = 0] = pods.byRole;
+  await pods.holdAll(holder, ["report"]);
+  await world.run(5 * D);
+  const before = footprints(pods);
+  const client = new SessionClient(pods, isolated, "shop");
+  client.send({ op: "acquire", id: 1, name: "report" }, { op: "share", id: 2, name: "orders", of: 4 });
+  pods.locks(isolated).requestLock({ name: "watched", client: "viewer", wants: "watch" });
+  await world.run(D / 4);
+  world.isolate(isolated);
+  await world.run(3 * D);
+  client.send({ op: "release", id: 1 }, { op: "release", id: 2 });
+  await world.run(D);
+  world.heal();
+  await world.run(10 * D);
+  expect(world.leader()).toBe(leader);
+  expect(footprints(pods)).toEqual(before);
+});

@@ -1,6 +1,6 @@
 /** Waiters are served, and expired locks are freed, despite contention, stalls and frequent handovers. */
 import { describe, expect, it } from "vitest";
-import { MAX_WAITER_BYPASSES, REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
+import { MAX_REBALANCE_DELAY_MS, MAX_WAITER_BYPASSES, REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -92,4 +92,68 @@ describe("while leadership changes hands more often than the TTL", () => {
     }
     expect(clients.map((client) => client.all("granted").length)).toEqual([4, 4, 4]);
   });
+
+  it("a new share is assigned within the longest delay, however short each leadership is", async () => {
+    const pods = await LockPods.start(3);
+    const client = new SessionClient(pods, 2, "consumer");
+    client.send({ op: "share", id: 1, name: "orders", of: 12 });
+    const endMs = pods.world.clock.nowMs + MAX_REBALANCE_DELAY_MS + D / 2;
+    while (pods.world.clock.nowMs < endMs) {
+      await handOver(pods, [0, 1]);
+      await pods.world.run(100);
+    }
+    expect(client.all("granted")).toHaveLength(12);
+  });
+});
+
+describe("a lock that is released before its first waiter has contacted the new leader", () => {
+  async function releaseAfterHandover() {
+    const pods = await LockPods.start(3);
+    const [leader = 0, successor = 0, slow = 0] = pods.byRole;
+    const [holder, first, second] = [leader, slow, successor].map((pod) => new SessionClient(pods, pod, "shop"));
+    for (const client of [holder, first, second]) {
+      client?.send({ op: "acquire", id: 1, name: "orders/1", fifo: true });
+      await pods.world.run(D / 4);
+    }
+    pods.world.pause(slow);
+    await pods.world.moveTo(successor);
+    holder?.send({ op: "release", id: 1 });
+    await pods.world.run(D / 4);
+    return { pods, slow, first, second };
+  }
+
+  it("goes to that waiter", async () => {
+    const { pods, slow, first, second } = await releaseAfterHandover();
+    pods.world.resume(slow);
+    await pods.world.run(D / 2);
+    expect([first?.all("granted").length, second?.all("granted").length]).toEqual([1, 0]);
+  });
+
+  it("goes to the next one if that waiter stays silent, even if handovers continue", async () => {
+    const { pods, slow, second } = await releaseAfterHandover();
+    const others = pods.world.ordinals().filter((pod) => pod !== slow);
+    for (let handovers = 0; handovers < 4; handovers += 1) {
+      await handOver(pods, others);
+      await pods.world.run(D / 4);
+    }
+    expect(second?.all("granted")).toHaveLength(1);
+  });
+});
+
+it("a pod that misses a handover and its return still reports its requests again", async () => {
+  const pods = await LockPods.start(3);
+  const { world } = pods;
+  const [leader = 0, other = 0, third = 0] = pods.byRole;
+  const [worker, standby] = [new SessionClient(pods, leader, "worker"), new SessionClient(pods, third, "standby")];
+  worker.send({ op: "share", id: 1, name: "orders", of: 1 });
+  await worker.until("granted");
+  standby.send({ op: "share", id: 1, name: "orders", of: 1 });
+  await world.run(5 * D);
+  world.cutOneWay(other, third);
+  await world.moveTo(other);
+  await world.moveTo(leader);
+  world.heal();
+  worker.send({ op: "release", id: 1 });
+  await world.run(REBALANCE_DELAY_MS + D);
+  expect(standby.all("granted")).toHaveLength(1);
 });

@@ -140,6 +140,7 @@ export class LockLeader {
   /** Handles timeouts and changes in the core's state: heartbeat replies, membership and expiries. */
   tick(leading: LeadingView, now: Now): void {
     if (this.#awaitsTableUntil !== null && now.monotonicMs >= this.#awaitsTableUntil) this.#stopAwaitingTable();
+    if (leading.tookOver && !this.awaitsTable) this.#openMissingSessions(leading);
     this.#gracePeriod.setVoters(leading.voters);
     this.#table.expireKeepTimes(now);
     this.#table.refuseExcess(now);
@@ -244,6 +245,18 @@ export class LockLeader {
     return session;
   }
 
+  /**
+   * A member that has missed two handovers, to another node and back, sees the same leader in the same term. It reports
+   * again only when an update reveals the new leadership, so every member gets updates until it has reported.
+   */
+  #openMissingSessions(leading: LeadingView): void {
+    for (const member of leading.members) {
+      const current = this.#currentSessions.get(member.id);
+      const contact = (current?.lastReportAt ?? null) === null ? leading.lastContactOf(member.id) : null;
+      if (contact !== null) this.#sessionOf(member, contact.word.life);
+    }
+  }
+
   #applyRow(session: MemberSession<LockEntry>, row: LockReportRow, now: Now): void {
     const { name, held, looks: isSubscribed, waitedMs } = row;
     const lock = this.#table.admit(name, held);
@@ -301,8 +314,10 @@ export class LockLeader {
     if (lock.holder === null && lock.kept === null) this.#loadKeep(lock, now);
     const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
     const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
-    const index = next === null ? null : this.#tokens.allocate(lock.index, leading);
-    if (next === null || index === null) return;
+    // An imported waiter keeps its turn until it has contacted this leader, or has been silent for too long.
+    if (next === null || next.session.lastContact === null) return;
+    const index = this.#tokens.allocate(lock.index, leading);
+    if (index === null) return;
     checkGrant(lock, next, index, leading);
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
     lock.waiters.onGrant(next.recipient.kind === "lock" ? next.session : null);
@@ -321,10 +336,8 @@ export class LockLeader {
 
   /** An unresponsive member is passed over, because a lock granted to it would go unused for a whole TTL. */
   #isResponsive(session: MemberSession<LockEntry>, now: Now): boolean {
-    const { lastContact, member } = session;
-    const isRecent =
-      lastContact !== null && now.holderMs - lastContact.receivedAt < this.#options.timing.leaseDurationMs;
-    return isRecent && session === this.#currentSessions.get(member.id);
+    const isRecent = now.holderMs - session.lastSeenAt < this.#options.timing.leaseDurationMs;
+    return isRecent && session === this.#currentSessions.get(session.member.id);
   }
 
   #sendUpdate(session: MemberSession<LockEntry>, leading: LeadingView, now: Now, outbox: LockOutbox): void {

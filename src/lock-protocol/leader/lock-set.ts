@@ -202,8 +202,8 @@ export class LockSet {
   get rebalanceAt(): MonotonicMs | null {
     if (this.#joinWindow === null) return null;
     const { first, last, openedAt } = this.#joinWindow;
-    const quietAt = Math.min(last + REBALANCE_DELAY_MS, first + MAX_REBALANCE_DELAY_MS);
-    return monotonicMs(Math.max(quietAt, openedAt + MIN_REBALANCE_DELAY_MS));
+    const quietAt = Math.max(last + REBALANCE_DELAY_MS, openedAt + MIN_REBALANCE_DELAY_MS);
+    return monotonicMs(Math.min(quietAt, first + MAX_REBALANCE_DELAY_MS));
   }
 
   isStable(now: Now): boolean {

@@ -34,6 +34,8 @@ export class MemberSession<Lock extends { readonly name: string }> {
   readonly interests = new Set<Lock>();
   /** The member's latest timestamp and its arrival time on the leader's clock. An update echoes `origin` (N1). */
   lastContact: { readonly origin: OriginTimestamp; readonly receivedAt: HolderMs } | null = null;
+  /** When this leader or a predecessor last received a new timestamp from the member, on this leader's holder clock. */
+  lastSeenAt = -Infinity;
   /** By this time every update sent to the member has expired, and its locks can be granted again (N4). */
   leaseExpiresAt: MonotonicMs;
   /** The send time of the member's latest report, on the member's clock. It is echoed to acknowledge that report. */
@@ -68,7 +70,9 @@ export class MemberSession<Lock extends { readonly name: string }> {
   /** Records the timestamp of a report or heartbeat reply, unless it is stale or has another boot ID (`life`). */
   recordContact(origin: OriginTimestamp, receivedAt: HolderMs): void {
     if (origin.life !== this.bootId) return;
-    if (this.lastContact === null || origin.at > this.lastContact.origin.at) this.lastContact = { origin, receivedAt };
+    if (this.lastContact !== null && origin.at <= this.lastContact.origin.at) return;
+    this.lastContact = { origin, receivedAt };
+    this.lastSeenAt = receivedAt;
   }
 
   /** Handles a cumulative acknowledgement. One that moves backwards means that the member has reset its session. */
@@ -107,12 +111,13 @@ export class MemberSession<Lock extends { readonly name: string }> {
   }
 
   /**
-   * Whether the member's latest heartbeat reply calls for an update, because the member holds locks or rows are queued.
-   * Raft rounds can come in bursts, so these updates are limited to two per heartbeat interval.
+   * Whether the member's latest heartbeat reply calls for an update: the member holds locks or has not reported yet, or
+   * rows are queued. Raft rounds can come in bursts, so these updates are limited to two per heartbeat interval.
    */
   isUpdateDue(now: Now, heartbeatMs: number): boolean {
     const last = this.#lastRenewal;
-    if (this.lastContact === null || (this.holds.size === 0 && !this.hasSendable)) return false;
+    const isNeeded = this.holds.size > 0 || this.lastReportAt === null || this.hasSendable;
+    if (this.lastContact === null || !isNeeded) return false;
     return (
       last === null || (this.lastContact.origin.at > last.origin.at && now.monotonicMs - last.sentAt >= heartbeatMs / 2)
     );

@@ -65,10 +65,11 @@ function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): 
       })),
     };
   });
-  const peers = [...indexes.keys()].map(({ member, bootId, leaseExpiresAt }) => ({
+  const peers = [...indexes.keys()].map(({ member, bootId, leaseExpiresAt, lastSeenAt }) => ({
     member,
     life: bootId,
     expiresInMs: Math.max(0, leaseExpiresAt - now.monotonicMs),
+    ...(lastSeenAt > -Infinity && { silentMs: Math.max(0, now.holderMs - lastSeenAt) }),
   }));
   return { peers, rows };
 }
@@ -114,10 +115,11 @@ export function decodeTable(
   now: Now,
 ): void {
   for (const chunk of chunks) {
-    const sessions = chunk.peers.map(({ member, life: bootId, expiresInMs }) => {
+    const sessions = chunk.peers.map(({ member, life: bootId, expiresInMs, silentMs = Infinity }) => {
       const session = sessionOf(member, bootId);
       // If every successor started a new lease, frequent handovers would keep the locks of a crashed pod forever.
       if (expiresInMs !== undefined) session.leaseExpiresAt = monotonicMs(now.monotonicMs + expiresInMs);
+      session.lastSeenAt = now.holderMs - silentMs;
       return session;
     });
     const sessionAt = (index: number): MemberSession<LockEntry> =>

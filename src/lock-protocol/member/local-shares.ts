@@ -107,7 +107,7 @@ export class LocalShares {
   prune(session: LeaderSession<ReportItem> | null): void {
     for (const share of this.#cancelled) {
       const isActive = share.since !== null;
-      if (!isActive && (share.holds.size > 0 || (share.wasReported && session?.isSynced(share) === false))) continue;
+      if (!isActive && (share.holds.size > 0 || (share.wasReported && session?.isSynced(share) !== true))) continue;
       this.#cancelled.delete(share);
       if (isActive) continue;
       this.#shares.delete(shareKey(share.id));

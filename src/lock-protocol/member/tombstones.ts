@@ -18,7 +18,7 @@ export class Tombstones {
   readonly #retentionMs: number;
   /** The locks that were granted to this pod, oldest first. */
   readonly #granted = new Set<LocalLock>();
-  /** The other locks, which have no token to retain. */
+  /** The other locks. They have no token, and are retained only until a leader has acknowledged the cancellation. */
   readonly #neverGranted = new Set<LocalLock>();
   /** The latest time at which the release of an evicted token was acknowledged. */
   #watermark = -Infinity;
@@ -51,7 +51,7 @@ export class Tombstones {
   evictExpired(session: LeaderSession<ReportItem> | null, now: Now): readonly LocalLock[] {
     const evicted: LocalLock[] = [];
     for (const lock of this.#neverGranted) {
-      if (session?.isSynced(lock) === false) break;
+      if (session?.isSynced(lock) !== true) break;
       evicted.push(lock);
     }
     // The search stops at the first tombstone that is still needed, because the remaining ones are newer.

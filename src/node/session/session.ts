@@ -17,7 +17,7 @@ import { LockQueue } from "./lock-queue.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
-/** While a backlog delays the client's `renew` messages, its grants are renewed this many times per lease without them. */
+/** How often per lease the grants are renewed while a backlog delays the client's `renew` messages. */
 const BACKLOG_RENEWALS_PER_LEASE = 5;
 
 export class LockSession implements Session {

@@ -88,9 +88,11 @@ describe("a share", () => {
     pod.fixture.setView({ leader: null });
     pod.fixture.step(6);
     pod.fixture.setView({ leader: LEADER });
-    expect(shareRowsOf(pod.fixture.step(7).send)).toEqual([]);
+    const cancellation = { set: "orders/", client: "a", of: 8, waitedMs: null };
+    expect(shareRowsOf(pod.fixture.step(7).send)).toEqual([cancellation]);
+    pod.receive(9, []);
     const sent = pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }]);
-    expect(shareRowsOf(sent)).toEqual([{ set: "orders/", client: "a", of: 8, waitedMs: null }]);
+    expect(shareRowsOf(sent)).toEqual([cancellation]);
     expect(pod.status(12)?.locks ?? []).toEqual([]);
     expect(pod.fixture.locks.holds).toEqual([]);
   });

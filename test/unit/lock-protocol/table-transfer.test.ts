@@ -56,8 +56,8 @@ describe("a leader that hands over", () => {
         parts: 1,
         closedMs: 0,
         peers: [
-          { member: ONE, life: 1, expiresInMs: TTL - 40 },
-          { member: TWO, life: 1, expiresInMs: TTL - 10 },
+          { member: ONE, life: 1, expiresInMs: TTL - 40, silentMs: 40 },
+          { member: TWO, life: 1, expiresInMs: TTL - 10, silentMs: 10 },
         ],
         rows: [
           {

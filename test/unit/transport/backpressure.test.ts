@@ -41,6 +41,7 @@ function largestTable(): readonly LockTableChunk[] {
     member: peerAt(`app-${nth}`.padEnd(63, "x"), nth),
     life: 2 ** 32 - 1,
     expiresInMs: LONG_MS,
+    silentMs: LONG_MS,
   }));
   return Array.from({ length: parts }, (_, part) => {
     const rows = Array.from({ length: MAX_LOCK_ROWS }, (__, nth) => longestRow(part * MAX_LOCK_ROWS + nth));

@@ -46,6 +46,7 @@ const LEADING: LeadingView = {
   leaseEnd: FOREVER,
   groupLeaseEnd: FOREVER,
   voters: [SELF.id],
+  members: [SELF],
   isResigning: false,
   hasMember: () => true,
   lastContactOf: () => null,
