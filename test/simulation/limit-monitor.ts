@@ -25,6 +25,8 @@ export class LimitMonitor {
   #hasReserved = false;
   /** The rows of the updates that each member was sent during one event, in which no acknowledgement can arrive. */
   readonly #bursts = new Map<MemberId, { readonly event: number; readonly rows: number }>();
+  /** The holds that timers have released during one event. */
+  #releases = { event: 0, count: 0 };
 
   constructor(position: number, limits: CapacityLimits, env: Environment) {
     this.#position = position;
@@ -50,7 +52,8 @@ export class LimitMonitor {
     }
   }
 
-  onEvent(event: NodeEvent): void {
+  onEvent(event: NodeEvent, isInTimer: boolean): void {
+    if (event.kind === "lockGivenBack" && isInTimer) this.#onExpiredHold();
     // The simulated transport counts its own overflows, and does not report them to the node.
     if (event.kind === "fault" && event.code === "peer_overflow") this.#env.counters.inputDropped += 1;
   }
@@ -86,6 +89,14 @@ export class LimitMonitor {
       const leavesEntries = prevIndex + entries.length < (before?.lastIndex ?? 0);
       if (leavesEntries && entries.length < this.#limits.maxAppendEntries) this.#env.counters.appendShortened += 1;
     }
+  }
+
+  /** A share is released whole, so a turn may exceed the limit. */
+  #onExpiredHold(): void {
+    const { scheduler, counters } = this.#env;
+    const earlier = this.#releases.event === scheduler.events ? this.#releases.count : 0;
+    this.#releases = { event: scheduler.events, count: earlier + 1 };
+    if (earlier + 1 === this.#limits.maxReleasesPerTurn) counters.releaseTurnFull += 1;
   }
 
   #onUpdate({ id }: Member, rows: number): void {

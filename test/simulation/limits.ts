@@ -29,6 +29,7 @@ export const LIMIT_RANGES = {
   maxLockRows: [1, 8],
   maxTransferredWaiters: [1, 2],
   lockTokenReserve: [1, 16],
+  maxReleasesPerTurn: [2, 8],
   lockBackpressureBytes: [1_000, 8_000],
   maxPeerQueueBytes: [2_000, 32_000],
 } as const satisfies Partial<Record<keyof CapacityLimits | keyof TransportLimits, readonly [number, number]>>;
@@ -52,6 +53,7 @@ export const LIMIT_EVENTS = {
   tableSplit: "maxLockRows",
   transferredWaitersFull: "maxTransferredWaiters",
   tokenReserveEmpty: "lockTokenReserve",
+  releaseTurnFull: "maxReleasesPerTurn",
   lockMessageDropped: "lockBackpressureBytes",
   tableUnderBackpressure: "lockBackpressureBytes",
   peerQueueFull: "maxPeerQueueBytes",

@@ -224,7 +224,7 @@ export class NodeProcess {
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
-    this.#monitor.onEvent(event);
+    this.#monitor.onEvent(event, this.clock.isInTimer);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }

@@ -21,6 +21,8 @@ interface Timer {
 }
 
 export class SimulatedClock implements Clock {
+  /** Whether a timer's callback is running. */
+  isInTimer = false;
   readonly #sidecar: NodeProcess;
   readonly #env: Environment;
   #timers: Timer[] = [];
@@ -117,7 +119,9 @@ export class SimulatedClock implements Clock {
     const now = this.monotonic();
     const due = this.#timers.filter(({ at }) => at <= now);
     if (due.length > 0) this.#timers = this.#timers.filter(({ at }) => at > now);
+    this.isInTimer = true;
     for (const { callback } of due) callback();
+    this.isInTimer = false;
     this.#schedule();
   }
 }
