@@ -3,6 +3,7 @@
  * limit is drawn independently, and otherwise keeps its production value. limits.test.ts lists the limits that are
  * never lowered.
  */
+import { LOCK_TOKEN_RESERVE, MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
 import type { CapacityLimits } from "../../src/node/options.ts";
 import type { Prng } from "./prng.ts";
 
@@ -16,7 +17,6 @@ interface TransportLimits {
 /** The range of each lowered limit, inclusive. Values are log-uniform. */
 export const LIMIT_RANGES = {
   maxAppendEntries: [1, 16],
-  // An entry counts as about 700 characters.
   maxAppendCharacters: [500, 10_000],
   compactAfterEntries: [1, 32],
   maxOpenRounds: [2, 16],
@@ -66,8 +66,24 @@ export type LimitCounter = keyof typeof LIMIT_EVENTS;
 export const LIMIT_COUNTERS = Object.keys(LIMIT_EVENTS) as readonly LimitCounter[];
 
 const LOWERED_PROBABILITY = 0.5;
+/** The length that the log estimates for an entry, rounded up. */
+const ENTRY_CHARACTERS = 700;
+/** The round trips of this many appends take a small part of the shortest lease. */
+const MAX_APPENDS_PER_RESERVE = 4;
 
 export function drawLimits(prng: Prng): LoweredLimits {
   const lowered = Object.entries(LIMIT_RANGES).filter(() => prng.happens(LOWERED_PROBABILITY));
-  return Object.fromEntries(lowered.map(([name, [low, high]]) => [name, Math.floor(prng.logUniform(low, high + 1))]));
+  const drawn = lowered.map(([name, [low, high]]) => [name, Math.floor(prng.logUniform(low, high + 1))] as const);
+  return withProportionalReserve(Object.fromEntries(drawn));
+}
+
+/**
+ * In production, a reservation of tokens fits in one append. A handover waits for the whole log to commit, so it would
+ * time out behind a reservation that takes dozens of round trips.
+ */
+function withProportionalReserve(limits: LoweredLimits): LoweredLimits {
+  const { maxAppendEntries = MAX_APPEND_ENTRIES, maxAppendCharacters = MAX_APPEND_CHARACTERS } = limits;
+  const entries = Math.max(1, Math.min(maxAppendEntries, Math.floor(maxAppendCharacters / ENTRY_CHARACTERS)));
+  const largest = MAX_APPENDS_PER_RESERVE * entries;
+  return (limits.lockTokenReserve ?? LOCK_TOKEN_RESERVE) > largest ? { ...limits, lockTokenReserve: largest } : limits;
 }
