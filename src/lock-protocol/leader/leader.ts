@@ -113,7 +113,7 @@ export class LockLeader {
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
     // Without a table, the successor would start its own wait and grace period, and so would each one after it.
     this.#stopAwaitingTable();
-    return encodeTable(this.#table, this.#gracePeriod.until, { term: this.term, round }, this.#options.limits, now);
+    return encodeTable(this.#table, this.#graceEnd(now), { term: this.term, round }, this.#options.limits, now);
   }
 
   /** @param at when the report arrived. */
@@ -296,6 +296,11 @@ export class LockLeader {
     this.#due.delete(session);
   }
 
+  /** A voter that restarts reports a new bound, which does not reopen a grace period that has ended. */
+  #graceEnd(now: Now): MonotonicMs | null {
+    return this.#isGraceOver ? now.monotonicMs : this.#gracePeriod.until;
+  }
+
   /** All grants of earlier leaders have expired, so every lock without a known holder is free (N5). */
   #endGracePeriod(): void {
     this.#isGraceOver = true;
@@ -348,7 +353,7 @@ export class LockLeader {
     if (grantMs <= 0) return;
     assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");
     const { term, firstRound } = this;
-    const until = this.#isGraceOver ? now.monotonicMs : this.#gracePeriod.until;
+    const until = this.#graceEnd(now);
     const closedMs = until === null ? null : Math.max(0, until - now.monotonicMs);
     do {
       const payload = session.nextUpdate(origin, (name) => this.#rowOf(name, session), now);

@@ -9,7 +9,7 @@ import {
   withoutRevision5,
 } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
-import { reportOf, LockFixture, TTL } from "./support/fixture.ts";
+import { reportOf, LockFixture, SELF, TTL } from "./support/fixture.ts";
 import { D } from "../../support/timing.ts";
 
 const [ONE, TWO] = [memberAt(1), memberAt(2)];
@@ -70,6 +70,15 @@ describe("a leader that hands over", () => {
         ],
       },
     ]);
+  });
+
+  it("passes on no grace period if a voter has restarted since its own has ended (N5)", () => {
+    const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: { voters: [SELF.id, ONE.id] } });
+    fixture.step(0);
+    fixture.receive(10, ONE, reportOf(10, null));
+    fixture.receive(20, ONE, reportOf(20, null, { word: { life: 2, at: holderMs(20) }, promisedMs: TTL }));
+    fixture.setView({ leads: null, leader: null, handedOverTo: ONE, round: 8 });
+    expect(fixture.step(30).send).toMatchObject([{ message: { kind: "lockTable", closedMs: 0 } }]);
   });
 
   it("sends no updates afterwards", () => {
