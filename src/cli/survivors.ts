@@ -30,6 +30,9 @@ export function describeLeaderRisk(
     // The handshake rejects probes between members of different groups.
     return `${view.self} is still a member of another group, so it cannot find survivors. Use another pod`;
   }
+  if (view.groupId !== null && !view.members.some(({ self }) => self)) {
+    return `${view.self} is joining or leaving the lost group, so it cannot count the survivors. Use another pod`;
+  }
   const [first, ...others] = survivors;
   if (first === undefined) return null;
   if (others.length > 0) {

@@ -104,6 +104,7 @@ describe("recover", () => {
     ["this pod is the only voter", [member([1])], "the only voter"],
     ["this pod is still the Raft leader", [{ ...member([0, 1]), leader: "app-1" }], "is the Raft leader"],
     ["this pod is in another group", [{ ...member([0, 1, 2]), groupId: "b".repeat(32) }], "another group"],
+    ["this pod is not in its own configuration", [{ ...replacement([2]), groupId: GROUP_ID }], "joining or leaving"],
     ["the addresses cannot be probed", [replacement([], { probedAgoMs: null })], "could not probe"],
     ["the last probes are stale", [replacement([], { probedAgoMs: 60_000 })], "could not probe"],
   ])("refuses if %s", async (_situation, views, text) => {
