@@ -79,6 +79,7 @@ export class LockStateMachine {
     const view = core.leadershipView();
     const outbox = new LockOutbox(self);
     this.#member.tick(view, now, outbox);
+    if (!isBatched) this.#member.pruneShares();
     this.#assembler.discardOlderThan(this.#timing.ttlMs, now);
     this.#syncLeadership(view, now, outbox);
     this.#dispatch(input, view, now, outbox);

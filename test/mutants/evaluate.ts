@@ -22,7 +22,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/raft/": [...CORE_TESTS, "test/integration/jobs"],
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],
-  "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol"],
+  "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol", "test/integration/lock-"],
   "src/node/": ["test/unit/node", "test/integration"],
   "src/cli/": ["test/integration/total-loss"],
   "src/api/": ["test/contract/api-locks"],

@@ -74,9 +74,16 @@ export class LocalShares {
     }
   }
 
-  /** Queues the shares of one set, or all shares, to be reported again. */
-  requeue(session: LeaderSession<ReportItem> | null, set: string | null = null): void {
-    for (const share of this.#shares.values()) if (set === null || share.id.set === set) session?.enqueue(share);
+  /** Queues all shares to be reported again. */
+  requeue(session: LeaderSession<ReportItem> | null): void {
+    for (const share of this.#shares.values()) session?.enqueue(share);
+  }
+
+  /** Queues the shares of the sets that contain these locks. */
+  requeueSetsOf(locks: readonly LocalLock[], session: LeaderSession<ReportItem> | null): void {
+    if (locks.length === 0) return;
+    const sets = new Set(locks.map(({ name }) => setOf(name)));
+    for (const share of this.#shares.values()) if (sets.has(share.id.set)) session?.enqueue(share);
   }
 
   setEligible(isEligible: boolean, session: LeaderSession<ReportItem> | null, outbox: LockOutbox): void {

@@ -29,7 +29,6 @@ import { PriorGrantBound } from "../grace-period.ts";
 import { type Interest, type LockInterest, lockTopic } from "../interest.ts";
 import type { LockLimits } from "../limits.ts";
 import { decodeRowRecipient, type LockUpdate, type LockUpdateRow } from "../message.ts";
-import { setOf } from "../name.ts";
 import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
 import { expiryOf, LocalLock, type ReportItem } from "./local-lock.ts";
@@ -185,13 +184,16 @@ export class LockMember {
   tick(view: LeadershipView, now: Now, outbox: LockOutbox): void {
     if (this.#nextExpiry !== null && now.holderMs >= this.#nextExpiry) this.#expire(now, outbox);
     for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
-    for (const lock of this.#blocked.takeDue(now.monotonicMs)) {
-      this.#session?.enqueue(lock);
-      this.shares.requeue(this.#session, setOf(lock.name));
-    }
+    const unblocked = this.#blocked.takeDue(now.monotonicMs);
+    for (const lock of unblocked) this.#session?.enqueue(lock);
+    this.shares.requeueSetsOf(unblocked, this.#session);
     for (const lock of this.#tombstones.evictExpired(this.#session, now)) this.#forget(lock);
-    this.shares.prune(this.#session);
     this.#syncSession(view, outbox);
+  }
+
+  /** Visits every cancelled share, so it is not called for each step of a batch. */
+  pruneShares(): void {
+    this.shares.prune(this.#session);
   }
 
   onUpdate(from: Member, update: LockUpdate, view: LeadershipView, now: Now, outbox: LockOutbox): void {
@@ -355,6 +357,7 @@ export class LockMember {
   /** Ends the holds that have expired (N1). Their clients may still act until the deadlines that were issued. */
   #expire(now: Now, outbox: LockOutbox): void {
     let next = Infinity;
+    const blocked: LocalLock[] = [];
     for (const lock of this.#held) {
       const { hold, token, name } = lock;
       if (hold === null || token === null) continue;
@@ -366,11 +369,12 @@ export class LockMember {
       if (hold.issued.until !== null && hold.issued.isOutstanding(now)) {
         lock.blockedUntil = hold.issued.until;
         this.#blocked.add(lock, lock.blockedUntil);
-        this.shares.requeue(this.#session, setOf(name));
+        blocked.push(lock);
       }
       this.#end(lock, outbox);
       outbox.emit({ kind: "lockLapsed", name, token });
     }
+    this.shares.requeueSetsOf(blocked, this.#session);
     this.#nextExpiry = next === Infinity ? null : holderMs(next);
   }
 
