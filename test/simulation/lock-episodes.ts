@@ -57,8 +57,7 @@ export function checkShares(world: World, { shareUsers }: LockClients, monitor: 
     const users = shareUsers.filter(({ machine, isRequesting }) => isRequesting && isServed(world, machine));
     const counts = users.map((user) => user.partitions);
     const total = counts.reduce((sum, count) => sum + count, 0);
-    // No pod is served while a handover is in flight.
-    if (!shareUsers.some(({ isRequesting }) => isRequesting)) return false;
+    // While a handover is in flight, no pod leads and none is served, although its clients still request their shares.
     if (users.length === 0 && world.machines.some(({ leads }) => leads)) return false;
     if (total === partitions && Math.max(...counts) - Math.min(...counts) <= 1) {
       if (partitions > NO_WORKLOAD.partitions) world.counters.largeShareAssigned += 1;
