@@ -50,7 +50,9 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   const expected = record.groupId.slice(0, CONFIRMATION_LENGTH);
   const waitMs = wait.overdueInMs + quietPeriodMs(view);
   if (confirmation !== expected) {
-    return { kind: "unconfirmed", message: warning(record.holder?.name, knownSurvivors(view), expected, waitMs) };
+    const mismatch = confirmation === undefined ? "" : `${JSON.stringify(confirmation)} is not the lost group's ID.\n`;
+    const message = mismatch + warning(record.holder?.name, knownSurvivors(view), expected, waitMs);
+    return { kind: "unconfirmed", message };
   }
 
   onProgress(`watching for renewals of the Lease and for running pods for about ${formatElapsed(waitMs)}`);

@@ -124,7 +124,8 @@ describe("recover", () => {
   });
 
   it("names the survivor in the warning, and offers no confirmation next to two", async () => {
-    const unconfirmed = { confirmation: "" };
+    const unconfirmed = { confirmation: "bbbbbbbb" };
+    expect((await run([replacement([])], unconfirmed)).message).toMatch(/^"bbbbbbbb" is not the lost group's ID/u);
     expect((await run([replacement([2])], unconfirmed)).message).toContain("except for app-2, which may keep running");
     expect(await run([replacement([2, 3])], unconfirmed)).toMatchObject(refusal("2 pods of the lost group"));
   });
