@@ -212,7 +212,7 @@ export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder
 export function withoutRevision5(message: LockMessage): LockMessage {
   switch (message.kind) {
     case "lockAsk":
-      return { ...message, rows: message.rows.map(({ fifo: _, ...row }) => row) };
+      return { ...message, rows: message.rows.map(({ fifo: __, ...row }) => row) };
     case "lockTell":
       return message;
     case "lockTable": {
