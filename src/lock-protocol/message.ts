@@ -150,7 +150,7 @@ export interface LockTableRow {
   readonly holder: LockTableHolder | null;
   /** The pod that released the lock with a keep time, and the remainder of that time. */
   readonly kept: { readonly by: string; readonly forMs: number } | null;
-  /** The first MAX_TRANSFERRED_WAITERS waiters, in order. The successor learns of the others from reports. */
+  /** The first MAX_TRANSFERRED_WAITERS responsive waiters, in order. */
   readonly waiting: readonly LockTableWaiter[];
 }
 

@@ -113,7 +113,9 @@ export class LockLeader {
   exportTable(round: number, now: Now): readonly LockTableChunk[] {
     // Without a table, the successor would start its own wait and grace period, and so would each one after it.
     this.#stopAwaitingTable();
-    return encodeTable(this.#table, this.#graceEnd(now), { term: this.term, round }, this.#options.limits, now);
+    const isResponsive = (session: MemberSession<LockEntry>): boolean => this.#isResponsive(session, now);
+    const from = { term: this.term, round };
+    return encodeTable(this.#table, this.#graceEnd(now), from, this.#options.limits, isResponsive, now);
   }
 
   /** @param at when the report arrived. */

@@ -10,8 +10,12 @@ import { type Member, monotonicMs, type MonotonicMs, type Now, type Term } from 
 import type { LockLimits } from "../limits.ts";
 import { decodeTableRecipient, encodeTableRecipient, type LockTableChunk, type LockTableRow } from "../message.ts";
 import type { MemberSession } from "./member-session.ts";
-import type { LockEntry } from "./lock-set.ts";
+import type { IsResponsive, LockEntry } from "./lock-set.ts";
 import type { LockTable } from "./lock-table.ts";
+import type { Waiter } from "./wait-queue.ts";
+
+/** Selects the waiters of a lock that are transferred. The successor learns of the others from their reports. */
+type WaitersOf = (lock: LockEntry) => readonly Waiter<MemberSession<LockEntry>>[];
 
 /**
  * @param graceEnd the end of the sender's grace period, or null if no quorum has reported yet.
@@ -22,8 +26,12 @@ export function encodeTable(
   graceEnd: MonotonicMs | null,
   from: { readonly term: Term; readonly round: number },
   { maxLockRows, maxTransferredWaiters }: LockLimits,
+  isResponsive: IsResponsive,
   now: Now,
 ): readonly LockTableChunk[] {
+  // A crashed pod must not take the place of a waiter that needs its turn or its count of bypasses preserved.
+  const waitersOf: WaitersOf = ({ waiters }) =>
+    waiters.ordered.filter(({ session }) => isResponsive(session)).slice(0, maxTransferredWaiters);
   const locks = [...table.locks].filter(
     ({ holder, kept, waiters }) => holder !== null || kept?.isRecorded === false || waiters.size > 0,
   );
@@ -31,19 +39,24 @@ export function encodeTable(
   const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
   const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
     const chunkLocks = locks.slice(part * maxLockRows, (part + 1) * maxLockRows);
-    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, maxTransferredWaiters, now) };
+    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, waitersOf, now) };
   });
   return chunks.some(({ peers }) => peers.length > MAX_MEMBER_SESSIONS) ? [] : chunks;
 }
 
-function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): Pick<LockTableChunk, "peers" | "rows"> {
+function encodeRows(
+  locks: readonly LockEntry[],
+  waitersOf: WaitersOf,
+  now: Now,
+): Pick<LockTableChunk, "peers" | "rows"> {
   const indexes = new Map<MemberSession<LockEntry>, number>();
   const indexOf = (session: MemberSession<LockEntry>): number => {
     const index = indexes.get(session) ?? indexes.size;
     indexes.set(session, index);
     return index;
   };
-  const rows = locks.map(({ name, holder, isRetained, token, kept, waiters }): LockTableRow => {
+  const rows = locks.map((lock): LockTableRow => {
+    const { name, holder, isRetained, token, kept } = lock;
     return {
       name,
       holder:
@@ -57,7 +70,7 @@ function encodeRows(locks: readonly LockEntry[], maxWaiters: number, now: Now): 
             },
       // The successor has its own copy of a recorded keep time.
       kept: kept === null || kept.isRecorded ? null : { by: kept.by, forMs: Math.max(0, kept.until - now.monotonicMs) },
-      waiting: waiters.ordered.slice(0, maxWaiters).map(({ session, since, isFifo, bypasses }) => ({
+      waiting: waitersOf(lock).map(({ session, since, isFifo, bypasses }) => ({
         peer: indexOf(session),
         waitedMs: now.monotonicMs - since,
         ...(isFifo && { fifo: true }),

@@ -81,6 +81,16 @@ describe("a leader that hands over", () => {
     expect(fixture.step(30).send).toMatchObject([{ message: { kind: "lockTable", closedMs: 0 } }]);
   });
 
+  it("transfers only the waiters of responsive pods", () => {
+    const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: {} });
+    fixture.step(0);
+    for (const pod of [1, 2, 3]) fixture.receive(pod, memberAt(pod), reportOf(pod, { waitedMs: 0, looks: true }));
+    fixture.receive(D, memberAt(3), reportOf(D, null));
+    fixture.setView({ leads: null, leader: null, handedOverTo: ONE, round: 8 });
+    const table = { peers: [{ member: ONE }, { member: memberAt(3) }], rows: [{ waiting: [{ peer: 1 }] }] };
+    expect(fixture.step(D + 10).send).toMatchObject([{ message: table }]);
+  });
+
   it("sends no updates afterwards", () => {
     const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: {} });
     fixture.step(0);
