@@ -113,11 +113,6 @@ export const MAX_SESSION_MESSAGES_PER_TURN = 256;
 /** A renewal visits all locks of a session. One that follows another within this time repeats its deadline. */
 export const MIN_RENEWAL_INTERVAL_MS = 40;
 /**
- * A session's message that has waited this much longer than an earlier one is part of a backlog. Shorter delays take
- * too little from a deadline to matter.
- */
-export const SESSION_BACKLOG_MS = 100;
-/**
  * Client names that one connection keeps connected. A pooled connection may carry a new name with every request, so the
  * least recently used name counts as disconnected.
  */

@@ -46,25 +46,6 @@ describe("a session's locks", () => {
     expect(tokens).toEqual([...new Set(tokens)].toSorted((x, y) => x - y));
   });
 
-  it("stay valid while the client's renewal waits behind a burst of requests", async () => {
-    const { a, b, world, now } = await group();
-    a.send(acquire(1));
-    await a.until("granted", 1);
-    a.isFrozen = true;
-    const sentAtMs = now();
-    for (let id = 2; now() < sentAtMs + 1.8 * D; id += 1) {
-      a.deliver(sentAtMs, acquire(id, `burst/${id}`));
-      await world.run(D / 10);
-      const renewed = a.all("renewed").at(-1);
-      if (now() > sentAtMs + D) expect(a.deadlineOf(renewed) - now()).toBeGreaterThan(D);
-      expect(a.deadlineOf(a.all("granted", id)[0]) - now()).toBeGreaterThan(1.5 * D);
-    }
-    a.close();
-    b.send(acquire(1));
-    await b.until("granted", 1);
-    expect(now()).toBeGreaterThanOrEqual(a.deadlineOf(a.all("renewed").at(-1)));
-  });
-
   it("alternate with another process's when both have a queue", async () => {
     const { a, b, world } = await contended();
     a.send(acquire(2));

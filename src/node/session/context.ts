@@ -1,6 +1,5 @@
 /** What a session needs from the node, and the state that a session shares with its lock queues and shares. */
 import type { TenureError } from "../../base/errors.ts";
-import { SESSION_BACKLOG_MS } from "../../base/limits.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold, LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
 import type { Interest } from "../../lock-protocol/interest.ts";
@@ -66,7 +65,7 @@ export class SessionContext {
   readonly host: SessionHost;
   readonly client: string;
   readonly send: (event: SessionEvent) => void;
-  /** A recent timestamp of the client, and a time on this sidecar's clock that is not before it was taken. */
+  /** The client's latest timestamp, and a time on this sidecar's clock that is not before it was taken. */
   #echo = { at: 0, receivedAt: monotonicMs(0) };
   /** No grant that is being renewed has an earlier recorded deadline. Null if there has been none since the reset. */
   #earliestDeadline: MonotonicMs | null = null;
@@ -79,16 +78,6 @@ export class SessionContext {
 
   recordTimestamp(at: number, now: Now): void {
     this.#echo = { at, receivedAt: now.monotonicMs };
-  }
-
-  /**
-   * Whether a message with this timestamp has waited much longer than the one that is being echoed. Echoing it would
-   * subtract its waiting time from every deadline. Any timestamp is safe to echo together with its own receipt time.
-   */
-  isBacklogged(at: number, now: Now): boolean {
-    const ageMs = now.monotonicMs - this.#echo.receivedAt;
-    const extraDelayMs = ageMs - (at - this.#echo.at);
-    return at >= this.#echo.at && ageMs < this.host.leaseMs && extraDelayMs > SESSION_BACKLOG_MS;
   }
 
   /** Returns the hold under which the grant was made, unless it has ended. */

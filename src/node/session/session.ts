@@ -3,7 +3,7 @@
  * (docs/reference/session-protocol.md). This class routes messages to their locks, renews all grants together, and
  * detects a client that has stopped sending.
  *
- * Deadlines are issued only with a grant or in response to a message, so a frozen process loses its locks.
+ * Deadlines are issued only with a grant or in response to `renew`, so a frozen process loses its locks.
  */
 import { unreachable } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
@@ -16,9 +16,6 @@ import { SessionContext, type SessionHost } from "./context.ts";
 import { LockQueue } from "./lock-queue.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
-
-/** How often per lease the grants are renewed while a backlog delays the client's `renew` messages. */
-const BACKLOG_RENEWALS_PER_LEASE = 5;
 
 export class LockSession implements Session {
   readonly #context: SessionContext;
@@ -56,16 +53,10 @@ export class LockSession implements Session {
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     if (wasPaused) this.#forEachTarget((target) => target.activate());
-    let hasBacklog = false;
-    host.pod.lockRequests.batchEach(messages, (message) => {
-      if (message.op === "acquire" && this.#context.isBacklogged(message.at, now)) hasBacklog = true;
-      else if ("at" in message) this.#context.recordTimestamp(message.at, now);
-      this.#handle(message, now);
-    });
+    host.pod.lockRequests.batchEach(messages, (message) => this.#handle(message, now));
     // After the messages, which may cancel requests that would otherwise be queued again.
     if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
-    const isOverdue = now.monotonicMs - this.#lastRenewalAt >= host.leaseMs / BACKLOG_RENEWALS_PER_LEASE;
-    if ((hasBacklog && isOverdue) || messages.some(({ op }) => op === "renew")) this.#renew(now);
+    if (messages.some(({ op }) => op === "renew")) this.#renew(now);
   }
 
   close(): void {
@@ -79,6 +70,7 @@ export class LockSession implements Session {
   }
 
   #handle(message: ClientMessage, now: Now): void {
+    if ("at" in message) this.#context.recordTimestamp(message.at, now);
     switch (message.op) {
       case "acquire":
         return this.#acquire(message, now);

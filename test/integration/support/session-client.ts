@@ -1,5 +1,5 @@
 /** A session client for a simulated pod. It records the sidecar's events, and renews until it is frozen. */
-import type { ClientMessage, EchoedDeadline, Session, SessionEvent } from "../../../src/ports/session.ts";
+import type { ClientMessage, Session, SessionEvent } from "../../../src/ports/session.ts";
 import { D } from "../../support/timing.ts";
 import type { LockPods } from "./lock-pods.ts";
 
@@ -23,12 +23,7 @@ export class SessionClient {
   }
 
   send(...messages: readonly Untimed<ClientMessage>[]): void {
-    this.deliver(this.#pods.world.clock.nowMs, ...messages);
-  }
-
-  /** Passes messages to the sidecar that the client sent at an earlier time. */
-  deliver(sentAtMs: number, ...messages: readonly Untimed<ClientMessage>[]): void {
-    const at = sentAtMs + CLOCK_OFFSET_MS;
+    const at = this.#pods.world.clock.nowMs + CLOCK_OFFSET_MS;
     this.#session.receive(messages.map((message) => ({ ...message, at }) as ClientMessage));
   }
 
@@ -47,12 +42,7 @@ export class SessionClient {
   /** The latest deadline that the client has received, in simulated time. */
   get deadlineMs(): number {
     const deadlines = [...this.all("granted"), ...this.all("renewed")].filter(({ ttlMs }) => ttlMs > 0);
-    return Math.max(...deadlines.map((event) => this.deadlineOf(event)));
-  }
-
-  /** The deadline in an event, in simulated time. */
-  deadlineOf(event: EchoedDeadline | undefined): number {
-    return event === undefined ? -Infinity : event.at + event.ttlMs - CLOCK_OFFSET_MS;
+    return Math.max(...deadlines.map(({ at, ttlMs }) => at + ttlMs - CLOCK_OFFSET_MS));
   }
 
   close(): void {
