@@ -33,7 +33,7 @@ export function encodeTable(
   const waitersOf: WaitersOf = ({ waiters }) =>
     waiters.ordered.filter(({ session }) => isResponsive(session)).slice(0, maxTransferredWaiters);
   const locks = [...table.locks].filter(
-    ({ holder, kept, waiters }) => holder !== null || kept?.isRecorded === false || waiters.size > 0,
+    (lock) => lock.holder !== null || lock.kept?.isRecorded === false || waitersOf(lock).length > 0,
   );
   const parts = Math.max(1, Math.ceil(locks.length / maxLockRows));
   const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
