@@ -160,7 +160,7 @@ export function waitUntil(world: World, condition: () => boolean, { untilMs, ste
  * other nodes five election attempts of just over half a lease each.
  */
 const LONGEST_WAIT = 2;
-const LONGEST_WAIT_BESIDE_INELIGIBLE = 7;
+export const LONGEST_WAIT_BESIDE_INELIGIBLE = 7;
 
 function holderBoundMs(longestMs: number, { machines, swarm }: World): number {
   const isAnyIneligible = machines.some(({ requests }) => requests.isIneligible);

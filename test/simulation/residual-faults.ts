@@ -4,6 +4,8 @@
  */
 import { majoritySize } from "../../src/lease/majority.ts";
 import type { Configuration } from "../../src/raft/entry.ts";
+import { currentLeaseMs } from "./disturbances.ts";
+import { LONGEST_WAIT_BESIDE_INELIGIBLE } from "./liveness.ts";
 import type { Machine } from "./machine.ts";
 import type { Environment } from "./environment.ts";
 
@@ -42,8 +44,8 @@ export function injectResidualFaults(env: Environment): void {
   const byLog = always.toSorted((a, b) => a.disk.lastIndex - b.disk.lastIndex);
   const kept = prng.happens(0.5) ? byLog[0] : prng.pickOrUndefined(always);
   if (kept === undefined) return;
+  const minority: Machine[] = [];
   if (prng.happens(swarm.residualDamage)) {
-    const minority: Machine[] = [];
     for (const machine of voters) {
       if (machine === kept || losesQuorum(env, [...minority, machine])) continue;
       minority.push(machine);
@@ -54,7 +56,20 @@ export function injectResidualFaults(env: Environment): void {
   if (!prng.happens(swarm.residualIneligible)) return;
   // A current leader would bring all followers up to date, so it is often restarted first.
   for (const machine of voters) if (machine.leads && prng.happens(0.7)) machine.restart();
-  for (const machine of voters) machine.requests.setEligible(machine === kept || prng.happens(0.3));
+  const successors = mayExpireInElection(env) ? minority : [];
+  for (const machine of voters) {
+    machine.requests.setEligible(machine === kept || prng.happens(0.3) || successors.includes(machine));
+  }
+}
+
+/**
+ * Whether the group lease can expire while ineligible voters delay an election. A partitioned pod may then bootstrap
+ * the next group (G6), which has a holder only if that pod is eligible. The factor allows for drift and for the age of
+ * the last renewal.
+ */
+function mayExpireInElection(env: Environment): boolean {
+  const durationMs = env.groupLease.object?.record?.durationMs ?? Infinity;
+  return durationMs < 2 * LONGEST_WAIT_BESIDE_INELIGIBLE * currentLeaseMs(env);
 }
 
 function damage({ prng, network, machines }: Environment, machine: Machine, kept: Machine): void {
