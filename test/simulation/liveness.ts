@@ -113,13 +113,20 @@ export function checkLiveness(world: World): LivenessResult {
   return { waitedLeases, stableSinceMs };
 }
 
-/** Whether the Lease still has the ticket of a voter that cannot exchange messages with the holder. */
+/**
+ * Whether a voter that cannot exchange messages with the holder has a ticket in the Lease or in the holder's
+ * configuration. A listed ticket must be revoked by a write, even if the Lease no longer has it (R4).
+ */
 function mustRevokeTicket(world: World): boolean {
   const { network, env } = world;
-  const at = holderOf(world)?.position;
+  const holder = holderOf(world);
+  const at = holder?.position;
+  const listed = holder?.sidecar?.core?.configuration.tickets ?? [];
+  const isListed = ({ sidecar }: Machine): boolean =>
+    listed.some((ticket) => ticket.startsWith(`${sidecar?.node.self?.id}.`));
   const isCutOff = ({ position }: Machine): boolean =>
     at !== undefined && at !== position && !(network.isOpen(at, position) && network.isOpen(position, at));
-  return ticketOwners(env).some(isCutOff);
+  return [...ticketOwners(env), ...world.machines.filter(isListed)].some(isCutOff);
 }
 
 /** The running pods whose current ticket is in the Lease. */
