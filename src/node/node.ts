@@ -275,6 +275,7 @@ export class TenureNode {
 
   #handlers(): TransportHandlers {
     const { transport } = this.options;
+    const search = this.#search.handlers;
     return {
       message: (...args) => this.#onMessage(...args),
       connected: (peer, _groupId, version, revision) => {
@@ -292,8 +293,20 @@ export class TenureNode {
         this.peers.recordPong(peer, this.options.clock.monotonic());
         this.observe({ kind: "peerRoundTrip", peer, durationMs });
       },
-      ...this.#search.handlers,
+      ...search,
+      discovered: (peer) => {
+        search.discovered?.(peer);
+        this.#notifyIfRemoved(peer);
+      },
     };
+  }
+
+  /** A removed member that knows none of the current members addresses no message to them. Only its probes arrive. */
+  #notifyIfRemoved(peer: Member): void {
+    const replica = this.replicas.current;
+    if (replica?.core.isRemoved(peer.id) !== true) return;
+    this.peers.addTransient(peer, this.options.clock.monotonic());
+    replica.joinRequests.rejectRemoved(peer);
   }
 
   #onMessage(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {

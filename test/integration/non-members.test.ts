@@ -45,6 +45,22 @@ describe("a removed incarnation", () => {
     await world.until("the pod has a new incarnation", () => world.self(leaver).id !== old, 400_000);
   });
 
+  it("is notified even if every member that it knew has been replaced", async () => {
+    const world = await NodeWorld.formed(3);
+    const old = world.self(2).id;
+    await world.kill(2);
+    await world.until("the pod has been evicted", () => world.members().length === 2, 200_000);
+    for (const pod of [0, 1]) {
+      void world.leave(pod);
+      await world.until("the pod has left", () => world.hasLeft(pod));
+      await world.kill(pod, "lost");
+      await world.add(pod + 3);
+      await world.until("the replacement is a voter", () => world.core(pod + 3)?.configuration.voters.length === 2);
+    }
+    await world.start(2);
+    await world.until("the pod has joined again", () => world.self(2).id !== old && world.isMember(2));
+  });
+
   it("is notified by any member, because it may be unable to reach the leader", async () => {
     const world = await NodeWorld.formed(5);
     await world.add(5);

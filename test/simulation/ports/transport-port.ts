@@ -116,7 +116,11 @@ export class SimulatedTransport implements Transport {
         }
         const member = { ...other.self, address: to.address };
         this.#onPeerFound(to);
-        to.#afterLatency(() => to.#onPeerFound(this));
+        const prober = this.local === null ? null : { ...this.local.self, address: this.address };
+        to.#afterLatency(() => {
+          if (prober !== null) to.#handlers?.discovered?.(prober);
+          to.#onPeerFound(this);
+        });
         this.#afterLatency(() => resolve({ kind: "peer", member, groupId: other.groupId }));
       });
     });
