@@ -12,10 +12,7 @@ const TRANSPORT_LIMITS = ["LOCK_BACKPRESSURE_BYTES", "MAX_PEER_QUEUE_BYTES"];
 
 /** The constants that limits.ts does not lower, by reason. */
 const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
-  "scenario.ts lowers it, because the clients and checks depend on its value": [
-    "MAX_LOCKS",
-    "TOKEN_HEADROOM",
-  ],
+  "scenario.ts lowers it, because the clients and checks depend on its value": ["MAX_LOCKS", "TOKEN_HEADROOM"],
   "the production value is small enough to be reached": [
     "COMPACT_ENTRIES_PER_JOB",
     "FAST_RETRY_ATTEMPTS",
