@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import type { GroupRecord } from "../ports/group-lease.ts";
-import type { JobRecord } from "../raft/job-table.ts";
+import type { JobRecord } from "../job-records/table.ts";
 import { jobRecord } from "../schemas/state.ts";
 
 /**

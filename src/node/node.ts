@@ -24,7 +24,7 @@ import {
 } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
-import { unexpired } from "../raft/job-rules.ts";
+import { unexpired } from "../job-records/rules.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";

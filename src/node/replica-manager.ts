@@ -14,7 +14,7 @@ import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
-import type { JobRecord } from "../raft/job-table.ts";
+import type { JobRecord } from "../job-records/table.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
 import type { Bootstrap } from "./group-lease/manager.ts";
 import type { Validity } from "./group-lease/tracker.ts";

@@ -5,7 +5,7 @@
  * The store does not decide which pod holds the lock. It is accessed only every few seconds or minutes, according to
  * the rules in src/node/group-lease. The field names of `GroupRecord` and `Pair` are the file format.
  */
-import type { JobRecord } from "../raft/job-table.ts";
+import type { JobRecord } from "../job-records/table.ts";
 
 /** How versions 0.3.0 to 0.5.0 record two voters, either of which (or `only` one) may bootstrap the next group. */
 export interface Pair {

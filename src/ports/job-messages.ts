@@ -1,7 +1,7 @@
 /** The peer messages of job records (docs/internals/jobs.md). Their field names are part of the peer protocol. */
 import type { Term } from "../base/types.ts";
-import type { JobOperation, JobResult } from "../raft/job-rules.ts";
-import type { JobRecord } from "../raft/job-table.ts";
+import type { JobOperation, JobResult } from "../job-records/rules.ts";
+import type { JobRecord } from "../job-records/table.ts";
 import type { InstallSnapshot } from "../raft/message.ts";
 import type { Snapshot } from "./storage.ts";
 

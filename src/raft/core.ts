@@ -23,7 +23,7 @@ import type { Effects, Input, MemberChange } from "./effect.ts";
 import { onAppendRequest, replyToLeader } from "./follower.ts";
 import { checkState, checkTransition, captureBaseline } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
-import type { JobRecord, JobTable } from "./job-table.ts";
+import type { JobRecord, JobTable } from "../job-records/table.ts";
 import { latestJobRecords, LatestJobs, recordJobs } from "./jobs.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
 import { leaseEnd, quorumDeadline } from "./leadership.ts";

@@ -9,7 +9,7 @@
 import type { HolderMs, LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
-import type { JobOperation, JobResult } from "./job-rules.ts";
+import type { JobOperation, JobResult } from "../job-records/rules.ts";
 import type { Message } from "./message.ts";
 import type { TicketPlan, TicketPolicy } from "./ticket-state.ts";
 

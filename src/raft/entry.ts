@@ -6,7 +6,7 @@
  */
 import type { LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { TenureHistory } from "../lease/register.ts";
-import type { JobChange, JobRecord } from "./job-table.ts";
+import type { JobChange, JobRecord } from "../job-records/table.ts";
 
 export type { Member } from "../base/types.ts";
 

@@ -4,8 +4,15 @@
  * A record travels in a no-op entry, which every version stores and commits. Versions before 0.6.0 drop the record.
  */
 import { logIndex, type Now } from "../base/types.ts";
-import { hasExpired, isRefused, jobNameOf, type JobOperation, type JobResult, recordAfter } from "./job-rules.ts";
-import { type JobChange, type JobRecord, JobTable } from "./job-table.ts";
+import {
+  hasExpired,
+  isRefused,
+  jobNameOf,
+  type JobOperation,
+  type JobResult,
+  recordAfter,
+} from "../job-records/rules.ts";
+import { type JobChange, type JobRecord, JobTable } from "../job-records/table.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound } from "./replication.ts";
 import type { CoreState } from "./state.ts";

@@ -23,7 +23,7 @@ import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
 import type { Configuration, Entry } from "./entry.ts";
-import { type JobRecord, JobTable } from "./job-table.ts";
+import { type JobRecord, JobTable } from "../job-records/table.ts";
 import { type CoreLimits, CORE_LIMITS } from "./limits.ts";
 import { type LogBase, RaftLog } from "./log.ts";
 import type { LeaseTerms, OriginTimestamp } from "./message.ts";

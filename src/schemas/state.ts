@@ -22,7 +22,7 @@ import type { TenureHistory } from "../lease/register.ts";
 import { isLockName } from "../lock-protocol/name.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.ts";
-import type { JobChange, JobRecord } from "../raft/job-table.ts";
+import type { JobChange, JobRecord } from "../job-records/table.ts";
 
 export type Schema<T> = v.GenericSchema<unknown, T>;
 

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { JobReply, JobRequest, SnapshotMessage, SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
-import type { JobOperation, JobResult } from "../raft/job-rules.ts";
+import type { JobOperation, JobResult } from "../job-records/rules.ts";
 import { count, jobName, jobRecord, jobTime, list, liveTerm, nameSchema, type Schema } from "../schemas/state.ts";
 
 const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");

@@ -19,6 +19,7 @@ const FOR_TESTS = ["test", "docs", "tsconfig.json", "vitest.config.ts"] as const
 const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
+  "src/job-records/": ["test/unit/job-records", "test/integration/jobs"],
   "src/raft/": [...CORE_TESTS, "test/integration/jobs"],
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],

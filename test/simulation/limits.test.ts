@@ -5,7 +5,7 @@ import * as PRODUCTION from "../../src/base/limits.ts";
 import { LIMIT_EVENTS, LIMIT_RANGES } from "./limits.ts";
 
 const SOURCE = new URL("../../src/", import.meta.url);
-const SIMULATED_DIRECTORIES = ["lease", "lock-protocol", "node", "raft"];
+const SIMULATED_DIRECTORIES = ["job-records", "lease", "lock-protocol", "node", "raft"];
 const SIMULATED_FILES = ["api/long-poll.ts", "api/request.ts", "api/waiters.ts", "transport/address-book.ts"];
 /** The simulated transport enforces these in place of src/transport. */
 const TRANSPORT_LIMITS = ["LOCK_BACKPRESSURE_BYTES", "MAX_PEER_QUEUE_BYTES"];

@@ -10,7 +10,7 @@ import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 /** The modules of each layer, from the bottom up. Modules in the same layer must not import each other. */
 const LAYERS: readonly (readonly string[])[] = [
   ["src/base"],
-  ["src/lease"],
+  ["src/lease", "src/job-records"],
   ["src/raft"],
   ["src/lock-protocol"],
   ["src/ports"],

@@ -10,7 +10,7 @@ import type { LogIndex, Member, Term } from "../../base/types.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
-import type { JobResult } from "../../raft/job-rules.ts";
+import type { JobResult } from "../../job-records/rules.ts";
 import type { LeadingView } from "../../raft/leadership-view.ts";
 
 export interface JobLeaderOptions {

@@ -1,12 +1,13 @@
 /**
- * How a keep time is enforced (J3). The job record is the primary mechanism: it denies claims (raft/job-rules.ts) and
- * tries (`jobKeepOf`), and delays grants (`JobDriver.keepOf`). Where a record is not enough, the pod also retains the
- * lock. `needsRetention` alone decides that, for jobs and for plain locks.
+ * How a keep time is enforced (J3). The job record is the primary mechanism: it denies claims
+ * (src/job-records) and tries (`jobKeepOf`), and delays grants (`JobDriver.keepOf`).
+ * Where a record is not enough, the pod also retains the lock.
+ * `needsRetention` alone decides that, for jobs and for plain locks.
  */
 import { MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { isKeptAt } from "../../raft/job-rules.ts";
+import { isKeptAt } from "../../job-records/rules.ts";
 import type { PodState } from "../pod-state.ts";
 import { unixMs } from "./wall-clock.ts";
 

@@ -7,8 +7,8 @@
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
-import { type JobOperation, type JobResult, mergeRecords, unexpired } from "../../raft/job-rules.ts";
-import type { JobRecord } from "../../raft/job-table.ts";
+import { type JobOperation, type JobResult, mergeRecords, unexpired } from "../../job-records/rules.ts";
+import type { JobRecord } from "../../job-records/table.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import { unixMs } from "./wall-clock.ts";
 

@@ -33,7 +33,7 @@ import type {
 } from "../../ports/named-locks.ts";
 import type { Session, SessionEvent, Sessions } from "../../ports/session.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
-import { isKeptAt } from "../../raft/job-rules.ts";
+import { isKeptAt } from "../../job-records/rules.ts";
 import { jobKeepOf, releaseWithKeep } from "../jobs/lock-keep.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { PendingRequests, TopicEvent } from "../named-locks/pending-requests.ts";

@@ -10,7 +10,7 @@ import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import { isLockName } from "../../lock-protocol/name.ts";
 import type { JobRequestOutcome } from "../../ports/observer.ts";
 import type { JobRun, Obstacle } from "../../ports/session.ts";
-import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../raft/job-rules.ts";
+import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../job-records/rules.ts";
 import { needsRetention } from "../jobs/lock-keep.ts";
 import type { JobOutcome } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";

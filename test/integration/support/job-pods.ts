@@ -2,7 +2,7 @@
 import { present } from "../../../src/base/assert.ts";
 import { unixMs } from "../../../src/node/jobs/wall-clock.ts";
 import type { NodeLocks } from "../../../src/node/services/named-locks.ts";
-import type { JobRecord } from "../../../src/raft/job-table.ts";
+import type { JobRecord } from "../../../src/job-records/table.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
 import { NodeWorld, type PodOptions } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { decodeJobs, encodeJobs } from "../../../src/group-lease-store/job-records.ts";
-import type { JobRecord } from "../../../src/raft/job-table.ts";
+import type { JobRecord } from "../../../src/job-records/table.ts";
 
 const recordOf = (name: string): JobRecord => {
   const occurrences = [10, 20, 30].map((dueAt) => [dueAt, 1] as const);

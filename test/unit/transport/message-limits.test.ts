@@ -34,7 +34,7 @@ import type { Snapshot } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
 import { LOCKS_PER_PAGE } from "../../../src/ports/operator.ts";
-import type { JobRecord } from "../../../src/raft/job-table.ts";
+import type { JobRecord } from "../../../src/job-records/table.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 
 const MAX = Number.MAX_SAFE_INTEGER;

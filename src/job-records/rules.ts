@@ -5,7 +5,7 @@
  */
 import { unreachable } from "../base/assert.ts";
 import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES } from "../base/limits.ts";
-import type { JobRecord, Occurrence } from "./job-table.ts";
+import type { JobRecord, Occurrence } from "./table.ts";
 
 /** A request to start a run. Its times are from the clock of the scheduler that sent it. */
 export interface JobClaim {

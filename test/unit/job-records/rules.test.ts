@@ -10,8 +10,8 @@ import {
   type JobOperation,
   mergeRecords,
   recordAfter,
-} from "../../../src/raft/job-rules.ts";
-import { type JobRecord, JobTable } from "../../../src/raft/job-table.ts";
+} from "../../../src/job-records/rules.ts";
+import { type JobRecord, JobTable } from "../../../src/job-records/table.ts";
 
 const T = Date.UTC(2026, 0, 1);
 const DAY_MS = 86_400_000;
