@@ -139,7 +139,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
               example: { error: { code: not_holder, message: "this pod does not hold the lock; no holder is known" } }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
@@ -181,7 +181,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
               example:
                 error:
                   code: not_holder
@@ -323,7 +323,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
               example: { error: { code: not_holder, message: 'this client does not hold the lock "report"' } }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
@@ -380,7 +380,7 @@ paths:
               schema:
                 oneOf:
                   - { $ref: "#/components/schemas/Share" }
-                  - { $ref: "#/components/schemas/Error" }
+                  - { $ref: "#/components/schemas/ErrorResponse" }
   /session:
     get:
       operationId: openSession
@@ -411,7 +411,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
         "503": { $ref: "#/components/responses/Unavailable" }
   /locks:
     get:
@@ -527,7 +527,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/OperatorUnavailable" }
@@ -558,7 +558,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/OperatorUnavailable" }
@@ -622,7 +622,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
               example: { error: { code: init_refused, message: groups bootstrap automatically } }
   /rescue:
     post:
@@ -638,7 +638,7 @@ paths:
             Cache-Control: { $ref: "#/components/headers/NoStore" }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Error" }
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
               example: { error: { code: rescue_refused, message: a group without a quorum is replaced automatically } }
 components:
   parameters:
@@ -717,6 +717,7 @@ components:
       content:
         application/json:
           schema:
+            title: LeaderHeld
             allOf:
               - { $ref: "#/components/schemas/Leader" }
               - type: object
@@ -748,16 +749,18 @@ components:
       content:
         application/json:
           schema:
+            title: LeaderUnavailable
             oneOf:
-              - allOf:
+              - title: LeaderNotHeld
+                allOf:
                   - { $ref: "#/components/schemas/Leader" }
                   - type: object
                     properties:
                       isLeader: { const: false }
-                      token: { type: "null" }
+                      token: { type: [integer, "null"], format: int64, const: null }
                       remainingMs: { const: 0 }
-                      deadlineMonotonicNs: { type: "null" }
-              - { $ref: "#/components/schemas/Error" }
+                      deadlineMonotonicNs: { type: [string, "null"], const: null }
+              - { $ref: "#/components/schemas/ErrorResponse" }
           example:
             isLeader: false
             name: app-2
@@ -785,6 +788,7 @@ components:
       content:
         application/json:
           schema:
+            title: LockHeld
             allOf:
               - { $ref: "#/components/schemas/LockLeader" }
               - type: object
@@ -813,16 +817,18 @@ components:
       content:
         application/json:
           schema:
+            title: LockUnavailable
             oneOf:
-              - allOf:
+              - title: LockNotHeld
+                allOf:
                   - { $ref: "#/components/schemas/LockLeader" }
                   - type: object
                     properties:
                       isLeader: { const: false }
-                      token: { type: "null" }
+                      token: { type: [integer, "null"], format: int64, const: null }
                       remainingMs: { const: 0 }
-                      deadlineMonotonicNs: { type: "null" }
-              - { $ref: "#/components/schemas/Error" }
+                      deadlineMonotonicNs: { type: [string, "null"], const: null }
+              - { $ref: "#/components/schemas/ErrorResponse" }
           example:
             isLeader: false
             name: app-2
@@ -870,7 +876,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example: { error: { code: body_not_json, message: the request body is not valid JSON in UTF-8 } }
     Forbidden:
       description: The Host header is not a loopback name, or the request is cross-origin (`host_forbidden`).
@@ -878,7 +884,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example:
             error: { code: host_forbidden, message: "the Host header must be a loopback name, such as localhost" }
     TooLarge:
@@ -887,7 +893,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example: { error: { code: body_too_large, message: the body is larger than 4096 bytes } }
     Unavailable:
       description: |
@@ -896,7 +902,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example: { error: { code: shutting_down, message: the sidecar is stopping } }
     OperatorUnavailable:
       description: |
@@ -906,7 +912,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example: { error: { code: pod_unavailable, message: app-2 did not respond } }
     Internal:
       description: An internal error occurred (`internal`). See the sidecar's log.
@@ -914,7 +920,7 @@ components:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/Error" }
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
           example: { error: { code: internal, message: internal error; see the sidecar's log } }
   schemas:
     Leader:
@@ -1016,7 +1022,31 @@ components:
         term: { $ref: "#/components/schemas/Leader/properties/term" }
         remainingMs: { $ref: "#/components/schemas/Leader/properties/remainingMs" }
         deadlineMonotonicNs: { $ref: "#/components/schemas/Leader/properties/deadlineMonotonicNs" }
-        reason: { $ref: "#/components/schemas/LockReason" }
+        reason:
+          type: string
+          enum:
+            - holder
+            - other-process
+            - follower
+            - waiting
+            - no-quorum
+            - no-group-lease
+            - draining
+            - ineligible
+            - joining
+            - starting
+            - free
+            - kept
+            - old-version
+          description: |
+            The reasons of `/leader`, with these additions and differences:
+
+            - `follower`: Another pod holds the lock, or released it with a keep time that has not expired.
+            - `waiting`: The Raft leader has not reported the lock's status yet. After a failover this can take 2.5
+              lease durations (5 s by default).
+            - `free`: The lock has no holder.
+            - `kept`: A process in this pod released the lock with `keepMs`, and the keep time has not expired.
+            - `old-version`: The Raft leader or most voters run a version without named locks.
         index:
           type: integer
           format: int64
@@ -1025,31 +1055,6 @@ components:
         client:
           type: [string, "null"]
           description: The client ID of the process in this pod that holds the lock, or null.
-    LockReason:
-      type: string
-      enum:
-        - holder
-        - other-process
-        - follower
-        - waiting
-        - no-quorum
-        - no-group-lease
-        - draining
-        - ineligible
-        - joining
-        - starting
-        - free
-        - kept
-        - old-version
-      description: |
-        The reasons of `/leader`, with these additions and differences:
-
-        - `follower`: Another pod holds the lock, or released it with a keep time that has not expired.
-        - `waiting`: The Raft leader has not reported the lock's status yet. After a failover this can take 2.5 lease
-          durations (5 s by default).
-        - `free`: The lock has no holder.
-        - `kept`: A process in this pod released the lock with `keepMs`, and the keep time has not expired.
-        - `old-version`: The Raft leader or most voters run a version without named locks.
     ShareRequest:
       type: object
       additionalProperties: false
@@ -1101,7 +1106,28 @@ components:
         deadlineMonotonicNs:
           type: [string, "null"]
           description: The same deadline on CLOCK_MONOTONIC, in nanoseconds. Null if the process holds no partitions.
-        reason: { $ref: "#/components/schemas/ShareReason" }
+        reason:
+          type: string
+          enum:
+            - holder
+            - other-process
+            - follower
+            - waiting
+            - no-quorum
+            - no-group-lease
+            - draining
+            - ineligible
+            - joining
+            - starting
+            - old-version
+            - other-size
+          description: |
+            The reasons of `/leader`, with these additions and differences:
+
+            - `waiting`: Other processes hold all partitions, or the set has not been assigned yet. A new set is
+              assigned once no process has joined for 3 s, or after 10 s at the latest.
+            - `other-size`: Other processes still use a different value of `of`.
+            - `old-version`: The Raft leader runs a version without shares.
         index:
           type: integer
           format: int64
@@ -1118,28 +1144,6 @@ components:
         deadlineMonotonicNs: "193847561234567"
         reason: holder
         index: 59742123041
-    ShareReason:
-      type: string
-      enum:
-        - holder
-        - other-process
-        - follower
-        - waiting
-        - no-quorum
-        - no-group-lease
-        - draining
-        - ineligible
-        - joining
-        - starting
-        - old-version
-        - other-size
-      description: |
-        The reasons of `/leader`, with these additions and differences:
-
-        - `waiting`: Other processes hold all partitions, or the set has not been assigned yet. A new set is assigned
-          once no process has joined for 3 s, or after 10 s at the latest.
-        - `other-size`: Other processes still use a different value of `of`.
-        - `old-version`: The Raft leader runs a version without shares.
     LockResignRequest:
       type: object
       additionalProperties: false
@@ -1281,7 +1285,7 @@ components:
       additionalProperties: false
       required: [revoked, name, pod, client, token]
       properties:
-        revoked: { type: boolean, const: true }
+        revoked: { type: boolean, description: Always true. }
         name: { type: string }
         pod: { type: string }
         client: { type: [string, "null"] }
@@ -1291,7 +1295,7 @@ components:
       additionalProperties: false
       required: [released, from]
       properties:
-        released: { type: boolean, const: true }
+        released: { type: boolean, description: Always true. }
         from: { type: string, description: The pod that was the leader. }
     ResignRequest:
       type: object
@@ -1596,7 +1600,7 @@ components:
           format: int64
           description: How long ago this pod last saw this entry as current. Null if it never did.
           minimum: 0
-    Error:
+    ErrorResponse:
       type: object
       additionalProperties: false
       required: [error]

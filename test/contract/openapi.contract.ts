@@ -263,13 +263,24 @@ describe("responses", () => {
   });
 });
 
+const nodesOf = (node: unknown): readonly object[] =>
+  typeof node === "object" && node !== null ? [node, ...Object.values(node).flatMap(nodesOf)] : [];
+
 describe("openapi.yaml", () => {
   it("declares every integer as int64, because code generators default to 32 bits", () => {
-    const nodesOf = (node: unknown): readonly object[] =>
-      typeof node === "object" && node !== null ? [node, ...Object.values(node).flatMap(nodesOf)] : [];
     const integers = nodesOf(RAW).filter((node) => "type" in node && [node.type].flat().includes("integer"));
     expect(integers.length).toBeGreaterThan(20);
     for (const schema of integers) expect(schema).toHaveProperty("format", "int64");
+  });
+
+  it("avoids the constructs from which OpenAPI Generator produces broken clients", () => {
+    const nodes = nodesOf(RAW);
+    expect(nodes.filter((node) => "type" in node && node.type === "null")).toEqual([]);
+    // The Python client would compare the boolean with a string.
+    expect(nodes.filter((node) => "type" in node && node.type === "boolean" && "const" in node)).toEqual([]);
+    // The Go client declares the values of all named enums in one package.
+    const values = Object.values(SPEC.components.schemas).flatMap((schema) => ("enum" in schema ? schema.enum : []));
+    expect(new Set(values).size).toBe(values.length);
   });
 
   it("is OpenAPI 3.1 with unique operation IDs and valid examples", () => {
@@ -291,15 +302,15 @@ describe("openapi.yaml", () => {
   it("matches the reasons, error codes and limits in the code", () => {
     const { schemas } = SPEC.components;
     expect(schemas["Reason"]).toMatchObject({ enum: REASONS });
-    expect(schemas["LockReason"]).toMatchObject({ enum: LOCK_REASONS });
-    expect(schemas["ShareReason"]).toMatchObject({ enum: SHARE_REASONS });
+    expect(schemas["LockLeader"]).toMatchObject({ properties: { reason: { enum: LOCK_REASONS } } });
+    expect(schemas["Share"]).toMatchObject({ properties: { reason: { enum: SHARE_REASONS } } });
     expect(schemas["ShareRequest"]).toMatchObject({ properties: { of: { maximum: MAX_SHARED_LOCKS } } });
     expect(TEXT).toContain(`no process has joined for ${REBALANCE_DELAY_MS / 1_000} s`);
     expect(schemas["LockResignRequest"]).toMatchObject({ properties: { keepMs: { maximum: MAX_LOCK_KEEP_MS } } });
     expect(TEXT).toContain(`The lock name: 1 to ${MAX_LOCK_NAME_BYTES} bytes`);
     expect(TEXT).toContain(`stops polling for ${WAITER_TIMEOUT_MS / 1_000} s is removed`);
     const codes = Object.entries(ERRORS).flatMap(([code, { status }]) => (status === 0 ? [] : [code]));
-    const error = schemas["Error"] as { properties: { error: { properties: { code: { enum: string[] } } } } };
+    const error = schemas["ErrorResponse"] as { properties: { error: { properties: { code: { enum: string[] } } } } };
     expect(error.properties.error.properties.code.enum.toSorted()).toEqual(codes.toSorted());
     expect(schemas["ResignRequest"]).toMatchObject({ properties: { to: { maxLength: MAX_NAME_LENGTH } } });
     expect(schemas["History"]).toMatchObject({ properties: { tenures: { maxItems: MAX_HISTORY } } });
