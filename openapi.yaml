@@ -662,8 +662,8 @@ components:
     Wait:
       name: wait
       in: query
-      description: The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. Requires `index`.
-      schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$", default: 30s }
+      description: The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. The default is 30s. Requires `index`.
+      schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$" }
       example: 30s
     Lock:
       name: lock
