@@ -28,10 +28,10 @@ export class Driver {
   readonly #events: DriverEvent[] = [];
   readonly #arrivals = new EventEmitter();
 
-  constructor([program = "", ...args]: readonly string[], url: string) {
+  constructor([program = "", ...args]: readonly string[], url: string, variables: NodeJS.ProcessEnv = {}) {
     // Clients must bypass proxies. The fake sidecar recognizes a request that was meant for a proxy.
     const env = { ...process.env, TENURE_URL: url, http_proxy: url, HTTP_PROXY: url, no_proxy: "", NO_PROXY: "" };
-    const child = spawn(program, args, { env, stdio: "pipe" });
+    const child = spawn(program, args, { env: { ...env, ...variables }, stdio: "pipe" });
     this.#process = child;
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.stderr += text));
     child.stdin.on("error", () => {});

@@ -1,30 +1,14 @@
 /** Executes a scenario against a fake sidecar and a driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Timeout } from "../support/timeout.ts";
-import { Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "./driver.ts";
+import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
+import { expectOutput, expectQuiet } from "./expectations.ts";
 import { type Counts, FakeSidecar, type Transport } from "./fake-sidecar.ts";
-import { type Condition, headerOf, type Line } from "./scenario.ts";
+import { type Condition, headerOf, type Line, repetitionsOf } from "./scenario.ts";
 
-const LOG_TIMEOUT_MS = 10_000;
 /** How long to wait for the request of a further call, which the client may have queued locally. */
 const FURTHER_REQUEST_TIMEOUT_MS = 1_500;
-const STARTING_COMMANDS = new Set(["runs", "tries", "locks", "elects"]);
-/** A client that omits one of these events keeps working without its lock, so the test must not be retried. */
-const SAFETY_EVENTS = new Set(["lost", "revoked"]);
-
-/** The fields of a `seen` line, and the events to which each applies. */
-const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> = {
-  call: ({ seen }) => seen !== "release" && seen !== "exit",
-  token: ({ seen }) => ["held", "step", "elected", "release"].includes(seen),
-  lock: ({ seen, call }) =>
-    ["held", "release"].includes(seen) || (call === undefined && /^(?:lost|step|wanted)/u.test(seen)),
-  status: ({ seen }) => seen === "exit",
-  // A session has no polling connections.
-  connections: ({ connections }) => connections !== undefined,
-  more: ({ seen }) => seen === "release",
-  kept: ({ seen }) => seen === "release",
-  keepMs: ({ seen }) => seen === "release",
-};
+const STARTING_COMMANDS = new Set(["runs", "tries", "schedules", "locks", "elects"]);
 
 export interface PlayOptions {
   readonly transport?: Transport;
@@ -73,12 +57,10 @@ class Player {
     this.#earlyMs = earlyMs;
   }
 
-  async execute({ times = 1, ...template }: Line): Promise<void> {
+  async execute(line: Line): Promise<void> {
     const { requests } = this.#sidecar;
-    for (let count = 0; count < times; count += 1) {
-      await this.#executeOnce(JSON.parse(JSON.stringify(template).replaceAll("$N", String(count))) as Line);
-    }
-    if (!STARTING_COMMANDS.has(template.program ?? "")) return;
+    for (const each of repetitionsOf(line)) await this.#executeOnce(each);
+    if (!STARTING_COMMANDS.has(line.program ?? "")) return;
     // The next line starts once the call has reached the sidecar, however long the driver takes to start.
     const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : EVENT_TIMEOUT_MS;
     await this.#poll(() => this.#sidecar.requests > requests || this.#driver.hasEvent, timeoutMs);
@@ -95,17 +77,14 @@ class Player {
     else if (line.signal !== undefined) this.#driver.kill(line.signal);
     else if (line.until !== undefined) await this.#expectCondition(line.until, line.lock ?? sidecar.lock);
     else if (line.quiet !== undefined) await this.#expectQuiet(line.quiet, line.renewals);
-    else if (line.logs !== undefined) await this.#expectLog(line.logs, line.once ?? false);
     else if (line.job !== undefined) this.#expectJob(line.job);
-    else if (line.seen !== undefined) await this.#expectEvents([line.seen].flat(), line);
-    else if (line.seenOneOf !== undefined) await this.#expectEvent(line.seenOneOf, line);
-    else throw new Error("the line has no action");
+    else await expectOutput(this.#driver, line, () => this.#findTimingMismatch(line));
   }
 
   #sendCommand(program: string, line: Line): void {
     const { lock, set } = this.#sidecar;
-    // A command for a mutex call that has started identifies the call by its label alone.
-    const needsLock = lock !== null && (line.call === undefined || program === "locks");
+    // A command for a call that has started identifies the call by its label alone.
+    const needsLock = lock !== null && (line.call === undefined || STARTING_COMMANDS.has(program));
     this.#driver.send(program, { ...(needsLock && { lock }), ...(set !== null && { share: set }), ...line });
   }
 
@@ -126,17 +105,10 @@ class Player {
 
   async #expectQuiet(durationMs: number, [min, max]: Line["renewals"] = [0, Infinity]): Promise<void> {
     const before = this.#sidecar.counts.renewals;
-    const event = await this.#driver.next(durationMs);
-    if (event !== null) throw new Error(`unexpected event ${JSON.stringify(event)}`);
+    await expectQuiet(this.#driver, durationMs);
     const renewals = this.#sidecar.counts.renewals - before;
     if (renewals > max) throw new Error(`the client sent ${renewals} renewals`);
     if (renewals < min) throw new Timeout(`the client sent only ${renewals} renewals`);
-  }
-
-  async #expectLog(text: string, isOnce: boolean): Promise<void> {
-    const count = (): number => this.#driver.stderr.split("\n").filter((line) => line.includes(text)).length;
-    if (!(await this.#poll(() => count() > 0, LOG_TIMEOUT_MS))) throw new Error("the text was not logged");
-    if (isOnce && count() > 1) throw new Error(`the text was logged ${count()} times`);
   }
 
   #expectJob({ keepMs, dueAt, periodMs }: NonNullable<Line["job"]>): void {
@@ -152,31 +124,7 @@ class Player {
     if (job.keepMs !== keepMs || !dueTimes.includes(job.dueAt)) throw new Error(`the job is ${JSON.stringify(job)}`);
   }
 
-  async #expectEvents(kinds: string[], line: Line): Promise<void> {
-    if (line.optional === true && !kinds.includes((await this.#driver.peek(line.within))?.seen ?? "")) return;
-    while (kinds.length > 0) kinds.splice(kinds.indexOf(await this.#expectEvent(kinds, line)), 1);
-  }
-
-  /** Consumes an event of one of these kinds, and returns its kind. */
-  async #expectEvent(kinds: readonly string[], line: Line): Promise<string> {
-    let event = await this.#driver.next(line.within);
-    while (event !== null && event.seen === line.ignoring) event = await this.#driver.next(line.within);
-    if (event === null) {
-      const message = `no event for ${line.within ?? EVENT_TIMEOUT_MS} ms; expected ${kinds.join(", ")}`;
-      throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Timeout(message);
-    }
-    const mismatch = kinds.includes(event.seen) ? this.#findMismatch(event, line) : "unexpected event";
-    if (mismatch !== null) throw new Error(`${mismatch}: ${JSON.stringify(event)}`);
-    return event.seen;
-  }
-
-  #findMismatch(event: DriverEvent, line: Line): string | null {
-    for (const [field, applies] of Object.entries(FIELD_APPLIES)) {
-      const expected = line[field as keyof Line];
-      if (expected !== undefined && applies(event) && expected !== event[field as keyof DriverEvent]) {
-        return `wrong ${field}`;
-      }
-    }
+  #findTimingMismatch(line: Line): string | null {
     if (line.by === undefined && line.after === undefined) return null;
     const remainingMs = this.#sidecar.remainingMs(line.lock ?? this.#sidecar.lock);
     if (line.by !== undefined && remainingMs < 0) return `${-remainingMs} ms after the deadline`;

@@ -25,6 +25,8 @@ export interface Line {
   readonly clockOffsetMs?: number;
   readonly program?: string;
   readonly signal?: NodeJS.Signals;
+  readonly permits?: number;
+  readonly dueInMs?: number;
 
   readonly until?: Condition;
   readonly quiet?: number;
@@ -59,12 +61,26 @@ export function headerOf([first = {}]: readonly Line[]): Line {
   return Object.keys(first).every((key) => ["address", "lock", "share", "transport"].includes(key)) ? first : {};
 }
 
+/** Expands the `times` field of a line. */
+export function repetitionsOf({ times = 1, ...template }: Line): readonly Line[] {
+  const text = JSON.stringify(template);
+  return Array.from({ length: times }, (_, count) => JSON.parse(text.replaceAll("$N", String(count))) as Line);
+}
+
+/** Reads the scenarios for the libraries' fakes, by name. */
+export function readFakeScenarios(): ReadonlyMap<string, readonly Line[]> {
+  return readDirectory(join(DIRECTORY, "fakes"));
+}
+
+function readDirectory(directory: string): ReadonlyMap<string, readonly Line[]> {
+  const files = readdirSync(directory).filter((file) => file.endsWith(".yaml"));
+  const read = (file: string): readonly Line[] => parse(readFileSync(join(directory, file), "utf8")) as readonly Line[];
+  return new Map(files.map((file) => [basename(file, ".yaml"), read(file)]));
+}
+
 /** Reads all scenarios, once for each transport to which they apply. */
 export function readScenarios(): readonly Scenario[] {
-  const files = readdirSync(DIRECTORY).filter((file) => file.endsWith(".yaml"));
-  return files.flatMap((file): readonly Scenario[] => {
-    const lines = parse(readFileSync(join(DIRECTORY, file), "utf8")) as readonly Line[];
-    const name = basename(file, ".yaml");
+  return [...readDirectory(DIRECTORY)].flatMap(([name, lines]): readonly Scenario[] => {
     // The default lock is always polled, even if the sidecar supports sessions.
     if (lines.every(({ lock, share }) => lock === undefined && share === undefined)) {
       return [{ title: name, lines, transport: "session" }];

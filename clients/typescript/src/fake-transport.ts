@@ -1,7 +1,8 @@
 /** The in-memory transport behind `FakeSidecar`. Its grants do not expire, so tests need no renewals. */
-import { setImmediate as nextTurn } from "node:timers/promises";
+import * as timers from "node:timers";
 import { Grant, type GrantOwner } from "./grant.ts";
-import type { Job, LockRequest, RequestListener, RequestSpec, Transport } from "./transport.ts";
+import type { Job, LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
+import { MAX_TIMER_MS } from "./waiting.ts";
 
 /** Undefined is the default lock. */
 type LockName = string | undefined;
@@ -10,6 +11,9 @@ interface Waiter {
   readonly spec: RequestSpec;
   readonly listener: RequestListener;
   readonly owner: GrantOwner;
+  /** The requested lock, or all slots or partitions of the requested set. */
+  readonly names: readonly LockName[];
+  timer?: NodeJS.Timeout;
 }
 
 interface JobRecord {
@@ -18,6 +22,12 @@ interface JobRecord {
 }
 
 const LEASE_MS = 4_000;
+/** How long a sidecar with the default lease lets an occurrence wait for its lock. */
+const JOB_WAIT_MS = 7_000;
+const DUPLICATE: WaitStatus = { holder: null, reason: "already-ran" };
+
+/** Captured before a test replaces them, so that the fake keeps working while the test's clock is frozen. */
+const { clearTimeout, setImmediate, setTimeout } = timers;
 
 export class FakeTransport implements Transport {
   readonly isFake = true;
@@ -29,8 +39,9 @@ export class FakeTransport implements Transport {
   #lastToken = 0;
 
   open(spec: RequestSpec, listener: RequestListener): LockRequest {
-    const { name, of } = spec;
-    const names = of === undefined ? [name] : Array.from({ length: of }, (_, partition) => `${name}/${partition}`);
+    const { name, of, permits } = spec;
+    const count = of ?? permits;
+    const names = count === undefined ? [name] : Array.from({ length: count }, (_, index) => `${name}/${index}`);
     let acceptsMore = true;
     const owner: GrantOwner = {
       renew: () => {},
@@ -38,17 +49,17 @@ export class FakeTransport implements Transport {
       release: async (grant) => {
         this.#free(grant);
         // A function that returns immediately would otherwise be called again without ever yielding to the test.
-        await nextTurn();
-        if (acceptsMore) this.#enqueue(grant.name, waiter);
+        await new Promise((resolve) => void setImmediate(resolve));
+        if (acceptsMore) this.#submit(waiter, of === undefined ? names : [grant.name]);
       },
     };
-    const waiter = { spec, listener, owner };
+    const waiter = { spec, listener, owner, names };
     const leaveQueues = (): void => {
       acceptsMore = false;
-      for (const each of names) this.#queues.get(each)?.delete(waiter);
+      this.#dequeue(waiter);
     };
     // Like a real transport, the fake delivers no event before `open` has returned.
-    void Promise.resolve().then(() => acceptsMore && names.forEach((each) => this.#enqueue(each, waiter)));
+    void Promise.resolve().then(() => acceptsMore && this.#submit(waiter, names));
     return {
       outage: null,
       jobTimeoutMs: Infinity,
@@ -75,49 +86,74 @@ export class FakeTransport implements Transport {
     for (const grant of grants) this.#expire(grant);
   }
 
-  #enqueue(name: LockName, waiter: Waiter): void {
+  #submit(waiter: Waiter, names: readonly LockName[]): void {
     const { spec, listener } = waiter;
-    const isQueued = spec.isTry !== true && spec.job === undefined;
-    if (!this.#isAvailable(name)) {
-      const isHeldHere = this.holders.has(name);
-      const status = {
-        holder: isHeldHere ? "this-pod" : "other-pod",
-        reason: isHeldHere ? "other-process" : "follower",
-      };
-      if (!isQueued) return listener.denied(status);
-      listener.waiting(status);
-    } else if (spec.job !== undefined && !this.#recordRun(spec.job.name ?? name, spec.job)) {
-      return listener.denied({ holder: null, reason: "already-ran" });
+    if (this.#isDuplicate(spec)) return listener.denied(DUPLICATE);
+    for (const name of names) this.#queues.set(name, (this.#queues.get(name) ?? new Set<Waiter>()).add(waiter));
+    for (const name of names) this.#grantNext(name);
+    if (!names.some((name) => this.#queues.get(name)?.has(waiter) === true)) return;
+    const status = this.#statusOf(names[0]);
+    const waitMs = this.#patienceMs(spec);
+    if (waitMs === 0) return this.#deny(waiter, status);
+    listener.waiting(status);
+    if (waitMs < MAX_TIMER_MS) waiter.timer = setTimeout(() => this.#deny(waiter, this.#statusOf(names[0])), waitMs);
+  }
+
+  /** How long a request stays in the queue, in real time. */
+  #patienceMs({ name, job, isTry = false, timeoutMs = Infinity }: RequestSpec): number {
+    if (job === undefined) return isTry ? 0 : timeoutMs;
+    return job.dueAt === undefined || this.#isDenied(name) ? 0 : JOB_WAIT_MS;
+  }
+
+  #statusOf(name: LockName): WaitStatus {
+    if (this.holders.has(name)) return { holder: "this-pod", reason: "other-process" };
+    return { holder: "other-pod", reason: "follower" };
+  }
+
+  #deny(waiter: Waiter, status: WaitStatus): void {
+    this.#dequeue(waiter);
+    waiter.listener.denied(status);
+  }
+
+  #dequeue(waiter: Waiter, names = waiter.names): void {
+    clearTimeout(waiter.timer);
+    for (const name of names) {
+      const queue = this.#queues.get(name);
+      if (queue?.delete(waiter) === true && queue.size === 0) this.#queues.delete(name);
     }
-    this.#queues.set(name, (this.#queues.get(name) ?? new Set<Waiter>()).add(waiter));
-    this.#grantNext(name);
   }
 
   #grantNext(name: LockName): void {
-    const queue = this.#queues.get(name);
-    const [waiter] = queue ?? [];
-    if (waiter === undefined) return void this.#queues.delete(name);
-    if (!this.#isAvailable(name)) return;
-    queue?.delete(waiter);
+    const [waiter] = this.#queues.get(name) ?? [];
+    if (waiter === undefined || this.holders.has(name) || this.#isDenied(name)) return;
+    const { spec, listener, owner, names } = waiter;
+    this.#dequeue(waiter, spec.of === undefined ? names : [name]);
     this.#lastToken += 1;
-    const grant = new Grant(waiter.owner, name, this.#lastToken, waiter.spec.stopMs, LEASE_MS);
+    const grant = new Grant(owner, name, this.#lastToken, spec.stopMs, LEASE_MS);
     grant.extend(Infinity);
     this.holders.set(name, grant);
-    waiter.listener.granted(grant);
+    listener.granted(grant);
+    if (spec.job === undefined) return;
+    this.#recordRun(spec.job.name ?? name, spec.job);
+    const waiters = [...this.#queues.values()].flatMap((queue) => [...queue]);
+    for (const other of waiters) if (this.#isDuplicate(other.spec)) this.#deny(other, DUPLICATE);
   }
 
-  #isAvailable(name: LockName): boolean {
-    return !this.holders.has(name) && (this.#denials.get(name) ?? this.#denials.get(setOf(name))) !== true;
+  #isDenied(name: LockName): boolean {
+    return (this.#denials.get(name) ?? this.#denials.get(setOf(name))) === true;
   }
 
-  /** Returns false if the run is a duplicate. */
-  #recordRun(name: LockName, { dueAt, calledAt, keepMs }: Job): boolean {
+  #isDuplicate({ name, job }: RequestSpec): boolean {
+    const record = this.#jobs.get(job?.name ?? name);
+    if (job === undefined || record === undefined) return false;
+    return job.dueAt === undefined ? job.calledAt < record.keptUntil : record.dueTimes.has(job.dueAt);
+  }
+
+  #recordRun(name: LockName, { dueAt, calledAt, keepMs }: Job): void {
     const record = this.#jobs.get(name) ?? { dueTimes: new Set(), keptUntil: -Infinity };
-    if (dueAt === undefined ? calledAt < record.keptUntil : record.dueTimes.has(dueAt)) return false;
     if (dueAt !== undefined) record.dueTimes.add(dueAt);
     record.keptUntil = calledAt + keepMs;
     this.#jobs.set(name, record);
-    return true;
   }
 
   #expire(grant: Grant): void {

@@ -93,7 +93,7 @@ class Waiter {
     const isTry = timeoutMs === 0;
     const waitMs = isTry ? TRY_TIMEOUT_MS : timeoutMs;
     this.#transport = transport;
-    this.#spec = { ...spec, isTry, isFifo: !isTry };
+    this.#spec = { ...spec, timeoutMs, isTry, isFifo: !isTry };
     this.#timeoutMs = timeoutMs;
     this.#timeoutAtMs = spec.startedMs + waitMs;
     this.#statusAtMs = this.#timeoutAtMs - Math.min(STATUS_LEAD_MS, waitMs / 2);

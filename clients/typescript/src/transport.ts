@@ -23,6 +23,10 @@ export interface RequestSpec {
   readonly name: string | undefined;
   /** Requests a share of a set with this many partitions. */
   readonly of?: number | undefined;
+  /** Requests one slot of a semaphore with this many permits. */
+  readonly permits?: number | undefined;
+  /** When the caller will stop waiting. Only the fake uses it, because a test may have frozen the caller's clock. */
+  readonly timeoutMs?: number;
   /** Requests the lock without queueing. */
   readonly isTry?: boolean;
   /** Exempts a queued request from balancing, so that no later request passes it. Only a session supports it. */

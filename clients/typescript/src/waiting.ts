@@ -1,7 +1,7 @@
 /** Waiting primitives that any number of concurrent calls can share without a MaxListenersExceededWarning. */
 
 /** Node replaces a longer delay with 1 ms. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** Like `setTimeout`, but a very long timer fires early rather than immediately. The callback must check the clock. */
 export function startTimer(callback: () => void, ms: number): NodeJS.Timeout {

@@ -10,9 +10,11 @@ import {
   LockTimeoutError,
   LockUnknownError,
   run,
+  type TryOptions,
   tryRun,
   withLock,
 } from "../../../clients/typescript/src/index.ts";
+import { FakeSidecar } from "../../../clients/typescript/src/testing.ts";
 
 interface Command {
   readonly program: string;
@@ -40,6 +42,7 @@ const inbox: Command[] = [];
 const arrivals = new EventEmitter().setMaxListeners(0);
 /** The active mutex calls, by label. */
 const calls = new Map<string, AbortController>();
+const fake = process.env["DRIVER_FAKE"] === "1" ? FakeSidecar.install() : undefined;
 let election: Election | undefined;
 
 function report(seen: string, fields: object = {}): void {
@@ -136,12 +139,16 @@ function classify(error: unknown): string {
   return message.includes("already active") ? "refused" : "failed";
 }
 
+function jobOptions({ keepMs, stopMs, maxHoldMs, dueAt, periodMs }: Command): TryOptions {
+  return { keepMs, stopMs, maxHoldMs, due: dueAt, periodMs };
+}
+
 async function runOrTry(command: Command): Promise<void> {
-  const { program, lock, share, tellsOverrun = false, keepMs, stopMs, maxHoldMs, dueAt, periodMs } = command;
+  const { program, lock, share, tellsOverrun = false, stopMs, maxHoldMs } = command;
   const options = { stopMs, maxHoldMs, onOverrun: tellsOverrun ? () => report("overrun") : undefined };
   try {
     if (program === "tries") {
-      report((await tryRun(lock ?? "", work, { ...options, keepMs, due: dueAt, periodMs })) ? "ran" : "skipped");
+      report((await tryRun(lock ?? "", work, { ...options, ...jobOptions(command) })) ? "ran" : "skipped");
     } else {
       await run(work, { ...options, lock, share, of: share === undefined ? undefined : PARTITIONS });
       report("ended");
@@ -154,18 +161,28 @@ async function runOrTry(command: Command): Promise<void> {
   input.close();
 }
 
-async function callMutex({ lock = "", call = "a", timeoutMs, permits, maxHoldMs, stopMs }: Command): Promise<void> {
-  const cancellation = new AbortController();
-  calls.set(call, cancellation);
-  const body = (hold: Hold): Promise<void> => {
+/** The function of `locks` and `schedules`. */
+function bodyOf(call: string): (hold: Hold) => Promise<void> {
+  return (hold) => {
     report("held", { call, token: hold.token, lock: hold.name });
     return reportingLoss(hold, { call }, async () => {
       const { program } = await receive((command) => command.call === call);
       if (program === "fails") throw BODY_ERROR;
     });
   };
+}
+
+async function scheduleJob(command: Command): Promise<void> {
+  const { lock = "", call = "a" } = command;
+  const ran = tryRun(lock, bodyOf(call), jobOptions(command));
+  report(await ran.then((hasRun) => (hasRun ? "ran" : "skipped"), classify), { call });
+}
+
+async function callMutex({ lock = "", call = "a", timeoutMs, permits, maxHoldMs, stopMs }: Command): Promise<void> {
+  const cancellation = new AbortController();
+  calls.set(call, cancellation);
   const options = { timeoutMs, permits, maxHoldMs, stopMs, signal: cancellation.signal };
-  const event = await withLock(lock, body, options).then(() => "returned", classify);
+  const event = await withLock(lock, bodyOf(call), options).then(() => "returned", classify);
   calls.delete(call);
   report(event, { call });
 }
@@ -190,6 +207,14 @@ function dispatch(command: Command): void {
       return void runOrTry(command);
     case "locks":
       return void callMutex(command);
+    case "schedules":
+      return void scheduleJob(command);
+    case "denies":
+      return fake?.deny(command.lock);
+    case "grants":
+      return fake?.grant(command.lock);
+    case "revokes":
+      return fake?.revoke(command.lock);
     case "cancels":
       return calls.get(command.call ?? "a")?.abort();
     case "elects":

@@ -1,0 +1,16 @@
+# An election for the default lock follows denials and revocations, and the process does not exit.
+- { program: elects }
+- { seen: elected }
+- { program: checks }
+- { seen: leading }
+- { program: denies }
+- { program: revokes }
+- { seen: revoked }
+- { quiet: 300 }
+- { program: checks }
+- { seen: not leading }
+- { program: grants }
+- { seen: elected }
+- { program: closes }
+- { seen: revoked }
+- { seen: closed }

@@ -1,0 +1,15 @@
+# Without a due time, a call is skipped while the job is running and during its keep time.
+- { lock: report }
+- { program: schedules, call: a, keepMs: 1 }
+- { seen: held, call: a }
+- { program: schedules, call: b, keepMs: 1 }
+- { seen: skipped, call: b, within: 5000 }
+- { program: returns, call: a }
+- { seen: ran, call: a }
+- { quiet: 300 }
+- { program: schedules, call: c, keepMs: 600000 }
+- { seen: held, call: c }
+- { program: returns, call: c }
+- { seen: ran, call: c }
+- { program: schedules, call: d, keepMs: 1 }
+- { seen: skipped, call: d }

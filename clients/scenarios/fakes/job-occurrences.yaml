@@ -1,0 +1,18 @@
+# Each occurrence starts once, in any order. A duplicate is skipped during the run and after it.
+- { lock: report }
+- { program: schedules, call: a, dueInMs: 0 }
+- { seen: held, call: a, lock: report }
+- { program: schedules, call: b, dueInMs: 0 }
+- { seen: skipped, call: b, within: 5000 }
+- { program: returns, call: a }
+- { seen: ran, call: a }
+- { program: schedules, call: c, dueInMs: 0 }
+- { seen: skipped, call: c }
+- { program: schedules, call: d, dueInMs: -1000 }
+- { seen: held, call: d }
+- { program: fails, call: d }
+- { seen: failed, call: d }
+- { program: schedules, call: e, dueInMs: -1000 }
+- { seen: skipped, call: e }
+- { program: schedules, call: f, lock: cleanup, dueInMs: 0 }
+- { seen: held, call: f }

@@ -1,0 +1,12 @@
+# A cancelled caller leaves the queue.
+- { lock: orders/7 }
+- { program: locks, call: a }
+- { seen: held, call: a }
+- { program: locks, call: b }
+- { quiet: 300 }
+- { program: cancels, call: b }
+- { seen: cancelled, call: b }
+- { program: returns, call: a }
+- { seen: returned, call: a }
+- { program: locks, call: c }
+- { seen: held, call: c }

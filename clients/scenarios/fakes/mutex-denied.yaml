@@ -1,0 +1,16 @@
+# A denied lock is granted to no caller until it is available again. Its current holder is not affected.
+- { lock: orders/7 }
+- { program: locks, call: a }
+- { seen: held, call: a }
+- { program: denies }
+- { quiet: 200 }
+- { program: returns, call: a }
+- { seen: returned, call: a }
+- { program: locks, call: b, timeoutMs: 0 }
+- { seen: timed out, call: b }
+- { program: locks, call: c, timeoutMs: 300 }
+- { seen: timed out, call: c }
+- { program: locks, call: d }
+- { quiet: 300 }
+- { program: grants }
+- { seen: held, call: d }

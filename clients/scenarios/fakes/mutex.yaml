@@ -1,0 +1,20 @@
+# Callers acquire the lock in order. A try does not queue, a timeout leaves the queue, and other names are independent.
+- { lock: orders/7 }
+- { program: locks, call: a }
+- { seen: held, call: a, lock: orders/7 }
+- { program: locks, call: b, timeoutMs: 0 }
+- { seen: timed out, call: b }
+- { program: locks, call: c, timeoutMs: 200 }
+- { seen: timed out, call: c }
+- { program: locks, call: d }
+- { quiet: 500 }
+- { program: locks, call: e }
+- { program: locks, call: f, lock: orders/8 }
+- { seen: held, call: f }
+- { program: fails, call: a }
+- { seen: [failed, held] }
+- { quiet: 200 }
+- { program: returns, call: d }
+- { seen: [returned, held] }
+- { program: returns, call: e }
+- { seen: returned, call: e }

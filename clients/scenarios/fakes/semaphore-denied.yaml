@@ -1,0 +1,19 @@
+# The name of a semaphore selects all of its slots, and a slot can also be selected by itself.
+- { lock: exports }
+- { program: denies, permits: 3 }
+- { program: locks, call: a, permits: 3, timeoutMs: 300 }
+- { seen: timed out, call: a }
+- { program: locks, call: b, permits: 3, timeoutMs: 0 }
+- { seen: timed out, call: b }
+- { program: grants, lock: exports/1 }
+- { program: locks, call: c, permits: 3 }
+- { seen: held, call: c, lock: exports/1 }
+- { program: denies, permits: 3 }
+- { program: revokes, permits: 3 }
+- { seen: lost, call: c }
+- { program: returns, call: c }
+- { seen: lock lost, call: c }
+- { program: locks, call: d, permits: 3 }
+- { quiet: 300 }
+- { program: grants, permits: 3 }
+- { seen: held, call: d }

@@ -1,0 +1,22 @@
+# A semaphore admits as many callers as it has permits, and serves its waiters in order.
+- { lock: exports }
+- { program: locks, call: a$N, permits: 2, times: 2 }
+- { seen: held, times: 2 }
+- { program: locks, call: b, permits: 2, timeoutMs: 0 }
+- { seen: timed out, call: b }
+# Each slot is an ordinary lock, and the semaphore's own name is another one.
+- { program: locks, call: s$N, lock: exports/$N, timeoutMs: 0, times: 2 }
+- { seen: timed out, times: 2 }
+- { program: locks, call: plain }
+- { seen: held, call: plain, lock: exports }
+- { program: locks, call: c, permits: 2 }
+- { quiet: 500 }
+- { program: locks, call: d, permits: 2 }
+- { quiet: 300 }
+- { program: returns, call: a1 }
+- { seen: [returned, held] }
+- { quiet: 200 }
+- { program: returns, call: c }
+- { seen: [returned, held] }
+- { program: returns, call: d }
+- { seen: returned, call: d }

@@ -1,0 +1,75 @@
+/** The expectations of a scenario that concern only the output of its driver: clients/scenarios/README.md. */
+import { setTimeout as delay } from "node:timers/promises";
+import { Timeout } from "../support/timeout.ts";
+import { type Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "./driver.ts";
+import type { Line } from "./scenario.ts";
+
+const LOG_TIMEOUT_MS = 10_000;
+/** A client that omits one of these events keeps working without its lock, so the test must not be retried. */
+const SAFETY_EVENTS = new Set(["lost", "revoked"]);
+
+/** The fields of a `seen` line, and the events to which each applies. */
+const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> = {
+  call: ({ seen }) => seen !== "release" && seen !== "exit",
+  token: ({ seen }) => ["held", "step", "elected", "release"].includes(seen),
+  lock: ({ seen, call }) =>
+    ["held", "release"].includes(seen) || (call === undefined && /^(?:lost|step|wanted)/u.test(seen)),
+  status: ({ seen }) => seen === "exit",
+  // A session has no polling connections.
+  connections: ({ connections }) => connections !== undefined,
+  more: ({ seen }) => seen === "release",
+  kept: ({ seen }) => seen === "release",
+  keepMs: ({ seen }) => seen === "release",
+};
+
+/** Returns what is wrong with an event that matches its line, or null. */
+type EventCheck = (event: DriverEvent) => string | null;
+
+/** Executes a `seen`, `seenOneOf`, `logs` or `quiet` line. */
+export async function expectOutput(driver: Driver, line: Line, check: EventCheck): Promise<void> {
+  if (line.quiet !== undefined) await expectQuiet(driver, line.quiet);
+  else if (line.logs !== undefined) await expectLog(driver, line.logs, line.once ?? false);
+  else if (line.seenOneOf !== undefined) await expectEvent(driver, line.seenOneOf, line, check);
+  else if (line.seen === undefined) throw new Error("the line has no action");
+  else {
+    const kinds = [line.seen].flat();
+    if (line.optional === true && !kinds.includes((await driver.peek(line.within))?.seen ?? "")) return;
+    while (kinds.length > 0) kinds.splice(kinds.indexOf(await expectEvent(driver, kinds, line, check)), 1);
+  }
+}
+
+export async function expectQuiet(driver: Driver, durationMs: number): Promise<void> {
+  const event = await driver.next(durationMs);
+  if (event !== null) throw new Error(`unexpected event ${JSON.stringify(event)}`);
+}
+
+async function expectLog(driver: Driver, text: string, isOnce: boolean): Promise<void> {
+  const count = (): number => driver.stderr.split("\n").filter((line) => line.includes(text)).length;
+  const endMs = performance.now() + LOG_TIMEOUT_MS;
+  while (count() === 0 && performance.now() < endMs) await delay(10);
+  if (count() === 0) throw new Error("the text was not logged");
+  if (isOnce && count() > 1) throw new Error(`the text was logged ${count()} times`);
+}
+
+/** Consumes an event of one of these kinds, and returns its kind. */
+async function expectEvent(driver: Driver, kinds: readonly string[], line: Line, check: EventCheck): Promise<string> {
+  let event = await driver.next(line.within);
+  while (event !== null && event.seen === line.ignoring) event = await driver.next(line.within);
+  if (event === null) {
+    const message = `no event for ${line.within ?? EVENT_TIMEOUT_MS} ms; expected ${kinds.join(", ")}`;
+    throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Timeout(message);
+  }
+  const mismatch = kinds.includes(event.seen) ? (findWrongField(event, line) ?? check(event)) : "unexpected event";
+  if (mismatch !== null) throw new Error(`${mismatch}: ${JSON.stringify(event)}`);
+  return event.seen;
+}
+
+function findWrongField(event: DriverEvent, line: Line): string | null {
+  for (const [field, applies] of Object.entries(FIELD_APPLIES)) {
+    const expected = line[field as keyof Line];
+    if (expected !== undefined && applies(event) && expected !== event[field as keyof DriverEvent]) {
+      return `wrong ${field}`;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,116 @@
+/**
+ * Runs each scenario in clients/scenarios/fakes with every client library, against a real sidecar and against the
+ * library's fake. The fakes therefore agree with the sidecar, and with each other.
+ */
+import { afterAll, beforeAll, describe, it } from "vitest";
+import { missingProgram } from "../support/example-worker.ts";
+import { Link } from "../support/link.ts";
+import { LocalGroup } from "../support/local-group.ts";
+import { retryTimeouts } from "../support/safety.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { Timeout } from "../support/timeout.ts";
+import { withLock } from "../../clients/typescript/src/index.ts";
+import { Driver, type DriverEvent } from "./driver.ts";
+import { expectOutput } from "./expectations.ts";
+import { LANGUAGES } from "./languages.ts";
+import { RealControls } from "./real-controls.ts";
+import { headerOf, type Line, readFakeScenarios, repetitionsOf } from "./scenario.ts";
+
+retryTimeouts();
+
+const PENDING = new Set([
+  "go",
+  // One entry for each author to delete.
+  "python",
+  "python asyncio",
+  // The list goes away with its last entry.
+  "java",
+]);
+const FAKE_COMMANDS = new Set(["denies", "grants", "revokes"]);
+
+let group: Promise<LocalGroup> | undefined;
+afterAll(async () => (await group)?.stop());
+
+/** All tests share one sidecar, because a new group grants named locks only after a grace period. */
+async function sidecarPort(): Promise<number> {
+  group ??= LocalGroup.start({ size: 1, leaseDuration: "2s" });
+  const { api } = (await group).member("app-0").ports;
+  await withLock("ready", () => {}, { url: `127.0.0.1:${api}` });
+  return api;
+}
+
+/** Gives every line its lock, with a prefix that separates the tests, and its due time. */
+function resolve(lines: readonly Line[], prefix: string): readonly Line[] {
+  const header = headerOf(lines);
+  const startMs = Date.now();
+  return lines
+    .filter((line) => line !== header)
+    .flatMap((line) => repetitionsOf(line))
+    .map((line) => {
+      const lock = line.lock ?? (line.program === undefined ? undefined : header.lock);
+      return {
+        ...line,
+        ...(lock !== undefined && { lock: `${prefix}:${lock}` }),
+        ...(line.dueInMs !== undefined && { dueAt: startMs + line.dueInMs }),
+      };
+    });
+}
+
+/** @param controls null if the driver has installed its library's fake */
+async function play(lines: readonly Line[], driver: Driver, controls: RealControls | null): Promise<void> {
+  const tokens = new Map<string | undefined, number>();
+  const checkToken = ({ seen, lock, token }: DriverEvent): string | null => {
+    if (seen !== "held" && seen !== "elected") return null;
+    const previous = tokens.get(lock) ?? 0;
+    tokens.set(lock, token ?? 0);
+    return (token ?? 0) > previous ? null : `the token does not exceed ${previous}`;
+  };
+  for (const line of lines) {
+    try {
+      if (line.program === undefined) await expectOutput(driver, line, checkToken);
+      else if (controls !== null && FAKE_COMMANDS.has(line.program)) await controls.execute(line);
+      else driver.send(line.program, line);
+    } catch (error) {
+      const message = `${JSON.stringify(line)}: ${(error as Error).message}\n${driver.stderr}`;
+      throw error instanceof Timeout ? new Timeout(message) : new Error(message);
+    }
+  }
+}
+
+const languages = LANGUAGES.filter(({ name }) => !PENDING.has(name) || process.env["PENDING"] === "none");
+
+describe.each(languages)("the client for $name", ({ name, needs, command, lacksCancellation = false }) => {
+  const missing = missingProgram(needs);
+  const scenarios = [...readFakeScenarios()].filter(
+    ([, lines]) => !lacksCancellation || lines.every(({ program }) => program !== "cancels"),
+  );
+  let program: readonly string[] = [];
+  beforeAll(async () => {
+    const directory = await createTemporaryDirectory();
+    if (missing === null) program = command(directory.path);
+    return () => directory.remove();
+  }, 240_000);
+
+  it.concurrent.for(scenarios)("with its fake passes %s", async ([title, lines], context) => {
+    context.skip(missing !== null, `needs ${missing}`);
+    // A link without a target resets the connection of a call that bypasses the fake.
+    const deadEnd = await Link.open();
+    const driver = new Driver(program, `http://127.0.0.1:${deadEnd.port}`, { DRIVER_FAKE: "1" });
+    context.onTestFinished(() => {
+      driver.kill("SIGKILL");
+      deadEnd.close();
+    });
+    await play(resolve(lines, title), driver, null);
+  });
+
+  it.concurrent.for(scenarios)("with a real sidecar passes %s", async ([title, lines], context) => {
+    context.skip(missing !== null, `needs ${missing}`);
+    const controls = await RealControls.open(await sidecarPort());
+    const driver = new Driver(program, controls.url);
+    context.onTestFinished(() => {
+      driver.kill("SIGKILL");
+      return controls.close();
+    });
+    await play(resolve(lines, `${name}:${title}`), driver, controls);
+  });
+});
