@@ -220,8 +220,8 @@ function categoryOf({ kind }: PeerMessage): MessageCategory | null {
     case "joinAccepted":
     case "removed":
       return "join";
-    case "lockAsk":
-    case "lockTell":
+    case "lockReport":
+    case "lockUpdate":
     case "lockTable":
     case "jobRequest":
     case "jobReply":

@@ -6,8 +6,8 @@
  * acknowledged, so messages may be lost, delayed or duplicated. Times are sent as durations, or are echoed to the node
  * that measured them, so no two clocks are compared.
  *
- * The messages require protocol revision 2, and the fields for shares require revision 3. These objects are serialized
- * directly: their kinds and property names are the wire format, and are frozen.
+ * The messages require protocol revision 2, and the fields for shares require revision 3. A property that is renamed here
+ * must keep its name on the wire (src/transport/wire-names.ts).
  */
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../base/types.ts";
@@ -18,19 +18,19 @@ export interface Assignee {
   /** The client ID, or "" for clients without one. */
   readonly client: string;
   /** The partition count that the client uses for the set. */
-  readonly of: number;
+  readonly size: number;
 }
 
 /** Sent by a member to the leader. At most one report is in flight at a time. */
 export interface LockReport {
-  readonly kind: "lockAsk";
+  readonly kind: "lockReport";
   readonly term: Term;
   /** The latest round that the member has seen in this term. It distinguishes the leaderships of one term. */
   readonly round: number;
   /** Cumulative acknowledgement: all updates up to this sequence number have been received. Initially 0. */
-  readonly heard: number;
+  readonly ackedSeq: number;
   /** The origin timestamp. An update that echoes it renews the member's locks, counting from this time (N1). */
-  readonly word: OriginTimestamp;
+  readonly origin: OriginTimestamp;
   /** How much longer grants of earlier terms that this voter has backed may remain valid (N5). */
   readonly promisedMs: number;
   /** The locks that have changed, or all locks in use for a new leader. At most MAX_LOCK_ROWS, with unique names. */
@@ -60,9 +60,9 @@ export interface LockReportRow {
   /** The waiting time of the pod's longest-waiting client, or null if no client waits. */
   readonly waitedMs: number | null;
   /** Whether the member subscribes to changes of the holder, which it may do without waiting for the lock. */
-  readonly looks: boolean;
+  readonly isSubscribed: boolean;
   /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
-  readonly seat?: Assignee;
+  readonly assignee?: Assignee;
   /** Revision 4. The client has released the lock, and the member holds it only until its keep time has ended. */
   readonly retained?: true;
   /** Revision 5. The waiting client must not be passed over in favor of a later waiter. */
@@ -71,25 +71,25 @@ export interface LockReportRow {
 
 /** Sent by the leader to a member in response to a report or a heartbeat reply, or to grant a lock. */
 export interface LockUpdate {
-  readonly kind: "lockTell";
+  readonly kind: "lockUpdate";
   readonly term: Term;
   /** Identifies the leadership. An update does not renew holds that another leadership has confirmed (N6). */
   readonly firstRound: number;
   /** The sequence number within this session. An update without rows repeats the previous number. */
-  readonly number: number;
-  /** The base sequence number: the rows contain all changes since that update. `number` - 1, except after a loss. */
-  readonly since: number;
+  readonly seq: number;
+  /** The base sequence number: the rows contain all changes since that update. `seq` - 1, except after a loss. */
+  readonly baseSeq: number;
   /** Acknowledges the latest report that the leader has processed, by echoing its send time. Null if there is none. */
-  readonly heard: HolderMs | null;
+  readonly ackedReportAt: HolderMs | null;
   /** The receiver's latest origin timestamp, taken from a report or a heartbeat reply. */
-  readonly word: OriginTimestamp;
+  readonly origin: OriginTimestamp;
   /** The TTL of the receiver's locks, counted from the origin timestamp (N1, N3). */
-  readonly goodForMs: number;
+  readonly ttlMs: number;
   /**
    * The remaining grace period, or null if the leader does not know it yet. The receiver includes it in its reports to
    * the next leader, because it may have become a voter after the earlier grants were made (N5).
    */
-  readonly closedMs: number | null;
+  readonly graceMs: number | null;
   /** At most MAX_LOCK_ROWS, with unique names. */
   readonly rows: readonly LockUpdateRow[];
   /** Revision 3. The sets of which the receiver requests a share. At most MAX_LOCK_ROWS together with `rows`. */
@@ -99,7 +99,7 @@ export interface LockUpdate {
 export interface ShareUpdateRow {
   readonly set: string;
   /** The partition count, or null if it is undecided. Clients that use another count are assigned nothing. */
-  readonly of: number | null;
+  readonly size: number | null;
   /** The partitions do not fit into the table (MAX_LOCKS). */
   readonly refused: boolean;
 }
@@ -113,7 +113,7 @@ export interface LockUpdateRow {
   /** The table is full (MAX_LOCKS). */
   readonly refused: boolean;
   /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
-  readonly seat?: Assignee;
+  readonly assignee?: Assignee;
   /** Revision 3. Cooperative revocation: the holder should release the lock when it is ready, to rebalance the set. */
   readonly wanted?: true;
 }
@@ -128,7 +128,7 @@ export interface LockTableChunk {
   readonly part: number;
   readonly parts: number;
   /** The remainder of the sender's grace period (N5), or null if the sender does not know it yet. */
-  readonly closedMs: number | null;
+  readonly graceMs: number | null;
   /** The sidecar processes to which this chunk's rows refer by index. At most MAX_MEMBER_SESSIONS. */
   readonly peers: readonly LockTablePeer[];
   /** At most MAX_LOCK_ROWS. Names are unique across all chunks. */
@@ -138,7 +138,7 @@ export interface LockTableChunk {
 export interface LockTablePeer {
   readonly member: Member;
   /** The boot ID, which distinguishes the member's sidecar processes (N8). */
-  readonly life: number;
+  readonly bootId: number;
   /** Revision 5. The time until every update that the sender has sent to this process has expired (N4). */
   readonly expiresInMs?: number;
   /** Revision 5. The time since a leader last received a message from this process. Absent if that is unknown. */
@@ -167,14 +167,14 @@ export interface LockTableHolder {
   readonly peer: number;
   readonly token: FencingToken;
   /** Revision 3. Null if the lock was requested by name, and absent if the sender does not know. */
-  readonly seat?: Assignee | null;
+  readonly assignee?: Assignee | null;
   /** Revision 4. See `LockReportRow.retained`. */
   readonly retained?: true;
 }
 
 export type LockMessage = LockReport | LockUpdate | LockTableChunk;
 
-/** On whose behalf a member holds a lock. This is the decoded form of the `seat` fields, and is not serialized. */
+/** On whose behalf a member holds a lock. This is the decoded form of the `assignee` fields, and is not serialized. */
 export type Recipient =
   /** A client that requested the lock by name. */
   | { readonly kind: "lock" }
@@ -189,38 +189,40 @@ export interface ShareRecipient {
   readonly size: number;
 }
 
-/** Decodes the recipient in a report or an update, where an absent `seat` means that the lock was requested by name. */
-export function decodeRowRecipient({ seat }: LockReportRow | LockUpdateRow): Exclude<Recipient, { kind: "unknown" }> {
-  return seat === undefined ? { kind: "lock" } : { kind: "share", client: seat.client, size: seat.of };
+/** Decodes the recipient in a report or an update, where an absent `assignee` means that the lock was requested by name. */
+export function decodeRowRecipient({
+  assignee,
+}: LockReportRow | LockUpdateRow): Exclude<Recipient, { kind: "unknown" }> {
+  return assignee === undefined ? { kind: "lock" } : { kind: "share", client: assignee.client, size: assignee.size };
 }
 
-export function encodeRowRecipient(recipient: Recipient): { readonly seat?: Assignee } {
-  return recipient.kind === "share" ? { seat: { client: recipient.client, of: recipient.size } } : {};
+export function encodeRowRecipient(recipient: Recipient): { readonly assignee?: Assignee } {
+  return recipient.kind === "share" ? { assignee: { client: recipient.client, size: recipient.size } } : {};
 }
 
-/** Decodes the recipient in a table, where an absent `seat` means unknown, and null means requested by name. */
-export function decodeTableRecipient({ seat }: LockTableHolder): Recipient {
-  if (seat === undefined) return { kind: "unknown" };
-  return seat === null ? { kind: "lock" } : { kind: "share", client: seat.client, size: seat.of };
+/** Decodes the recipient in a table, where an absent `assignee` means unknown, and null means requested by name. */
+export function decodeTableRecipient({ assignee }: LockTableHolder): Recipient {
+  if (assignee === undefined) return { kind: "unknown" };
+  return assignee === null ? { kind: "lock" } : { kind: "share", client: assignee.client, size: assignee.size };
 }
 
-export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder, "seat"> {
-  return recipient.kind === "lock" ? { seat: null } : encodeRowRecipient(recipient);
+export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder, "assignee"> {
+  return recipient.kind === "lock" ? { assignee: null } : encodeRowRecipient(recipient);
 }
 
 /** Downgrades a message for a peer of revision 4 or earlier. */
 export function withoutRevision5(message: LockMessage): LockMessage {
   switch (message.kind) {
-    case "lockAsk":
+    case "lockReport":
       return { ...message, rows: message.rows.map(({ fifo: __, ...row }) => row) };
-    case "lockTell":
+    case "lockUpdate":
       return message;
     case "lockTable": {
       const rows = message.rows.map((row) => ({
         ...row,
         waiting: row.waiting.map(({ peer, waitedMs }) => ({ peer, waitedMs })),
       }));
-      return { ...message, peers: message.peers.map(({ member, life }) => ({ member, life })), rows };
+      return { ...message, peers: message.peers.map(({ member, bootId }) => ({ member, bootId })), rows };
     }
     default:
       return unreachable(message);
@@ -230,13 +232,13 @@ export function withoutRevision5(message: LockMessage): LockMessage {
 /** Downgrades a message for a peer of revision 2, which treats partitions as ordinary locks. Holders keep them. */
 export function withoutShares(message: LockMessage): LockMessage {
   switch (message.kind) {
-    case "lockAsk": {
+    case "lockReport": {
       const { shares: _, ...known } = message;
-      return { ...known, rows: message.rows.map(({ seat: __, ...row }) => row) };
+      return { ...known, rows: message.rows.map(({ assignee: __, ...row }) => row) };
     }
-    case "lockTell": {
+    case "lockUpdate": {
       const { shares: _, ...known } = message;
-      return { ...known, rows: message.rows.map(({ seat: __, wanted: ___, ...row }) => row) };
+      return { ...known, rows: message.rows.map(({ assignee: __, wanted: ___, ...row }) => row) };
     }
     case "lockTable":
       return { ...message, rows: message.rows.map((row) => ({ ...row, holder: holderWithoutSeat(row.holder) })) };
@@ -254,9 +256,9 @@ function holderWithoutSeat(holder: LockTableHolder | null): LockTableHolder | nu
  * and all in one step, so its own first chunks would displace the others.
  */
 export function yieldsToBackpressure({ kind }: { readonly kind: string }): boolean {
-  return kind === "lockAsk" || kind === "lockTell";
+  return kind === "lockReport" || kind === "lockUpdate";
 }
 
 export function isLockMessage(message: { readonly kind: string }): message is LockMessage {
-  return message.kind === "lockAsk" || message.kind === "lockTell" || message.kind === "lockTable";
+  return message.kind === "lockReport" || message.kind === "lockUpdate" || message.kind === "lockTable";
 }

@@ -215,9 +215,9 @@ export class LockStateMachine {
 
   #receive(from: Member, message: LockMessage, view: LeadershipView, now: Now, outbox: LockOutbox): void {
     switch (message.kind) {
-      case "lockAsk":
+      case "lockReport":
         return this.#leader?.onReport(from, message, now);
-      case "lockTell":
+      case "lockUpdate":
         return this.#member.onUpdate(from, message, view, now, outbox);
       case "lockTable":
         return this.#assembler.add(message, now);

@@ -187,7 +187,7 @@ function refreshTimestamps(message: Message, steppedAt: Now, now: Now): Message 
     const remainingMs = message.remainingMs - (now.monotonicMs - steppedAt.monotonicMs);
     return { ...message, remainingMs: Math.max(0, remainingMs) };
   }
-  return message.kind === "appendReply" ? { ...message, word: { ...message.word, at: now.holderMs } } : message;
+  return message.kind === "appendReply" ? { ...message, origin: { ...message.origin, at: now.holderMs } } : message;
 }
 
 /**

@@ -257,9 +257,9 @@ export class Core {
       case "setEligible":
         state.eligible = input.eligible;
         return replyToLeader(state, now, out);
-      case "setAsking":
-        state.asking = input.asking;
-        state.named = input.named;
+      case "setDemand":
+        state.wantsLock = input.wantsLock;
+        state.hasClientId = input.hasClientId;
         return;
       case "leave":
         state.leaving = true;

@@ -42,10 +42,10 @@ export type Input =
   /** An ineligible node does not campaign or claim the lock, but keeps a lock that it holds until it resigns. */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
   /**
-   * Reports whether the application is polling for the lock (`asking`), and whether any such client has a client ID
-   * (`named`). Every append reply passes both on to the leader.
+   * Reports whether the application is polling for the lock (`wantsLock`), and whether any such client has a client ID
+   * (`hasClientId`). Every append reply passes both on to the leader.
    */
-  | { readonly kind: "setAsking"; readonly asking: boolean; readonly named: boolean }
+  | { readonly kind: "setDemand"; readonly wantsLock: boolean; readonly hasClientId: boolean }
   /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */

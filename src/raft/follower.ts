@@ -136,11 +136,19 @@ function reply(
   now: Now,
   out: Outbox,
 ): void {
-  const { term, eligible, asking, named, priority, leaving, tokenCeiling } = state;
+  const { term, eligible, wantsLock, hasClientId, priority, leaving, tokenCeiling } = state;
   const leftMs = (state.groupLeaseEnd ?? now.holderMs) - now.holderMs;
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
-  const origin = { life: state.bootId, at: now.holderMs };
-  const status = { eligible, asking, ...(named ? { named } : {}), priority, leaving, groupLeaseLeftMs, word: origin };
+  const origin = { bootId: state.bootId, at: now.holderMs };
+  const status = {
+    eligible,
+    wantsLock,
+    ...(hasClientId ? { hasClientId } : {}),
+    priority,
+    leaving,
+    groupLeaseLeftMs,
+    origin,
+  };
   const pledge = state.tickets.isPledgeRequested ? { pledge: pledgeReplyOf(state, now) } : {};
   out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...status, tokenCeiling, ...pledge });
 }

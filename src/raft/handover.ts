@@ -29,7 +29,7 @@ export function handOver(
   // The successor measures the remainder from its origin timestamp, so measure it from that timestamp's receipt. Cap it
   // at the usable lease, because no promise lasts longer than that from the round that obtained it.
   const leaseLeftMs = Math.max(0, Math.min((leaseEnd(state) ?? originReceivedAt) - originReceivedAt, usableMs(state)));
-  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, word: origin });
+  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin });
   out.event({ kind: "transferStarted", target: member, term });
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
@@ -44,11 +44,11 @@ export function handOver(
  * that the message echoes. That timestamp precedes the message, so network delay cannot extend the lease.
  */
 export function takeOver(state: CoreState, from: Member, message: Handover, now: Now, out: Outbox): void {
-  const { term, round, lastIndex, leaseLeftMs, word: origin } = message;
+  const { term, round, lastIndex, leaseLeftMs, origin } = message;
   const isFollower = state.role === "follower" && state.leader === from.id && state.isVoter(state.self.id);
   if (!isFollower || term !== state.term || round < state.round || lastIndex !== state.log.lastIndex) return;
   // The message was meant for a previous process of this node, which may already have acted on it.
-  const { life: bootId, at: originAt } = origin;
+  const { bootId, at: originAt } = origin;
   if (bootId !== state.bootId) return;
   commitTo(state, lastIndex, out);
   const previous = state.lock.latest;

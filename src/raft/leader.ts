@@ -95,11 +95,11 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (progress === undefined) return;
   progress.lastContactAt = now.monotonicMs;
   progress.eligible = reply.eligible;
-  progress.asking = reply.asking;
-  progress.named = reply.named ?? false;
+  progress.wantsLock = reply.wantsLock;
+  progress.hasClientId = reply.hasClientId ?? false;
   progress.priority = reply.priority;
   progress.leaving = reply.leaving;
-  progress.origin = reply.word;
+  progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
   if (!reply.accepted) {
     // A reordered rejection must not move `next` back over entries that are known to match.

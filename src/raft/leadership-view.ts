@@ -65,8 +65,8 @@ export interface LeadingView {
   readonly isResigning: boolean;
   /** Whether the latest configuration has this member. */
   hasMember(member: MemberId): boolean;
-  /** Returns the member's latest origin timestamp (`word`) and the time of its receipt, or null if there is none. */
-  lastContactOf(member: MemberId): { readonly word: OriginTimestamp; readonly at: HolderMs } | null;
+  /** Returns the member's latest origin timestamp and the time of its receipt, or null if there is none. */
+  lastContactOf(member: MemberId): { readonly origin: OriginTimestamp; readonly at: HolderMs } | null;
 }
 
 export function leadershipViewOf(state: CoreState): LeadershipView {
@@ -106,7 +106,7 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     hasMember: (member) => state.isMember(member),
     lastContactOf: (member) => {
       const { origin = null, originReceivedAt } = progress.get(member) ?? {};
-      return origin === null || originReceivedAt === undefined ? null : { word: origin, at: originReceivedAt };
+      return origin === null || originReceivedAt === undefined ? null : { origin, at: originReceivedAt };
     },
   };
 }

@@ -1,5 +1,5 @@
 /**
- * The Raft messages. Their field names are the wire format.
+ * The Raft messages. A field that is renamed here must keep its name on the wire (src/transport/wire-names.ts).
  *
  * Every message carries a term. Clocks of different nodes are never compared, so messages carry durations rather than
  * times; rounds and origin timestamps are only echoed back to the node that created them. Messages do not name their
@@ -14,7 +14,7 @@ import type { CoreSnapshot, Entry } from "./entry.ts";
  */
 export interface OriginTimestamp {
   /** The sender's boot ID: a random number that identifies its process. */
-  readonly life: number;
+  readonly bootId: number;
   /** The time on the sender's holder clock. */
   readonly at: HolderMs;
 }
@@ -109,11 +109,11 @@ export interface AppendReply {
   /** Whether the sender is eligible to become the leader. */
   readonly eligible: boolean;
   /** Whether the sender's application is polling for the lock. A pod that is not is the last choice as a successor. */
-  readonly asking: boolean;
+  readonly wantsLock: boolean;
   /**
    * A polling client has a client ID. Unlike an anonymous poller, it is certain to start work when it gets the lock.
    */
-  readonly named?: true;
+  readonly hasClientId?: true;
   readonly priority: number;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
@@ -127,7 +127,7 @@ export interface AppendReply {
   /** Present if the last append requested a pledge. Versions before 0.6.0 do not send it. */
   readonly pledge?: PledgeReply;
   /** The sender's origin timestamp, which the leader echoes in a handover. */
-  readonly word: OriginTimestamp;
+  readonly origin: OriginTimestamp;
 }
 
 /**
@@ -153,7 +153,7 @@ export interface Handover {
   /** The time that remained on the sender's lease when it received the origin timestamp, or 0. */
   readonly leaseLeftMs: number;
   /** The origin timestamp from the receiver's latest reply. */
-  readonly word: OriginTimestamp;
+  readonly origin: OriginTimestamp;
 }
 
 export type Message =

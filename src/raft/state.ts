@@ -68,8 +68,8 @@ export interface Progress {
   sent: LogIndex;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;
-  asking: boolean;
-  named: boolean;
+  wantsLock: boolean;
+  hasClientId: boolean;
   priority: number;
   leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
@@ -162,9 +162,9 @@ export class CoreState {
   removed: readonly MemberId[];
   eligible = true;
   /** Whether the local application is polling for the lock. */
-  asking = false;
+  wantsLock = false;
   /** Whether one of the polling clients has a client ID. */
-  named = false;
+  hasClientId = false;
   /** Whether this node has requested its removal from the group. */
   leaving = false;
   /** No lock is held after this time (docs/internals/group-lease.md#g4). */

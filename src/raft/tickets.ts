@@ -110,7 +110,7 @@ export function onPledgeRequest(state: CoreState, request: PledgeRequest | undef
   makePledge(state, forMs, now);
   if (waive) discardTicket(state);
   // The timestamp of an earlier process is meaningless on this clock.
-  if (origin?.life !== state.bootId) return;
+  if (origin?.bootId !== state.bootId) return;
   for (const { ticket, leftMs } of known) recordPledge(state, ticket, origin.at, leftMs);
 }
 

@@ -92,8 +92,8 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
     (progress) =>
       state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
   );
-  const demandRank = ({ eligible, asking, named }: Progress): number =>
-    (eligible ? 4 : 0) + (named ? 2 : 0) + (asking ? 1 : 0);
+  const demandRank = ({ eligible, wantsLock, hasClientId }: Progress): number =>
+    (eligible ? 4 : 0) + (hasClientId ? 2 : 0) + (wantsLock ? 1 : 0);
   const logRank = (progress: Progress): number => (isCaughtUp(state, progress) ? 1 : 0);
   return candidates.toSorted(
     (a, b) => demandRank(b) - demandRank(a) || logRank(b) - logRank(a) || byPriorityThenLog(a, b),

@@ -32,8 +32,8 @@ export interface PeerView {
   /** Whether the member has acknowledged the latest round. */
   readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
-  readonly asking: boolean;
-  readonly named: boolean;
+  readonly wantsLock: boolean;
+  readonly hasClientId: boolean;
   readonly priority: number;
   readonly leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
@@ -111,10 +111,10 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     lastIndex: state.log.lastIndex,
     configuration: state.log.configuration,
     peers: progress.map(
-      ({ member, match: matchIndex, lastContactAt, eligible, asking, named, priority, leaving, isLegacy }) => {
+      ({ member, match: matchIndex, lastContactAt, eligible, wantsLock, hasClientId, priority, leaving, isLegacy }) => {
         const ackedRoundSentAt = leadership?.lease.ackedAt(member.id) ?? null;
         const hasAckedLatestRound = ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt;
-        const status = { eligible, asking, named, priority, leaving, isLegacy };
+        const status = { eligible, wantsLock, hasClientId, priority, leaving, isLegacy };
         return { member, matchIndex, lastContactAt, ackedRoundSentAt, hasAckedLatestRound, ...status };
       },
     ),

@@ -25,6 +25,7 @@ import {
   welcomeSchema,
   type WireFrame,
 } from "./wire.ts";
+import { fromWire, toWire } from "./wire-names.ts";
 
 /** A Map rather than an object, because the key is untrusted and could be a name such as "constructor". */
 const DIALLER_SCHEMAS: ReadonlyMap<string, v.GenericSchema<unknown, DiallerFrame>> = new Map<
@@ -34,7 +35,7 @@ const DIALLER_SCHEMAS: ReadonlyMap<string, v.GenericSchema<unknown, DiallerFrame
 
 /** Serializes a value into a length-prefixed frame. Throws `frame_too_large` above MAX_FRAME_BYTES. */
 export function encode(value: WireFrame): Buffer {
-  return frameOf(JSON.stringify(value));
+  return frameOf(JSON.stringify(toWire(value)));
 }
 
 /** Decodes the dialler's first frame. Throws `peer_protocol` for a different protocol, or `frame_malformed`. */
@@ -55,7 +56,7 @@ export function ungroupedLegacyPeerOf({ code, cause }: TenureError): string | nu
 
 /** Decodes a frame that the dialler sends after the handshake. Throws `frame_malformed`. */
 export function decodeDiallerFrame(body: Buffer): DiallerFrame {
-  const value = parse(body);
+  const value = fromWire(parse(body));
   const kind = kindOf(value);
   const schema = DIALLER_SCHEMAS.get(kind);
   return schema === undefined ? unknownFrame(kind) : validate(schema, kind, value);

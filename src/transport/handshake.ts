@@ -56,7 +56,7 @@ export function releaseOf(version: string): string {
 
 /** Optional fields of Raft messages, with the revision that introduced each. */
 const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
-  ["named", 1],
+  ["hasClientId", 1],
   ["ineligible", 3],
   ["longGrantsMs", 4],
   ["tokenCeiling", 4],

@@ -41,7 +41,7 @@ const waitedMs = durationUpTo(Number.MAX_SAFE_INTEGER);
 
 const assigneeFields = {
   client: v.custom<string>((value) => typeof value === "string" && CLIENT_ID.test(value), "must be a valid client ID"),
-  of: v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
+  size: v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
 };
 const assignee: Schema<Assignee> = v.object(assigneeFields);
 const set = v.custom<string>(
@@ -65,8 +65,8 @@ const reportRow: Schema<LockReportRow> = v.object({
   renewed: flag,
   keepMs,
   waitedMs: v.nullable(waitedMs),
-  looks: flag,
-  seat: v.exactOptional(assignee),
+  isSubscribed: flag,
+  assignee: v.exactOptional(assignee),
   retained: optionalTrue,
   fifo: optionalTrue,
 });
@@ -74,11 +74,11 @@ const reportRow: Schema<LockReportRow> = v.object({
 const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
 
 export const lockReportSchema: Schema<LockReport> = v.object({
-  kind: v.literal("lockAsk"),
+  kind: v.literal("lockReport"),
   term: liveTerm,
   round: count,
-  heard: count,
-  word: originTimestamp,
+  ackedSeq: count,
+  origin: originTimestamp,
   promisedMs: ttlMs,
   rows: rowsOf(reportRow),
   shares: v.exactOptional(list(shareReportRow, 0, MAX_LOCK_ROWS)),
@@ -89,29 +89,29 @@ const updateRow: Schema<LockUpdateRow> = v.object({
   holder: v.nullable(nameSchema),
   token: v.nullable(token),
   refused: flag,
-  seat: v.exactOptional(assignee),
+  assignee: v.exactOptional(assignee),
   wanted: optionalTrue,
 });
 
-const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, of: v.nullable(count), refused: flag });
+const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, size: v.nullable(count), refused: flag });
 
 export const lockUpdateSchema: Schema<LockUpdate> = v.object({
-  kind: v.literal("lockTell"),
+  kind: v.literal("lockUpdate"),
   term: liveTerm,
   firstRound: count,
-  number: count,
-  since: count,
-  heard: v.nullable(timestamp),
-  word: originTimestamp,
-  goodForMs: ttlMs,
-  closedMs: v.nullable(ttlMs),
+  seq: count,
+  baseSeq: count,
+  ackedReportAt: v.nullable(timestamp),
+  origin: originTimestamp,
+  ttlMs: ttlMs,
+  graceMs: v.nullable(ttlMs),
   rows: rowsOf(updateRow),
   shares: v.exactOptional(list(shareUpdateRow, 0, MAX_LOCK_ROWS)),
 });
 
 const tablePeer: Schema<LockTablePeer> = v.object({
   member: memberSchema,
-  life: count,
+  bootId: count,
   expiresInMs: v.exactOptional(ttlMs),
   silentMs: v.exactOptional(waitedMs),
 });
@@ -126,7 +126,7 @@ const tableWaiter: Schema<LockTableWaiter> = v.object({
 const tableRow: Schema<LockTableRow> = v.object({
   name,
   holder: v.nullable(
-    v.object({ peer: count, token, seat: v.exactOptional(v.nullable(assignee)), retained: optionalTrue }),
+    v.object({ peer: count, token, assignee: v.exactOptional(v.nullable(assignee)), retained: optionalTrue }),
   ),
   kept: v.nullable(v.object({ by: nameSchema, forMs: keepMs })),
   waiting: list(tableWaiter, 0, MAX_TRANSFERRED_WAITERS),
@@ -139,7 +139,7 @@ export const lockTableChunkSchema: Schema<LockTableChunk> = v.pipe(
     round: count,
     part: count,
     parts: v.pipe(count, v.minValue(1), v.maxValue(MAX_LOCKS)),
-    closedMs: v.nullable(ttlMs),
+    graceMs: v.nullable(ttlMs),
     peers: list(tablePeer, 0, MAX_MEMBER_SESSIONS),
     rows: rowsOf(tableRow),
   }),

@@ -16,5 +16,4 @@ export const durationUpTo = (maxMs: number): Schema<number> =>
 
 /** A timestamp is meaningful only to the node that created it, so any finite number is valid. */
 export const timestamp = v.custom<HolderMs>((value) => Number.isFinite(value), "must be a timestamp in ms");
-/** The wire format names the boot ID `life`. */
-export const originTimestamp: Schema<OriginTimestamp> = v.object({ life: count, at: timestamp });
+export const originTimestamp: Schema<OriginTimestamp> = v.object({ bootId: count, at: timestamp });

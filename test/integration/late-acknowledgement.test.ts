@@ -21,14 +21,14 @@ it("a delayed grant does not revive a hold whose release was acknowledged late (
   const { transport } = world.node(1).options;
   const send = transport.send.bind(transport);
   vi.spyOn(transport, "send").mockImplementation((to, message) =>
-    message.kind === "lockAsk" && world.clock.nowMs < releasedAtMs + 9_400 ? true : send(to, message),
+    message.kind === "lockReport" && world.clock.nowMs < releasedAtMs + 9_400 ? true : send(to, message),
   );
   const driver = present(world.node(1).replica, "pod 1 is a member").namedLocks;
   const step = driver.step.bind(driver);
   const delayed: LockInput[] = [];
   let late: LockInput | undefined;
   vi.spyOn(driver, "step").mockImplementation((input, now) => {
-    if (input.kind !== "message" || input.message.kind !== "lockTell") return step(input, now);
+    if (input.kind !== "message" || input.message.kind !== "lockUpdate") return step(input, now);
     if (input.message.rows.some((row) => row.token === token)) return void delayed.push(input);
     if (late !== undefined && input.from.name === "app-2") {
       step(late, now);

@@ -24,9 +24,9 @@ export function formatInput(input: Input): string {
       return input.eligible ? "eligible" : "ineligible";
     case "groupLease":
       return `group lease until ${input.end}`;
-    case "setAsking":
-      if (input.named) return "an identified client is active";
-      return input.asking ? "application active" : "application idle";
+    case "setDemand":
+      if (input.hasClientId) return "an identified client is active";
+      return input.wantsLock ? "application active" : "application idle";
     case "planWritten":
       return `Lease written, revoking ${input.plan.revoke.length} tickets`;
     case "setTicketPolicy":

@@ -61,8 +61,8 @@ export class LimitMonitor {
   onSend(to: Member, message: PeerMessage): void {
     if (message.kind === "jobRequest") this.#measure("jobRequestFull", message.operations.length);
     if (message.kind === "snapshotPart") this.#measure("snapshotSplit", message.jobs.length);
-    if (message.kind === "lockAsk") this.#measure("reportFull", message.rows.length + (message.shares?.length ?? 0));
-    if (message.kind === "lockTell") this.#onUpdate(to, message.rows.length + (message.shares?.length ?? 0));
+    if (message.kind === "lockReport") this.#measure("reportFull", message.rows.length + (message.shares?.length ?? 0));
+    if (message.kind === "lockUpdate") this.#onUpdate(to, message.rows.length + (message.shares?.length ?? 0));
     if (message.kind !== "lockTable") return;
     if (message.part < message.parts - 1) this.#measure("tableSplit", message.rows.length);
     for (const { waiting } of message.rows) this.#measure("transferredWaitersFull", waiting.length);

@@ -1,12 +1,14 @@
 /** The frames of test/compat/golden/wire.json, in file order, and their decoders. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
+import type { PeerMessage } from "../../src/ports/transport.ts";
 import {
   decodeAcceptorFrame,
   decodeHandshakeResponse,
   decodeDiallerFrame,
   decodeHello,
 } from "../../src/transport/codec.ts";
+import { fromWire } from "../../src/transport/wire-names.ts";
 
 /** By frame class: the two halves of the handshake, and later frames from the dialing or the accepting end. */
 export const DECODERS = {
@@ -28,6 +30,9 @@ const framesSchema = v.array(
 );
 
 export type GoldenFrame = v.InferOutput<typeof framesSchema>[number];
+
+/** A frame's expected value, with the names that the code uses. */
+export const messageOf = ({ value }: GoldenFrame) => fromWire(value) as PeerMessage;
 
 export function goldenFrames(): readonly GoldenFrame[] {
   return readFrames(readFileSync(new URL("../compat/golden/wire.json", import.meta.url), "utf8"));

@@ -80,12 +80,12 @@ export interface AppendReplyFields {
   readonly matchIndex?: number;
   readonly eligible?: boolean;
   readonly priority?: number;
-  readonly asking?: boolean;
-  readonly named?: true;
+  readonly wantsLock?: boolean;
+  readonly hasClientId?: true;
   readonly leaving?: boolean;
   readonly groupLeaseLeftMs?: number;
   readonly tokenCeiling?: number;
-  readonly word?: OriginTimestamp;
+  readonly origin?: OriginTimestamp;
 }
 
 export function appendReply(atTerm: number, fields: AppendReplyFields = {}): AppendReply {
@@ -96,22 +96,22 @@ export function appendReply(atTerm: number, fields: AppendReplyFields = {}): App
     accepted: fields.accepted ?? true,
     matchIndex: logIndex(fields.matchIndex ?? 0),
     eligible: fields.eligible ?? true,
-    asking: fields.asking ?? false,
-    ...(fields.named === undefined ? {} : { named: fields.named }),
+    wantsLock: fields.wantsLock ?? false,
+    ...(fields.hasClientId === undefined ? {} : { hasClientId: fields.hasClientId }),
     priority: fields.priority ?? 0,
     leaving: fields.leaving ?? false,
     groupLeaseLeftMs: fields.groupLeaseLeftMs ?? 0,
     ...(fields.tokenCeiling === undefined ? {} : { tokenCeiling: fields.tokenCeiling }),
-    word: fields.word ?? originAt(0),
+    origin: fields.origin ?? originAt(0),
   };
 }
 
 /** An origin timestamp. The default boot ID is that of a test core, whose seed is 1. */
 export function originAt(ms: number, bootId = 1): OriginTimestamp {
-  return { life: bootId, at: holderMs(ms) };
+  return { bootId, at: holderMs(ms) };
 }
 
 export function handover(atTerm: number, fields: Partial<Omit<Handover, "kind" | "term">> = {}): Handover {
-  const { round = 1, lastIndex = logIndex(0), leaseLeftMs = 0, word = originAt(0) } = fields;
-  return { kind: "handover", term: term(atTerm), round, lastIndex, leaseLeftMs, word };
+  const { round = 1, lastIndex = logIndex(0), leaseLeftMs = 0, origin = originAt(0) } = fields;
+  return { kind: "handover", term: term(atTerm), round, lastIndex, leaseLeftMs, origin };
 }

@@ -97,7 +97,7 @@ export class LockLeader {
   /** Imports the predecessor's complete table. */
   importTable(chunks: readonly LockTableChunk[], now: Now): void {
     assert(this.awaitsTable, "a table must be imported before the first report is applied");
-    const graceMs = chunks[0]?.closedMs ?? null;
+    const graceMs = chunks[0]?.graceMs ?? null;
     if (graceMs !== null) this.#gracePeriod.endAt(monotonicMs(now.monotonicMs + graceMs));
     decodeTable(chunks, this.#table, (member, bootId) => this.#sessionOf(member, bootId), now);
     for (const session of this.#sessions.values()) for (const lock of session.holds) session.enqueueLock(lock);
@@ -120,10 +120,10 @@ export class LockLeader {
 
   /** @param at when the report arrived. */
   onReport(from: Member, report: LockReport, at: Now): void {
-    const { word: origin, heard: ackedSeq, rows } = report;
+    const { origin, ackedSeq, rows } = report;
     if (report.term !== this.term || report.round < this.firstRound) return;
     if (this.awaitsTable) return void this.#bufferedReports.push({ from, report, at });
-    const session = this.#sessionOf(from, origin.life);
+    const session = this.#sessionOf(from, origin.bootId);
     // A report that was overtaken by a newer one could revive a released grant (N7).
     if (session.lastReportAt !== null && origin.at < session.lastReportAt) return;
     session.lastReportAt = origin.at;
@@ -255,12 +255,12 @@ export class LockLeader {
     for (const member of leading.members) {
       const current = this.#currentSessions.get(member.id);
       const contact = (current?.lastReportAt ?? null) === null ? leading.lastContactOf(member.id) : null;
-      if (contact !== null) this.#sessionOf(member, contact.word.life);
+      if (contact !== null) this.#sessionOf(member, contact.origin.bootId);
     }
   }
 
   #applyRow(session: MemberSession<LockEntry>, row: LockReportRow, now: Now): void {
-    const { name, held, looks: isSubscribed, waitedMs } = row;
+    const { name, held, isSubscribed, waitedMs } = row;
     const lock = this.#table.admit(name, held);
     if (lock === null && (isSubscribed || waitedMs !== null)) return session.enqueueRefusal(name);
     session.withdrawRefusal(name);
@@ -275,9 +275,9 @@ export class LockLeader {
     const { member } = session;
     const isCurrent = session === this.#currentSessions.get(member.id);
     if (isCurrent) {
-      const local = { word: { life: this.#bootId, at: now.holderMs }, at: now.holderMs };
+      const local = { origin: { bootId: this.#bootId, at: now.holderMs }, at: now.holderMs };
       const contact = member.id === self.id ? local : leading.lastContactOf(member.id);
-      if (contact !== null) session.recordContact(contact.word, contact.at);
+      if (contact !== null) session.recordContact(contact.origin, contact.at);
       session.checkAckTimeout(now, 2 * timing.heartbeatMs);
       if (session.isUpdateDue(now, timing.heartbeatMs)) this.#due.add(session);
     }
@@ -289,7 +289,7 @@ export class LockLeader {
     if (session.holds.size > 0 || now.monotonicMs < session.leaseExpiresAt) return;
     // A delayed report of an earlier process can displace the session of the running one, whose `lastReportAt` is still
     // needed to reject its own delayed reports (N7).
-    const isRunning = isCurrent || leading.lastContactOf(member.id)?.word.life === session.bootId;
+    const isRunning = isCurrent || leading.lastContactOf(member.id)?.origin.bootId === session.bootId;
     if (isRunning && leading.hasMember(member.id)) return;
     this.#table.removeInterests(session, now);
     assert(session.interests.size === 0, "no lock may refer to a session that has ended");
@@ -356,11 +356,11 @@ export class LockLeader {
     assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");
     const { term, firstRound } = this;
     const until = this.#graceEnd(now);
-    const closedMs = until === null ? null : Math.max(0, until - now.monotonicMs);
+    const graceMs = until === null ? null : Math.max(0, until - now.monotonicMs);
     do {
       const payload = session.nextUpdate(origin, (name) => this.#rowOf(name, session), now);
-      const renewal = { heard: session.lastReportAt, word: origin, goodForMs: grantMs, closedMs };
-      outbox.send(session.member, { kind: "lockTell", term, firstRound, ...payload, ...renewal });
+      const renewal = { ackedReportAt: session.lastReportAt, origin, ttlMs: grantMs, graceMs };
+      outbox.send(session.member, { kind: "lockUpdate", term, firstRound, ...payload, ...renewal });
     } while (session.hasSendable);
     session.leaseExpiresAt = monotonicMs(Math.max(session.leaseExpiresAt, now.monotonicMs + ttlMs));
   }

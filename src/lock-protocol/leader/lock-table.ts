@@ -117,7 +117,7 @@ export class LockTable {
 
   /** Applies one row of a member's report. Returns true if the lock's holder has changed. */
   applyReport(lock: LockEntry, session: MemberSession<LockEntry>, row: LockReportRow, now: Now): boolean {
-    const { token, held, renewed, keepMs, waitedMs, looks: isSubscribed, fifo } = row;
+    const { token, held, renewed, keepMs, waitedMs, isSubscribed, fifo } = row;
     if (waitedMs === null && !isSubscribed) unsubscribe(lock, session);
     else subscribe(lock, session);
     if (waitedMs === null) lock.waiters.delete(session);
@@ -208,7 +208,7 @@ export class LockTable {
   /** Registers or withdraws a share request, and returns its set. */
   applyShareReport(
     session: MemberSession<LockEntry>,
-    { set: name, of: size, client, waitedMs }: ShareReportRow,
+    { set: name, size, client, waitedMs }: ShareReportRow,
     now: Now,
   ): LockSet {
     const set = this.#getOrCreateSet(name);

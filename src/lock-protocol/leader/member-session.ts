@@ -67,9 +67,9 @@ export class MemberSession<Lock extends { readonly name: string }> {
     return this.#pendingGrants.size + this.#pending.size + this.#unacked.size + this.#refused.size;
   }
 
-  /** Records the timestamp of a report or heartbeat reply, unless it is stale or has another boot ID (`life`). */
+  /** Records the timestamp of a report or heartbeat reply, unless it is stale or has another boot ID. */
   recordContact(origin: OriginTimestamp, receivedAt: HolderMs): void {
-    if (origin.life !== this.bootId) return;
+    if (origin.bootId !== this.bootId) return;
     if (this.lastContact !== null && origin.at <= this.lastContact.origin.at) return;
     this.lastContact = { origin, receivedAt };
     this.lastSeenAt = receivedAt;
@@ -139,13 +139,12 @@ export class MemberSession<Lock extends { readonly name: string }> {
    *
    * @param origin the timestamp that the update echoes.
    * @param rowOf returns null to skip a lock whose state is undecided. The caller enqueues it again once it is known.
-   * @returns the payload. On the wire, `number` is the sequence number and `since` the base sequence number.
    */
   nextUpdate(
     origin: OriginTimestamp,
     rowOf: (name: string) => LockUpdateRow | null,
     now: Now,
-  ): Pick<LockUpdate, "number" | "since" | "rows" | "shares"> {
+  ): Pick<LockUpdate, "seq" | "baseSeq" | "rows" | "shares"> {
     const rows: LockUpdateRow[] = [];
     const shares: ShareUpdateRow[] = [];
     const last = this.#sentSeq;
@@ -155,7 +154,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
       if (typeof item !== "string") {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
         if (item.isUnused) continue;
-        shares.push({ set: item.name, of: item.size, refused: item.isRefused });
+        shares.push({ set: item.name, size: item.size, refused: item.isRefused });
       } else {
         const row = this.#refused.has(item) ? { name: item, holder: null, token: null, refused: true } : rowOf(item);
         if (row === null) continue;
@@ -167,11 +166,11 @@ export class MemberSession<Lock extends { readonly name: string }> {
     }
     this.#lastRenewal = { origin, sentAt: now.monotonicMs };
     // An empty update only renews the lease, and consumes no sequence number.
-    if (rows.length + shares.length === 0) return { number: last, since: last, rows, shares };
+    if (rows.length + shares.length === 0) return { seq: last, baseSeq: last, rows, shares };
     this.#sentSeq = last + 1;
-    const since = this.#isRetransmitting ? this.#ackedSeq : last;
+    const baseSeq = this.#isRetransmitting ? this.#ackedSeq : last;
     this.#isRetransmitting = false;
-    return { number: last + 1, since, rows, shares };
+    return { seq: last + 1, baseSeq, rows, shares };
   }
 
   #requeueUnacked(): void {

@@ -36,10 +36,10 @@ export function encodeTable(
     (lock) => lock.holder !== null || lock.kept?.isRecorded === false || waitersOf(lock).length > 0,
   );
   const parts = Math.max(1, Math.ceil(locks.length / maxLockRows));
-  const closedMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
+  const graceMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
   const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
     const chunkLocks = locks.slice(part * maxLockRows, (part + 1) * maxLockRows);
-    return { kind: "lockTable", ...from, part, parts, closedMs, ...encodeRows(chunkLocks, waitersOf, now) };
+    return { kind: "lockTable", ...from, part, parts, graceMs, ...encodeRows(chunkLocks, waitersOf, now) };
   });
   return chunks.some(({ peers }) => peers.length > MAX_MEMBER_SESSIONS) ? [] : chunks;
 }
@@ -80,7 +80,7 @@ function encodeRows(
   });
   const peers = [...indexes.keys()].map(({ member, bootId, leaseExpiresAt, lastSeenAt }) => ({
     member,
-    life: bootId,
+    bootId,
     expiresInMs: Math.max(0, leaseExpiresAt - now.monotonicMs),
     ...(lastSeenAt > -Infinity && { silentMs: Math.max(0, now.holderMs - lastSeenAt) }),
   }));
@@ -128,7 +128,7 @@ export function decodeTable(
   now: Now,
 ): void {
   for (const chunk of chunks) {
-    const sessions = chunk.peers.map(({ member, life: bootId, expiresInMs, silentMs = Infinity }) => {
+    const sessions = chunk.peers.map(({ member, bootId, expiresInMs, silentMs = Infinity }) => {
       const session = sessionOf(member, bootId);
       // If every successor started a new lease, frequent handovers would keep the locks of a crashed pod forever.
       if (expiresInMs !== undefined) session.leaseExpiresAt = monotonicMs(now.monotonicMs + expiresInMs);

@@ -119,7 +119,7 @@ export class LeaderSession<Item> {
    * @returns the items of the report that the update acknowledges, or null if the update is stale or a duplicate.
    */
   onUpdate(update: LockUpdate): readonly Item[] | null {
-    const { number: seq, since: baseSeq, heard: ackedReportAt, rows, shares = [] } = update;
+    const { seq, baseSeq, ackedReportAt, rows, shares = [] } = update;
     const rowCount = rows.length + shares.length;
     // An empty update only renews the lease, and repeats the previous sequence number.
     if (rowCount > 0) {

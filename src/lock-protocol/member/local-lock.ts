@@ -198,7 +198,7 @@ export class LocalLock {
       renewed: (hold?.confirmedBy ?? endedIn) === session,
       keepMs: keepUntil === null ? 0 : Math.max(0, keepUntil - now.monotonicMs),
       waitedMs: waiter === null ? null : now.monotonicMs - waiter.since,
-      looks: this.hasSubscribers,
+      isSubscribed: this.hasSubscribers,
       ...(hold !== null && hold.share !== null && encodeRowRecipient({ kind: "share", ...hold.share.id })),
       ...(hold?.client === null && { retained: true }),
       ...(waiter?.isFifo === true && { fifo: true }),
@@ -328,7 +328,7 @@ export class LocalShare {
     this.#reportedAt ??= now.holderMs;
     const waitedMs = this.since === null || !mayAcquire ? null : now.monotonicMs - this.since;
     const { set, client, size } = this.id;
-    return { set, client, of: size, waitedMs };
+    return { set, client, size, waitedMs };
   }
 
   /** Returns the client's status. Its deadline is the earliest expiry among the locks, and is recorded for each. */
@@ -358,6 +358,6 @@ export class LocalShare {
   get #reason(): ShareStatus["reason"] {
     if (this.#row === null) return "unknown";
     if (this.#row.refused) return "too-many-locks";
-    return this.#row.of === null || this.#row.of === this.id.size ? "waiting" : "other-size";
+    return this.#row.size === null || this.#row.size === this.id.size ? "waiting" : "other-size";
   }
 }

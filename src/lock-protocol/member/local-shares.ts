@@ -63,7 +63,7 @@ export class LocalShares {
     return this.#shares.get(shareKey(id))?.statusWithoutLocks(this.#isEligible) ?? null;
   }
 
-  applyUpdate({ shares = [], heard: ackedReportAt }: LockUpdate, outbox: LockOutbox): void {
+  applyUpdate({ shares = [], ackedReportAt }: LockUpdate, outbox: LockOutbox): void {
     if (shares.length === 0) return;
     const rows = new Map(shares.map((row) => [row.set, row]));
     for (const share of this.#shares.values()) {

@@ -197,9 +197,9 @@ export class LockMember {
   }
 
   onUpdate(from: Member, update: LockUpdate, view: LeadershipView, now: Now, outbox: LockOutbox): void {
-    const { word: origin, goodForMs: ttlMs, firstRound, closedMs: graceMs } = update;
-    // Ignore updates from another leader, and those that echo the boot ID (`life`) of an earlier process (N8).
-    if (update.term !== view.term || from.id !== this.#session?.leader.id || origin.life !== view.bootId) return;
+    const { origin, ttlMs, firstRound, graceMs } = update;
+    // Ignore updates from another leader, and those that echo the boot ID of an earlier process (N8).
+    if (update.term !== view.term || from.id !== this.#session?.leader.id || origin.bootId !== view.bootId) return;
     const until = holderMs(origin.at + ttlMs);
     if (until <= now.holderMs || this.#tombstones.predatesEviction(origin.at)) return;
     const session = this.#sessionFor(firstRound);
@@ -224,11 +224,11 @@ export class LockMember {
     for (const lock of locks) assert(this.#locks.get(lock.name) === lock, "a forgotten lock must not be reported");
     const shares = this.shares.toReportRows(items, this.#blocked.items, now);
     outbox.send(session.leader, {
-      kind: "lockAsk",
+      kind: "lockReport",
       term: session.term,
       round: view.round,
-      heard: session.receivedSeq,
-      word: { life: view.bootId, at: now.holderMs },
+      ackedSeq: session.receivedSeq,
+      origin: { bootId: view.bootId, at: now.holderMs },
       promisedMs: Math.max(0, this.#priorGrants.end(view) - now.monotonicMs),
       rows: locks.map((lock) => lock.toReportRow(session, this.#isEligible, now)),
       ...(shares.length > 0 && { shares }),
@@ -315,7 +315,7 @@ export class LockMember {
     const lock = this.#getOrCreate(row.name);
     const before = lock.visibleState;
     this.#applyGrant(lock, row, session, now, outbox);
-    if (lock.applyUpdate(row, update.heard)) outbox.markAnswered(lockTopic(lock.name));
+    if (lock.applyUpdate(row, update.ackedReportAt)) outbox.markAnswered(lockTopic(lock.name));
     if (lock.visibleState !== before) this.#markChanged(lock, outbox);
     this.#retireIfUnused(lock);
   }

@@ -119,7 +119,7 @@ export class DefaultLock {
   activeSuccessor(now: Now, demand: "any" | "identified"): string | null {
     const best = this.#core.transferTarget(null, now);
     const peer = this.#core.view(now).peers.find(({ member }) => member.id === best?.id);
-    const isActive = demand === "identified" ? peer?.named : peer?.asking;
+    const isActive = demand === "identified" ? peer?.hasClientId : peer?.wantsLock;
     return isActive === true ? (best?.name ?? null) : null;
   }
 

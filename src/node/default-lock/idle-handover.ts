@@ -21,10 +21,10 @@ export interface IdleHandoverOptions {
 export class IdleHandover {
   readonly #options: IdleHandoverOptions;
   /**
-   * The activity last reported to the core. `asking`: the application wants the lock. `named`: an active client has an
+   * The activity last reported to the core. `wantsLock`: the application wants the lock. `hasClientId`: an active client has an
    * ID.
    */
-  #reported = { asking: false, named: false };
+  #reported = { wantsLock: false, hasClientId: false };
   #lastAttemptAt = -Infinity;
 
   constructor(options: IdleHandoverOptions) {
@@ -40,10 +40,10 @@ export class IdleHandover {
     const { node, pod, lock, offer } = this.#options;
     const { activity } = pod;
     const { monotonicMs } = now;
-    const asking = activity.wantsLock(monotonicMs);
-    const named = activity.sessions.hasActiveClient(monotonicMs);
-    if (asking !== this.#reported.asking || named !== this.#reported.named) {
-      if (offer({ kind: "setAsking", asking, named })) this.#reported = { asking, named };
+    const wantsLock = activity.wantsLock(monotonicMs);
+    const hasClientId = activity.sessions.hasActiveClient(monotonicMs);
+    if (wantsLock !== this.#reported.wantsLock || hasClientId !== this.#reported.hasClientId) {
+      if (offer({ kind: "setDemand", wantsLock, hasClientId })) this.#reported = { wantsLock, hasClientId };
     }
     const demand = activity.isIdle(monotonicMs)
       ? "any"

@@ -10,7 +10,8 @@ import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
 import { type PeerMessage, REVISION } from "../../../src/ports/transport.ts";
 import { createHandshake, downgradeMessage, revisionOf, createWelcome } from "../../../src/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
-import { DECODERS, type GoldenFrame, goldenFrames, readFrames } from "../../support/golden-frames.ts";
+import { toWire } from "../../../src/transport/wire-names.ts";
+import { DECODERS, type GoldenFrame, goldenFrames, messageOf, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
 import { type Released, releasedPath } from "../../support/released.ts";
 import { peerAt } from "../../support/transport-recorder.ts";
@@ -25,12 +26,18 @@ function fieldsOf(value: unknown, at = ""): readonly string[] {
   return Object.entries(value).flatMap(([name, field]) => [`${at}.${name}`, ...fieldsOf(field, `${at}.${name}`)]);
 }
 
+/** What a peer of this revision receives of a message, with the names on the wire. */
+function sentTo(revision: number, message: PeerMessage): unknown {
+  const downgraded = downgradeMessage(revision, message);
+  return downgraded === null ? {} : toWire(downgraded);
+}
+
 describe("dfe0d0e", () => {
-  it.each(frames)("sends a frame that still decodes: $what", ({ by, body, value }) => {
-    expect(DECODERS[by](Buffer.from(body))).toEqual(value);
+  it.each(frames)("sends a frame that still decodes: $what", (frame) => {
+    expect(DECODERS[frame.by](Buffer.from(frame.body))).toEqual(messageOf(frame));
   });
 
-  const isSent = ({ value }: GoldenFrame): boolean => downgradeMessage(0, value as unknown as PeerMessage) !== null;
+  const isSent = (frame: GoldenFrame): boolean => downgradeMessage(0, messageOf(frame)) !== null;
 
   it("is sent no named-lock, job or operator messages", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
@@ -46,7 +53,7 @@ describe("dfe0d0e", () => {
       "operatorResponse",
     ];
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
-    for (const { value } of withheld) expect(downgradeMessage(1, value as unknown as PeerMessage)).toBeNull();
+    for (const frame of withheld) expect(downgradeMessage(1, messageOf(frame))).toBeNull();
   });
 
   const kinds = goldenFrames()
@@ -58,15 +65,15 @@ describe("dfe0d0e", () => {
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ours = goldenFrames().filter(({ value }) => value.kind === kind);
     // A new field goes only to peers whose revision is high enough: docs/internals/peer-protocol.md#versions.
-    const sent = ours.flatMap(({ value }) => fieldsOf(downgradeMessage(0, value as unknown as PeerMessage)));
+    const sent = ours.flatMap((frame) => fieldsOf(sentTo(0, messageOf(frame))));
     expect(sent.filter((field) => !known.has(field))).toEqual([]);
   });
 
   it("is not sent the `named` field, unlike later versions", () => {
-    const reply = appendReply(1, { named: true });
+    const reply = appendReply(1, { hasClientId: true });
     const replies = frames.filter(({ value }) => value.kind === "appendReply");
     const known = new Set(replies.flatMap(({ value }) => fieldsOf(value)));
-    expect(fieldsOf(downgradeMessage(0, reply)).filter((field) => !known.has(field))).toEqual([]);
+    expect(fieldsOf(sentTo(0, reply)).filter((field) => !known.has(field))).toEqual([]);
     expect(downgradeMessage(1, reply)).toEqual(reply);
   });
 
@@ -98,13 +105,13 @@ describe.each([
   it(`is sent the fields for ${what}`, () => {
     const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
     const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
-    const sent = ofLocks.flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage)));
+    const sent = ofLocks.flatMap((frame) => fieldsOf(sentTo(revision, messageOf(frame))));
     expect(sent.filter((field) => !known.has(field))).toEqual([]);
     expect(sent.some((field) => field.includes("share"))).toBe(revision >= 3);
   });
 
-  it.each(theirs)("sends a frame that still decodes: $what", ({ by, body, value }) => {
-    expect(DECODERS[by](Buffer.from(body))).toEqual(value);
+  it.each(theirs)("sends a frame that still decodes: $what", (frame) => {
+    expect(DECODERS[frame.by](Buffer.from(frame.body))).toEqual(messageOf(frame));
   });
 });
 
@@ -113,7 +120,7 @@ describe("0.5.0", () => {
   const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
   const unknownFieldsSentTo = (revision: number): readonly string[] =>
     goldenFrames()
-      .flatMap(({ value }) => fieldsOf(downgradeMessage(revision, value as unknown as PeerMessage) ?? {}))
+      .flatMap((frame) => fieldsOf(sentTo(revision, messageOf(frame))))
       .filter((field) => !known.has(field));
 
   it("is sent none of the fields that revision 4 added", () => {
@@ -123,7 +130,7 @@ describe("0.5.0", () => {
 });
 
 it("0.6.0 is sent every field that it knows, and no other", () => {
-  const sent = goldenFrames().map(({ value }) => downgradeMessage(4, value as unknown as PeerMessage) ?? {});
+  const sent = goldenFrames().map((frame) => sentTo(4, messageOf(frame)));
   expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf("0.6.0").map(({ value }) => value))));
 });
 

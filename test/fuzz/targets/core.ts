@@ -173,7 +173,7 @@ export function open(): Target {
       ),
       seed(
         4,
-        [1, 5, handover(4, { lastIndex: logIndex(6), leaseLeftMs: 500, word: originAt(1_900, SEED) })],
+        [1, 5, handover(4, { lastIndex: logIndex(6), leaseLeftMs: 500, origin: originAt(1_900, SEED) })],
         [0, 5, appendReply(4, { round: 2, matchIndex: 7 })],
       ),
       seed(4, [

@@ -5,6 +5,7 @@
  */
 import { decodeAcceptorFrame, decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 import type { WireFrame } from "../../../src/transport/wire.ts";
+import { fromWire } from "../../../src/transport/wire-names.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
@@ -17,7 +18,8 @@ function decoded(body: Buffer, decode: (body: Buffer) => WireFrame): string {
     const again = decode(encode(value).subarray(HEADER_BYTES));
     require(same(value, again), "a decoded message must round-trip");
     const isDropped = value.kind === "refusal" || value.kind === "unknown";
-    require(isDropped || isPartOf(value, JSON.parse(body.toString())), "a decoded message must match its frame");
+    require(isDropped ||
+      isPartOf(value, fromWire(JSON.parse(body.toString()))), "a decoded message must match its frame");
     return value.kind;
   } catch (error) {
     return expectedError(error, ["frame_malformed"]);

@@ -135,13 +135,13 @@ export class InvariantChecker {
   onSend(sidecar: NodeProcess, to: Member, message: PeerMessage): void {
     this.#disks.onSend(sidecar, message);
     switch (message.kind) {
-      case "lockTell":
+      case "lockUpdate":
         return this.namedLocks.onUpdate(sidecar.machine, message);
       case "joinRequest":
       case "joinElsewhere":
       case "joinAccepted":
       case "removed":
-      case "lockAsk":
+      case "lockReport":
       case "lockTable":
       case "jobRequest":
       case "jobReply":

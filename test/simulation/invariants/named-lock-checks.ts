@@ -66,11 +66,11 @@ export class NamedLockChecks {
   }
 
   /** An update announces the rest of its leader's grace period (N5). */
-  onUpdate({ position }: Machine, { closedMs }: LockUpdate): void {
+  onUpdate({ position }: Machine, { graceMs }: LockUpdate): void {
     check(
-      this.allowsGracePeriod || closedMs === 0,
+      this.allowsGracePeriod || graceMs === 0,
       "named liveness",
-      () => `n${position} observes a grace period of ${closedMs?.toFixed(0)} ms after a graceful handover`,
+      () => `n${position} observes a grace period of ${graceMs?.toFixed(0)} ms after a graceful handover`,
     );
   }
 

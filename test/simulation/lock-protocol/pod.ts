@@ -100,8 +100,8 @@ export class LockPod {
 
   receive(from: Member, message: Message | LockMessage): void {
     switch (message.kind) {
-      case "lockAsk":
-      case "lockTell":
+      case "lockReport":
+      case "lockUpdate":
       case "lockTable":
         return this.stepLocks({ kind: "message", from, message });
       default:

@@ -78,9 +78,9 @@ export function describeMessage(message: Message): string {
       return `${head} round=${round} ${log} lease=${ms(leaseDurationMs)} holding=${holding ?? "-"}`;
     }
     case "appendReply": {
-      const { round, accepted, matchIndex, eligible, asking, priority, leaving } = message;
+      const { round, accepted, matchIndex, eligible, wantsLock, priority, leaving } = message;
       const verdict = accepted ? `accepted match=${matchIndex}` : `refused try=${matchIndex}`;
-      const marks = `${eligible ? "" : " ineligible"}${asking ? " asking" : ""}${leaving ? " leaving" : ""}`;
+      const marks = `${eligible ? "" : " ineligible"}${wantsLock ? " asking" : ""}${leaving ? " leaving" : ""}`;
       return `${head} round=${round} ${verdict}${marks}${priority === 0 ? "" : ` priority=${priority}`}`;
     }
     case "installSnapshot": {
@@ -89,8 +89,8 @@ export function describeMessage(message: Message): string {
       return `${head} round=${round} ${describeSnapshot(snapshot)} ${lease}`;
     }
     case "handover": {
-      const { round, lastIndex, leaseLeftMs, word: origin } = message;
-      return `${head} round=${round} end=${lastIndex} left=${ms(leaseLeftMs)} origin=${origin.life}@${ms(origin.at)}`;
+      const { round, lastIndex, leaseLeftMs, origin } = message;
+      return `${head} round=${round} end=${lastIndex} left=${ms(leaseLeftMs)} origin=${origin.bootId}@${ms(origin.at)}`;
     }
     default:
       return unreachable(message);
@@ -117,8 +117,8 @@ export function describeInput(input: Input): string {
       return `group lease until ${ms(input.end)}`;
     case "recordJobs":
       return `job operations from ${input.pod}`;
-    case "setAsking":
-      return input.named ? "asking by name" : input.asking ? "asking" : "not asking";
+    case "setDemand":
+      return input.hasClientId ? "asking by name" : input.wantsLock ? "asking" : "not asking";
     case "planWritten":
       return "Lease written";
     case "setTicketPolicy":

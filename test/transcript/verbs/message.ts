@@ -80,7 +80,7 @@ function handoverOf(term: number, args: Args): Message {
     round: args.number("round", 0),
     lastIndex: logIndex(args.number("end", 0)),
     leaseLeftMs: args.number("left", 0),
-    word: messages.originAt(numberOf(at), numberOf(bootId)),
+    origin: messages.originAt(numberOf(at), numberOf(bootId)),
   });
 }
 

@@ -4,7 +4,7 @@ import { MAX_LOCK_ROWS, MAX_LOCKS } from "../../../src/base/limits.ts";
 import { fencingToken, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
 import type { LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
-import { decodeDiallerFrame } from "../../../src/transport/codec.ts";
+import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { H } from "../../support/timing.ts";
 import { reportOf, LockFixture, updateOf } from "./support/fixture.ts";
@@ -12,7 +12,7 @@ import { reportOf, LockFixture, updateOf } from "./support/fixture.ts";
 const [HOLDER, LATECOMER] = [memberAt(1), memberAt(2)];
 const HELD = { held: true, token: fencingToken(5) };
 const RELEASED = { token: fencingToken(5) };
-const WAITING = { waitedMs: 0, looks: true };
+const WAITING = { waitedMs: 0, isSubscribed: true };
 
 const namesOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}-${at}`);
@@ -22,7 +22,7 @@ function fullLeader(waitUntilMs = 0) {
   const fixture = new LockFixture({ leads: { waitUntil: monotonicMs(waitUntilMs) } }, 0);
   let now = 0;
   const updatesOf = (sent: readonly LockOutgoing[]): LockUpdate[] =>
-    sent.flatMap(({ to, message }) => (to.id === LATECOMER.id && message.kind === "lockTell" ? [message] : []));
+    sent.flatMap(({ to, message }) => (to.id === LATECOMER.id && message.kind === "lockUpdate" ? [message] : []));
   const send = (
     from: typeof HOLDER,
     names: readonly string[],
@@ -30,7 +30,7 @@ function fullLeader(waitUntilMs = 0) {
     ackedSeq = 0,
   ): LockUpdate[] => {
     const rows = names.flatMap((name) => reportOf(0, { name, ...state }).rows);
-    return updatesOf(fixture.receive((now += 0.01), from, reportOf(now, null, { rows, heard: ackedSeq })));
+    return updatesOf(fixture.receive((now += 0.01), from, reportOf(now, null, { rows, ackedSeq })));
   };
   const held = namesOf("held", MAX_LOCKS);
   while (held.length > 0) send(HOLDER, held.splice(0, MAX_LOCK_ROWS), HELD);
@@ -46,7 +46,7 @@ it("a member keeps the refusal of a share when the request is repeated", () => {
     interest: { kind: "share", set: "orders/", size: 8, client: "a", more: true },
   } as const;
   fixture.step(0, request);
-  fixture.receive(1, HOLDER, updateOf(0, null, { number: 1, shares: [{ set: "orders/", of: null, refused: true }] }));
+  fixture.receive(1, HOLDER, updateOf(0, null, { seq: 1, shares: [{ set: "orders/", size: null, refused: true }] }));
   expect(fixture.step(2, request).send).toEqual([]);
   expect(fixture.locks.issueShareStatus(request.interest, fixture.now(2))?.reason).toBe("too-many-locks");
 });
@@ -64,7 +64,7 @@ describe("a leader with a full table", () => {
     const { send, runUntil } = fullLeader(H);
     for (const prefix of ["a", "b", "c"]) send(LATECOMER, namesOf(prefix, MAX_LOCK_ROWS), WAITING);
     const updates = runUntil(H);
-    for (const update of updates) expect(decodeDiallerFrame(Buffer.from(JSON.stringify(update))).kind).toBe("lockTell");
+    for (const update of updates) expect(decodeDiallerFrame(encode(update).subarray(4)).kind).toBe("lockUpdate");
     expect(rowsOf(updates).filter(({ refused }) => refused)).toHaveLength(3 * MAX_LOCK_ROWS);
   });
 
@@ -74,9 +74,9 @@ describe("a leader with a full table", () => {
     runUntil(3 * H);
     const repeated = send(LATECOMER, [], {});
     expect(rowsOf(repeated)).toMatchObject([{ name: "x", refused: true }]);
-    send(LATECOMER, [], {}, repeated[0]?.number);
+    send(LATECOMER, [], {}, repeated[0]?.seq);
     runUntil(6 * H);
-    expect(rowsOf(send(LATECOMER, [], {}, repeated[0]?.number))).toEqual([]);
+    expect(rowsOf(send(LATECOMER, [], {}, repeated[0]?.seq))).toEqual([]);
   });
 
   it("does not send a refusal once the repeated request has been admitted", () => {

@@ -40,7 +40,7 @@ class Pair {
     for (const end = this.now + forMs; this.now < end;) {
       this.now = Math.min(end, this.now + H);
       const at = holderMs(this.now);
-      this.leader.setView({ leads: { lastContactOf: () => ({ word: { life: BOOT_ID, at }, at }) } });
+      this.leader.setView({ leads: { lastContactOf: () => ({ origin: { bootId: BOOT_ID, at }, at }) } });
       this.stepLeader({ kind: "tick" });
       this.step({ kind: "tick" });
     }
@@ -80,7 +80,7 @@ it.each([false, true])("a delayed report does not revive a grant (report of an e
   pair.step({ kind: "request", interest: lockOf("a") });
   const first = present(pair.token, "granted");
   pair.run(2 * H);
-  const held = pair.reports.find((report) => report.kind === "lockAsk" && report.rows[0]?.held === true);
+  const held = pair.reports.find((report) => report.kind === "lockReport" && report.rows[0]?.held === true);
   pair.run(1);
   pair.release();
   pair.run(2 * H);

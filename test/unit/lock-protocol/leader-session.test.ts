@@ -31,9 +31,9 @@ it("LeaderSession does not duplicate a lock that changes again before its report
 it("LeaderSession holds a report back rather than date it before the previous one", () => {
   const session = new LeaderSession<LocalLock>({ id: memberId("1".repeat(32)), name: "app-1" }, term(1), REMOTE);
   session.nextBatch(at(10), HEARTBEAT_MS);
-  const update = { kind: "lockTell", term: term(1), firstRound: 1, number: 1, since: 0, rows: [] } as const;
-  const word = { life: 1, at: holderMs(10) };
-  session.onUpdate({ ...update, heard: holderMs(10), word, goodForMs: 100, closedMs: null });
+  const update = { kind: "lockUpdate", term: term(1), firstRound: 1, seq: 1, baseSeq: 0, rows: [] } as const;
+  const origin = { bootId: 1, at: holderMs(10) };
+  session.onUpdate({ ...update, ackedReportAt: holderMs(10), origin, ttlMs: 100, graceMs: null });
   const lock = new LocalLock("report");
   session.enqueue(lock);
   expect(session.nextBatch(at(9), HEARTBEAT_MS)).toBeNull();

@@ -10,7 +10,7 @@ import { D, H } from "../../support/timing.ts";
 
 const [ONE, TWO] = [memberAt(1), memberAt(2)];
 const VOTERS = [0, 1, 2].map((position) => memberAt(position).id);
-const WAITING: Partial<LockReportRow> = { waitedMs: 0, looks: true };
+const WAITING: Partial<LockReportRow> = { waitedMs: 0, isSubscribed: true };
 const LONG_AGO = monotonicMs(-3_600_000);
 
 /** By default, the only voter, with no grants of earlier leaders outstanding. */
@@ -21,7 +21,7 @@ function leading(leads: Partial<LeadingView> = {}): LockFixture {
 }
 
 function updatesTo(sent: readonly LockOutgoing[], to: Member): readonly LockUpdate[] {
-  return sent.flatMap(({ to: { id }, message }) => (id === to.id && message.kind === "lockTell" ? [message] : []));
+  return sent.flatMap(({ to: { id }, message }) => (id === to.id && message.kind === "lockUpdate" ? [message] : []));
 }
 
 /** Delivers a report about the lock "x", and summarizes the leader's response. Null if there is none. */
@@ -31,26 +31,26 @@ function sendReport(
   from: Member,
   row: Partial<LockReportRow> | null,
   changes: Partial<LockReport> = {},
-): { readonly token: number | null; readonly holder: string | null; readonly goodForMs: number } | null {
+): { readonly token: number | null; readonly holder: string | null; readonly ttlMs: number } | null {
   const [update] = updatesTo(fixture.receive(atMs, from, reportOf(atMs, row, changes)), from);
   const updateRow = update?.rows.find(({ name }) => name === "x");
   if (update === undefined) return null;
-  return { token: updateRow?.token ?? null, holder: updateRow?.holder ?? null, goodForMs: update.goodForMs };
+  return { token: updateRow?.token ?? null, holder: updateRow?.holder ?? null, ttlMs: update.ttlMs };
 }
 
 describe("LockLeader", () => {
   it("grants a free lock immediately, to one member only", () => {
     const fixture = leading();
-    expect(sendReport(fixture, 10, ONE, WAITING)).toEqual({ token: 1_011, holder: "m1", goodForMs: USABLE_TTL });
+    expect(sendReport(fixture, 10, ONE, WAITING)).toEqual({ token: 1_011, holder: "m1", ttlMs: USABLE_TTL });
     expect(sendReport(fixture, 20, TWO, WAITING)).toMatchObject({ token: null, holder: "m1" });
   });
 
   it("grants a released lock to the longest waiter on any pod", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, WAITING);
-    sendReport(fixture, 20, TWO, { waitedMs: 5, looks: true });
+    sendReport(fixture, 20, TWO, { waitedMs: 5, isSubscribed: true });
     fixture.step(30, { kind: "request", interest: lockOf("a") });
-    const release = { token: fencingToken(1_011), renewed: true, waitedMs: 0, looks: true };
+    const release = { token: fencingToken(1_011), renewed: true, waitedMs: 0, isSubscribed: true };
     const sent = fixture.receive(40, ONE, reportOf(40, release));
     expect(updatesTo(sent, TWO)[0]?.rows).toMatchObject([{ token: 1_012, holder: "m2" }]);
     expect(updatesTo(sent, ONE)[0]?.rows).toMatchObject([{ token: null, holder: "m2" }]);
@@ -64,7 +64,7 @@ describe("LockLeader", () => {
     const sent = fixture.receive(30 + D, TWO, reportOf(30 + D, release));
     expect(updatesTo(sent, ONE)).toEqual([]);
     fixture.setView({
-      leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(40 + D) }, at: holderMs(40 + D) }) },
+      leads: { lastContactOf: () => ({ origin: { bootId: 1, at: holderMs(40 + D) }, at: holderMs(40 + D) }) },
     });
     expect(updatesTo(fixture.step(40 + D).send, ONE)[0]?.rows).toMatchObject([{ token: 1_012 }]);
   });
@@ -88,16 +88,16 @@ describe("LockLeader", () => {
     ["the promises of its newest round", { leaseStart: holderMs(-500) }, USABLE_TTL - 510],
     ["the group lease", { groupLeaseEnd: holderMs(700) }, 690],
     ["the usable TTL", {}, USABLE_TTL],
-  ])("sends no grant that outlasts %s (N3)", (_, leads, goodForMs) => {
-    expect(sendReport(leading(leads), 10, ONE, WAITING)?.goodForMs).toBe(goodForMs);
+  ])("sends no grant that outlasts %s (N3)", (_, leads, ttlMs) => {
+    expect(sendReport(leading(leads), 10, ONE, WAITING)?.ttlMs).toBe(ttlMs);
   });
 
   it("reassigns a lock one TTL after its last update to the holder (N4)", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, WAITING);
-    const contact = { word: { life: 1, at: holderMs(500) }, at: holderMs(500) };
+    const contact = { origin: { bootId: 1, at: holderMs(500) }, at: holderMs(500) };
     fixture.setView({ leads: { lastContactOf: (member) => (member === ONE.id ? contact : null) } });
-    expect(updatesTo(fixture.step(500).send, ONE)).toMatchObject([{ word: contact.word }]);
+    expect(updatesTo(fixture.step(500).send, ONE)).toMatchObject([{ origin: contact.origin }]);
     expect(fixture.locks.wakeAt(fixture.now(500))).toBe(500 + TTL);
     sendReport(fixture, 500 + TTL - 1, TWO, WAITING);
     expect(updatesTo(fixture.step(500 + TTL - 0.5).send, TWO)).toEqual([]);
@@ -132,7 +132,7 @@ describe("LockLeader", () => {
   it("does not return a lock to a restarted sidecar before the old grant has expired (N8)", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, WAITING);
-    const restarted = (atMs: number): Partial<LockReport> => ({ word: { life: 2, at: holderMs(atMs) } });
+    const restarted = (atMs: number): Partial<LockReport> => ({ origin: { bootId: 2, at: holderMs(atMs) } });
     expect(sendReport(fixture, 20, ONE, WAITING, restarted(20))).toMatchObject({ token: null, holder: "m1" });
     expect(sendReport(fixture, 9 + TTL, ONE, WAITING, restarted(9 + TTL))).toMatchObject({ token: null });
     expect(updatesTo(fixture.step(10 + TTL).send, ONE)[0]?.rows).toMatchObject([{ token: 1_012 }]);
@@ -170,14 +170,16 @@ describe("LockLeader", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, WAITING);
     const at = 10 + 2 * H;
-    fixture.setView({ leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(at) }, at: holderMs(at) }) } });
-    expect(updatesTo(fixture.step(at).send, ONE)).toMatchObject([{ number: 2, since: 0, rows: [{ token: 1_011 }] }]);
+    fixture.setView({
+      leads: { lastContactOf: () => ({ origin: { bootId: 1, at: holderMs(at) }, at: holderMs(at) }) },
+    });
+    expect(updatesTo(fixture.step(at).send, ONE)).toMatchObject([{ seq: 2, baseSeq: 0, rows: [{ token: 1_011 }] }]);
   });
 
   it("sends no renewal to a pod that holds no lock", () => {
     const fixture = leading();
     sendReport(fixture, 10, ONE, null);
-    fixture.setView({ leads: { lastContactOf: () => ({ word: { life: 1, at: holderMs(H) }, at: holderMs(H) }) } });
+    fixture.setView({ leads: { lastContactOf: () => ({ origin: { bootId: 1, at: holderMs(H) }, at: holderMs(H) }) } });
     expect(fixture.step(H).send).toEqual([]);
   });
 
@@ -278,12 +280,12 @@ describe("a waiter whose grant expires", () => {
   function grantAndExpire(afterGrant: (fixture: LockFixture) => void): LockFixture {
     const fixture = new LockFixture({ earlierPromiseEnd: monotonicMs(-3_600_000), leads: {} });
     fixture.step(0);
-    fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, looks: true }));
+    fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, isSubscribed: true }));
     expect(fixture.locks.table(fixture.now(10))).toMatchObject([{ holder: { token: 1_011 }, waiting: [] }]);
     afterGrant(fixture);
     fixture.step(20 + TTL);
     // The stalled member resumes, and has no change to report.
-    const contact = { word: { life: 1, at: holderMs(30 + TTL) }, at: holderMs(30 + TTL) };
+    const contact = { origin: { bootId: 1, at: holderMs(30 + TTL) }, at: holderMs(30 + TTL) };
     fixture.setView({ leads: { lastContactOf: () => contact } });
     fixture.step(30 + TTL);
     return fixture;

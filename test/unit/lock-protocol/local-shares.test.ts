@@ -10,8 +10,8 @@ import { USABLE_TTL, LockFixture, TTL, updateOf } from "./support/fixture.ts";
 const LEADER = memberAt(1);
 const SHARE_ID = { set: "orders/", size: 8, client: "a" };
 const SHARE = { kind: "share", ...SHARE_ID, more: true } as const;
-const ASSIGNEE = { client: "a", of: 8 };
-const SET = { set: "orders/", of: 8, refused: false };
+const ASSIGNEE = { client: "a", size: 8 };
+const SET = { set: "orders/", size: 8, refused: false };
 
 class Pod {
   readonly fixture = new LockFixture();
@@ -28,8 +28,8 @@ class Pod {
     changes: Partial<LockUpdate> = {},
   ): readonly LockOutgoing[] {
     this.#seq += 1;
-    const all = rows.flatMap((row) => updateOf(0, { holder: "m0", seat: ASSIGNEE, ...row }).rows);
-    const payload = { rows: all, number: this.#seq, since: this.#seq - 1, ...changes };
+    const all = rows.flatMap((row) => updateOf(0, { holder: "m0", assignee: ASSIGNEE, ...row }).rows);
+    const payload = { rows: all, seq: this.#seq, baseSeq: this.#seq - 1, ...changes };
     return this.fixture.receive(atMs, LEADER, updateOf(atMs - 1, null, payload));
   }
 
@@ -39,7 +39,7 @@ class Pod {
 }
 
 const shareRowsOf = (sent: readonly LockOutgoing[]): readonly ShareReportRow[] =>
-  sent.flatMap(({ message }) => (message.kind === "lockAsk" ? (message.shares ?? []) : []));
+  sent.flatMap(({ message }) => (message.kind === "lockReport" ? (message.shares ?? []) : []));
 
 describe("a share", () => {
   it("is reported as one row, whatever its size, and again to a new leader", () => {
@@ -49,10 +49,10 @@ describe("a share", () => {
       interest: { kind: "share", set: "orders/", size: 1_024, client: "a", more: true },
     } as const;
     expect(shareRowsOf(fixture.step(0, request).send)).toEqual([
-      { set: "orders/", client: "a", of: 1_024, waitedMs: 0 },
+      { set: "orders/", client: "a", size: 1_024, waitedMs: 0 },
     ]);
     fixture.setView({ leader: memberAt(2) });
-    expect(shareRowsOf(fixture.step(10).send)).toEqual([{ set: "orders/", client: "a", of: 1_024, waitedMs: 10 }]);
+    expect(shareRowsOf(fixture.step(10).send)).toEqual([{ set: "orders/", client: "a", size: 1_024, waitedMs: 10 }]);
   });
 
   it("lists the client's partitions with one deadline for all", () => {
@@ -88,7 +88,7 @@ describe("a share", () => {
     pod.fixture.setView({ leader: null });
     pod.fixture.step(6);
     pod.fixture.setView({ leader: LEADER });
-    const cancellation = { set: "orders/", client: "a", of: 8, waitedMs: null };
+    const cancellation = { set: "orders/", client: "a", size: 8, waitedMs: null };
     expect(shareRowsOf(pod.fixture.step(7).send)).toEqual([cancellation]);
     pod.receive(9, []);
     const sent = pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }]);

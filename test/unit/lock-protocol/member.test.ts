@@ -19,7 +19,7 @@ function holding(): LockFixture {
 }
 
 function reportsOf(sent: readonly { readonly message: LockMessage }[]): readonly LockReport[] {
-  return sent.flatMap(({ message }) => (message.kind === "lockAsk" ? [message] : []));
+  return sent.flatMap(({ message }) => (message.kind === "lockReport" ? [message] : []));
 }
 
 /** The member loses the leader and finds it again. */
@@ -44,7 +44,7 @@ describe("a hold", () => {
     const { events } = fixture.step(USABLE_TTL + 5, {
       kind: "message",
       from: LEADER,
-      message: updateOf(USABLE_TTL - 5, null, { number: 1, since: 1 }),
+      message: updateOf(USABLE_TTL - 5, null, { seq: 1, baseSeq: 1 }),
     });
     expect(events).toEqual([{ kind: "lockLapsed", name: "x", token: TOKEN }]);
     expect(fixture.holds(USABLE_TTL + 6)).toBe(false);
@@ -66,7 +66,7 @@ describe("a hold", () => {
 
   it("is renewed by the leadership that has confirmed it (N6)", () => {
     const fixture = holding();
-    fixture.receive(1_001, LEADER, updateOf(1_000, null, { number: 1, since: 1 }));
+    fixture.receive(1_001, LEADER, updateOf(1_000, null, { seq: 1, baseSeq: 1 }));
     expect(fixture.holds(1_000 + USABLE_TTL - 1)).toBe(true);
   });
 
@@ -102,20 +102,20 @@ describe("a hold", () => {
         fixture.step(atMs, { kind: "request", interest: { kind: "watch", name: `${leader}`, client: "a" } }).send,
       )[0]?.promisedMs;
     };
-    const closedMs = 90_000;
-    fixture.receive(10, LEADER, updateOf(9, null, { closedMs }));
+    const graceMs = 90_000;
+    fixture.receive(10, LEADER, updateOf(9, null, { graceMs }));
     // The leader that made the announcement is sent only the voter's own bound.
     expect(promised(H, 1)).toBe(TTL - D - H);
-    expect(promised(1_010, 2)).toBe(closedMs - 1_000);
-    fixture.receive(1_020, memberAt(2), updateOf(1_019, null, { term: term(4), closedMs: 0 }));
-    expect(promised(2_010, 3)).toBe(closedMs - 2_000);
+    expect(promised(1_010, 2)).toBe(graceMs - 1_000);
+    fixture.receive(1_020, memberAt(2), updateOf(1_019, null, { term: term(4), graceMs: 0 }));
+    expect(promised(2_010, 3)).toBe(graceMs - 2_000);
   });
 
   it("is not revived by a delayed update (N7)", () => {
     const fixture = holding();
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
     fixture.step(20, { kind: "request", interest: lockOf("b") });
-    fixture.receive(30, LEADER, updateOf(0, GRANT, { number: 2, since: 1 }));
+    fixture.receive(30, LEADER, updateOf(0, GRANT, { seq: 2, baseSeq: 1 }));
     expect(fixture.holds(31, "b")).toBe(false);
   });
 
@@ -154,10 +154,10 @@ describe("a hold", () => {
     const ackedAt = 2 * TTL;
     fixture.step(ackedAt - 2);
     // Update 2 repeats the grant and is delayed. Update 3 frees the lock and is lost.
-    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, null, { number: 3, since: 3 }));
+    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, null, { seq: 3, baseSeq: 3 }));
     fixture.step(ackedAt + 20);
     fixture.step(ackedAt + 21, { kind: "request", interest: lockOf("b") });
-    fixture.receive(ackedAt + 22, LEADER, updateOf(ackedAt - 5, GRANT, { number: 2, since: 1 }));
+    fixture.receive(ackedAt + 22, LEADER, updateOf(ackedAt - 5, GRANT, { seq: 2, baseSeq: 1 }));
     expect(fixture.holds(ackedAt + 23, "b")).toBe(false);
   });
 
@@ -167,27 +167,27 @@ describe("a hold", () => {
     const ackedAt = 2 * TTL;
     fixture.step(ackedAt - 2);
     // Update 2 repeats the grant and is delayed.
-    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, { holder: null }, { number: 3, since: 2 }));
+    fixture.receive(ackedAt - 1, LEADER, updateOf(ackedAt - 2, { holder: null }, { seq: 3, baseSeq: 2 }));
     fixture.step(ackedAt + 20);
     reopenSession(fixture, ackedAt + 1_200);
     fixture.step(ackedAt + 1_300, { kind: "request", interest: lockOf("b") });
-    fixture.receive(ackedAt + 1_301, LEADER, updateOf(ackedAt - 5, GRANT, { number: 2, since: 1 }));
+    fixture.receive(ackedAt + 1_301, LEADER, updateOf(ackedAt - 5, GRANT, { seq: 2, baseSeq: 1 }));
     expect(fixture.holds(ackedAt + 1_302, "b")).toBe(false);
   });
 
   it("is not revived by a delayed grant with a long TTL after its token has been evicted (N7)", () => {
     const fixture = holding();
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 });
-    fixture.receive(100, LEADER, updateOf(10, { holder: null }, { number: 3, since: 2 }));
+    fixture.receive(100, LEADER, updateOf(10, { holder: null }, { seq: 3, baseSeq: 2 }));
     const evictedAt = 100 + TTL;
     reopenSession(fixture, evictedAt);
     const report = reportsOf(fixture.step(evictedAt + 10, { kind: "request", interest: lockOf("b") }).send);
     expect(report[0]?.rows).toMatchObject([{ token: null }]);
     // The leader had received a heartbeat reply at 50, but not yet the release.
-    fixture.receive(evictedAt + 11, LEADER, updateOf(50, GRANT, { number: 2, since: 1, goodForMs: 4 * TTL }));
+    fixture.receive(evictedAt + 11, LEADER, updateOf(50, GRANT, { seq: 2, baseSeq: 1, ttlMs: 4 * TTL }));
     expect(fixture.holds(evictedAt + 12, "b")).toBe(false);
     const next = { ...GRANT, token: fencingToken(TOKEN + 1) };
-    fixture.receive(evictedAt + 13, LEADER, updateOf(evictedAt + 10, next, { number: 4, since: 3 }));
+    fixture.receive(evictedAt + 13, LEADER, updateOf(evictedAt + 10, next, { seq: 4, baseSeq: 3 }));
     expect(fixture.holds(evictedAt + 14, "b")).toBe(true);
   });
 
@@ -195,7 +195,7 @@ describe("a hold", () => {
     const fixture = holding();
     const release = reportsOf(fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
     expect(release[0]?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true }]);
-    fixture.receive(11, LEADER, updateOf(10, { holder: null }, { number: 2, since: 1 }));
+    fixture.receive(11, LEADER, updateOf(10, { holder: null }, { seq: 2, baseSeq: 1 }));
     const [again] = reportsOf(fixture.step(10 + TTL - 1, { kind: "request", interest: lockOf("a") }).send);
     expect(again?.rows).toMatchObject([{ token: TOKEN }]);
   });
@@ -203,7 +203,7 @@ describe("a hold", () => {
   it("is not created by an update for an earlier sidecar process (N8)", () => {
     const fixture = new LockFixture();
     fixture.step(0, { kind: "request", interest: lockOf("a") });
-    fixture.receive(1, LEADER, updateOf(0, GRANT, { word: { life: BOOT_ID + 1, at: holderMs(0) } }));
+    fixture.receive(1, LEADER, updateOf(0, GRANT, { origin: { bootId: BOOT_ID + 1, at: holderMs(0) } }));
     expect(fixture.holds(2)).toBe(false);
   });
 
@@ -252,7 +252,7 @@ describe("a lock with a keep time", () => {
     const reports = reportsOf(fixture.step(110, { kind: "stop" }).send);
     expect(reports[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 400 }]);
     expect(fixture.locks.isIdle).toBe(false);
-    fixture.receive(111, LEADER, updateOf(110, { holder: "m0" }, { number: 2, since: 1 }));
+    fixture.receive(111, LEADER, updateOf(110, { holder: "m0" }, { seq: 2, baseSeq: 1 }));
     expect(fixture.locks.isIdle).toBe(true);
   });
 });
@@ -292,7 +292,9 @@ describe("LockMember", () => {
     fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.step(1, { kind: "cancel", interest: lockOf("a") });
     const [first] = reportsOf(fixture.receive(2, LEADER, updateOf(0, GRANT)));
-    expect(first?.rows).toMatchObject([{ token: TOKEN, held: false, renewed: true, waitedMs: null, looks: false }]);
+    expect(first?.rows).toMatchObject([
+      { token: TOKEN, held: false, renewed: true, waitedMs: null, isSubscribed: false },
+    ]);
   });
 
   it("keeps one report in flight, and retransmits it after a timeout", () => {
@@ -313,13 +315,13 @@ describe("LockMember", () => {
     const fixture = holding();
     fixture.step(1, { kind: "request", interest: lockOf("b") });
     fixture.step(2, { kind: "setEligible", eligible: false });
-    fixture.receive(3, LEADER, updateOf(2, null, { number: 1, since: 1 }));
+    fixture.receive(3, LEADER, updateOf(2, null, { seq: 1, baseSeq: 1 }));
     expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
       isLeader: false,
       reason: "draining",
     });
     const [first] = reportsOf(fixture.step(4, { kind: "release", name: "x", token: TOKEN, keepMs: 0 }).send);
-    expect(first?.rows).toMatchObject([{ held: false, waitedMs: null, looks: true }]);
+    expect(first?.rows).toMatchObject([{ held: false, waitedMs: null, isSubscribed: true }]);
   });
 
   it("keeps a refusal for a repeated request, but reports a new request to the leader", () => {
@@ -352,7 +354,7 @@ describe("a watcher", () => {
 
   it("subscribes to the lock without waiting for it", () => {
     const [report] = reportsOf(new LockFixture().step(0, { kind: "request", interest: watch }).send);
-    expect(report?.rows).toMatchObject([{ looks: true, waitedMs: null }]);
+    expect(report?.rows).toMatchObject([{ isSubscribed: true, waitedMs: null }]);
   });
 
   it.each(["request", "suspend", "cancel"] as const)(
@@ -375,7 +377,7 @@ describe("an additional local waiter", () => {
       fixture.step(atMs, { kind: "message", from: LEADER, message });
     expect(receive(1, updateOf(0, { holder: "m2" }))).toMatchObject({ changed: ["x"], answered: ["x"] });
     expect(fixture.step(2, { kind: "request", interest: lockOf("b") }).changed).toEqual([]);
-    const update = updateOf(2, { holder: "m2" }, { number: 2, since: 1 });
+    const update = updateOf(2, { holder: "m2" }, { seq: 2, baseSeq: 1 });
     expect(receive(3, update)).toMatchObject({ changed: [], answered: ["x"] });
   });
 });

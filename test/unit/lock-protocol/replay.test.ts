@@ -12,7 +12,7 @@ function follower() {
   const fixture = new LockFixture();
   let [now, number] = [0, 0];
   const reply = (row: Partial<LockUpdateRow>): void =>
-    void fixture.receive(now, memberAt(1), updateOf(now, row, { since: number, number: (number += 1) }));
+    void fixture.receive(now, memberAt(1), updateOf(now, row, { baseSeq: number, seq: (number += 1) }));
   const request = (name: string): void =>
     void fixture.step((now += 0.01), { kind: "request", interest: { kind: "lock", name, client: "a" } });
   const release = (name: string): void =>
@@ -32,7 +32,7 @@ function follower() {
     /** The names in the first message to a new leader. */
     elect(): readonly string[] {
       fixture.setView({ leader: memberAt(2), term: term(4) });
-      const rows = fixture.step(now).send.flatMap(({ message }) => (message.kind === "lockAsk" ? message.rows : []));
+      const rows = fixture.step(now).send.flatMap(({ message }) => (message.kind === "lockReport" ? message.rows : []));
       return rows.map(({ name }) => name);
     },
   };

@@ -30,7 +30,7 @@ class ShareFixture {
     const many = { commitIndex: logIndex(4_000), lastIndex: logIndex(4_000) };
     const lastContactOf: LeadingView["lastContactOf"] = (member) => {
       if (this.unresponsive.has(member)) return null;
-      return { word: { life: 1, at: holderMs(this.nowMs) }, at: holderMs(this.nowMs) };
+      return { origin: { bootId: 1, at: holderMs(this.nowMs) }, at: holderMs(this.nowMs) };
     };
     this.#fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: { ...many, lastContactOf, ...leads } });
     this.#fixture.step(0);
@@ -38,7 +38,7 @@ class ShareFixture {
 
   #record({ send }: Pick<LockEffects, "send">): readonly LockOutgoing[] {
     for (const { to, message } of send) {
-      if (message.kind !== "lockTell") continue;
+      if (message.kind !== "lockUpdate") continue;
       const held = this.held.get(to.name) ?? new Map<string, LockUpdateRow>();
       this.held.set(to.name, held);
       for (const row of message.rows) {
@@ -65,7 +65,7 @@ class ShareFixture {
     this.nowMs += 1;
     const report = reportOf(this.nowMs, null);
     const all = rows.flatMap((row) => reportOf(0, row).rows);
-    const shareRows = shares.map((share) => ({ set: "orders/", client: "a", of: 8, waitedMs: 0, ...share }));
+    const shareRows = shares.map((share) => ({ set: "orders/", client: "a", size: 8, waitedMs: 0, ...share }));
     const send = this.#fixture.receive(this.nowMs, from, { ...report, rows: all, shares: shareRows });
     this.#record({ send });
   }
@@ -140,10 +140,10 @@ describe("fewest-first assignment", () => {
 
   it("also spreads the locks of a set that are requested by name", () => {
     const fixture = new ShareFixture();
-    fixture.sendReport(ONE, [{ name: "controllers/gc", waitedMs: 0, looks: true }]);
-    fixture.sendReport(TWO, [{ name: "controllers/cron", waitedMs: 0, looks: true }]);
-    fixture.sendReport(ONE, [{ name: "controllers/cron", waitedMs: 900, looks: true }]);
-    fixture.sendReport(THREE, [{ name: "controllers/cron", waitedMs: 0, looks: true }]);
+    fixture.sendReport(ONE, [{ name: "controllers/gc", waitedMs: 0, isSubscribed: true }]);
+    fixture.sendReport(TWO, [{ name: "controllers/cron", waitedMs: 0, isSubscribed: true }]);
+    fixture.sendReport(ONE, [{ name: "controllers/cron", waitedMs: 900, isSubscribed: true }]);
+    fixture.sendReport(THREE, [{ name: "controllers/cron", waitedMs: 0, isSubscribed: true }]);
     const cron = fixture.held.get(TWO.name)?.get("controllers/cron");
     fixture.sendReport(TWO, [{ name: "controllers/cron", token: cron?.token ?? null, renewed: true }]);
     expect(fixture.held.get(THREE.name)?.has("controllers/cron")).toBe(true);
@@ -154,7 +154,7 @@ describe("fewest-first assignment", () => {
     fixture.sendReport(ONE, [], [{ client: "a" }, { client: "b" }]);
     fixture.requestShare(TWO);
     fixture.run(REBALANCE_DELAY_MS);
-    const clients = [...(fixture.held.get(ONE.name)?.values() ?? [])].map(({ seat }) => seat?.client);
+    const clients = [...(fixture.held.get(ONE.name)?.values() ?? [])].map(({ assignee }) => assignee?.client);
     const countOf = (client: string): number => clients.filter((each) => each === client).length;
     expect([countOf("a"), countOf("b"), fixture.count(TWO)]).toEqual([3, 3, 2]);
   });
@@ -182,9 +182,9 @@ describe("rebalancing", () => {
 
   it("revokes nothing more from a client while another is slow to release", () => {
     const fixture = new ShareFixture();
-    for (const pod of [ONE, TWO]) fixture.requestShare(pod, { of: 10 });
+    for (const pod of [ONE, TWO]) fixture.requestShare(pod, { size: 10 });
     fixture.run(REBALANCE_DELAY_MS);
-    fixture.requestShare(THREE, { of: 10 });
+    fixture.requestShare(THREE, { size: 10 });
     fixture.run(REBALANCE_DELAY_MS);
     const [less, more] = [ONE, TWO].toSorted((one, other) => fixture.wanted(one).length - fixture.wanted(other).length);
     for (const [pod, count] of [
@@ -229,9 +229,9 @@ describe("a request with a different partition count", () => {
     const fixture = new ShareFixture();
     fixture.requestShare(ONE);
     fixture.run(REBALANCE_DELAY_MS);
-    fixture.requestShare(TWO, { of: 4 });
+    fixture.requestShare(TWO, { size: 4 });
     fixture.run(2 * REBALANCE_DELAY_MS);
-    expect(fixture.sets.get(`${TWO.name} orders/`)).toEqual({ set: "orders/", of: 8, refused: false });
+    expect(fixture.sets.get(`${TWO.name} orders/`)).toEqual({ set: "orders/", size: 8, refused: false });
     fixture.requestShare(ONE, { waitedMs: null });
     fixture.run(REBALANCE_DELAY_MS);
     expect(fixture.counts, "the old holder may still act").toEqual([8, 0, 0]);
@@ -241,7 +241,7 @@ describe("a request with a different partition count", () => {
       renewed: true,
     }));
     fixture.sendReport(ONE, rows);
-    expect(fixture.sets.get(`${TWO.name} orders/`)).toEqual({ set: "orders/", of: 4, refused: false });
+    expect(fixture.sets.get(`${TWO.name} orders/`)).toEqual({ set: "orders/", size: 4, refused: false });
     expect(fixture.counts).toEqual([0, 4, 0]);
   });
 
@@ -249,31 +249,33 @@ describe("a request with a different partition count", () => {
     const fixture = new ShareFixture();
     fixture.requestShare(ONE);
     fixture.run(REBALANCE_DELAY_MS);
-    fixture.requestShare(TWO, { of: 4 });
+    fixture.requestShare(TWO, { size: 4 });
     fixture.run(2 * REBALANCE_DELAY_MS);
     fixture.unresponsive.add(ONE.id);
     fixture.run(TTL - 500);
     expect(fixture.count(TWO), "the unreachable pod may still act").toBe(0);
     fixture.run(1_000);
-    expect(fixture.sets.get(`${TWO.name} orders/`)).toMatchObject({ of: 4 });
+    expect(fixture.sets.get(`${TWO.name} orders/`)).toMatchObject({ size: 4 });
     expect(fixture.count(TWO)).toBe(4);
   });
 
   it("is not adopted by a new leader that has learned of a hold under the old count (N5)", () => {
     const voters = [memberAt(0), ...PODS].map(({ id }) => id);
     const fixture = new ShareFixture({ voters });
-    fixture.requestShare(TWO, { of: 4 });
-    fixture.sendReport(ONE, [{ name: "orders/7", token: fencingToken(900), held: true, seat: { client: "a", of: 8 } }]);
+    fixture.requestShare(TWO, { size: 4 });
+    fixture.sendReport(ONE, [
+      { name: "orders/7", token: fencingToken(900), held: true, assignee: { client: "a", size: 8 } },
+    ]);
     fixture.sendReport(THREE, []);
     fixture.run(3 * REBALANCE_DELAY_MS);
-    expect(fixture.sets.get(`${TWO.name} orders/`)).toMatchObject({ of: 8 });
+    expect(fixture.sets.get(`${TWO.name} orders/`)).toMatchObject({ size: 8 });
     expect(fixture.count(TWO)).toBe(0);
   });
 });
 
 it("a set that does not fit into the table is refused as a whole", () => {
   const fixture = new ShareFixture();
-  for (const set of ["a/", "b/", "c/", "d/"]) fixture.requestShare(ONE, { set, of: 1_024 });
-  fixture.requestShare(ONE, { set: "e/", of: 1 });
-  expect(fixture.sets.get(`${ONE.name} e/`)).toEqual({ set: "e/", of: null, refused: true });
+  for (const set of ["a/", "b/", "c/", "d/"]) fixture.requestShare(ONE, { set, size: 1_024 });
+  fixture.requestShare(ONE, { set: "e/", size: 1 });
+  expect(fixture.sets.get(`${ONE.name} e/`)).toEqual({ set: "e/", size: null, refused: true });
 });

@@ -19,9 +19,9 @@ const LONG_AGO = monotonicMs(-3_600_000);
 function tableOf(): readonly LockTableChunk[] {
   const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: {} });
   fixture.step(0);
-  fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, looks: true }));
-  fixture.receive(20, TWO, reportOf(20, { waitedMs: 5, looks: true }));
-  fixture.receive(30, TWO, reportOf(30, { name: "y", waitedMs: 0, looks: true }));
+  fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, isSubscribed: true }));
+  fixture.receive(20, TWO, reportOf(20, { waitedMs: 5, isSubscribed: true }));
+  fixture.receive(30, TWO, reportOf(30, { name: "y", waitedMs: 0, isSubscribed: true }));
   fixture.receive(40, TWO, reportOf(40, { name: "y", token: fencingToken(1_011), keepMs: 500 }));
   fixture.setView({ leads: null, leader: null, handedOverTo: TWO, round: 8 });
   const sent = fixture.step(50).send;
@@ -42,7 +42,7 @@ function successor(chunks: readonly LockMessage[], voters = 1): LockFixture {
 }
 
 function rowsOf(messages: readonly { readonly message: LockMessage }[]): LockUpdate["rows"] {
-  return messages.flatMap(({ message }) => (message.kind === "lockTell" ? message.rows : []));
+  return messages.flatMap(({ message }) => (message.kind === "lockUpdate" ? message.rows : []));
 }
 
 describe("a leader that hands over", () => {
@@ -54,15 +54,15 @@ describe("a leader that hands over", () => {
         round: 8,
         part: 0,
         parts: 1,
-        closedMs: 0,
+        graceMs: 0,
         peers: [
-          { member: ONE, life: 1, expiresInMs: TTL - 40, silentMs: 40 },
-          { member: TWO, life: 1, expiresInMs: TTL - 10, silentMs: 10 },
+          { member: ONE, bootId: 1, expiresInMs: TTL - 40, silentMs: 40 },
+          { member: TWO, bootId: 1, expiresInMs: TTL - 10, silentMs: 10 },
         ],
         rows: [
           {
             name: "x",
-            holder: { peer: 0, token: 1_011, seat: null },
+            holder: { peer: 0, token: 1_011, assignee: null },
             kept: null,
             waiting: [{ peer: 1, waitedMs: 35 }],
           },
@@ -76,15 +76,16 @@ describe("a leader that hands over", () => {
     const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: { voters: [SELF.id, ONE.id] } });
     fixture.step(0);
     fixture.receive(10, ONE, reportOf(10, null));
-    fixture.receive(20, ONE, reportOf(20, null, { word: { life: 2, at: holderMs(20) }, promisedMs: TTL }));
+    fixture.receive(20, ONE, reportOf(20, null, { origin: { bootId: 2, at: holderMs(20) }, promisedMs: TTL }));
     fixture.setView({ leads: null, leader: null, handedOverTo: ONE, round: 8 });
-    expect(fixture.step(30).send).toMatchObject([{ message: { kind: "lockTable", closedMs: 0 } }]);
+    expect(fixture.step(30).send).toMatchObject([{ message: { kind: "lockTable", graceMs: 0 } }]);
   });
 
   it("transfers only the waiters of responsive pods", () => {
     const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO, leads: {} });
     fixture.step(0);
-    for (const pod of [1, 2, 3]) fixture.receive(pod, memberAt(pod), reportOf(pod, { waitedMs: 0, looks: true }));
+    for (const pod of [1, 2, 3])
+      fixture.receive(pod, memberAt(pod), reportOf(pod, { waitedMs: 0, isSubscribed: true }));
     fixture.receive(D, memberAt(3), reportOf(D, null));
     fixture.setView({ leads: null, leader: null, handedOverTo: ONE, round: 8 });
     const table = { peers: [{ member: ONE }, { member: memberAt(3) }], rows: [{ waiting: [{ peer: 1 }] }] };
@@ -105,10 +106,10 @@ describe("a leader that hands over", () => {
 describe("a successor", () => {
   it("renews the imported holds, and preserves the order of waiters", () => {
     const fixture = successor(tableOf());
-    const word = { life: 1, at: holderMs(5) };
-    fixture.setView({ leads: { lastContactOf: () => ({ word, at: holderMs(5) }) } });
+    const origin = { bootId: 1, at: holderMs(5) };
+    fixture.setView({ leads: { lastContactOf: () => ({ origin, at: holderMs(5) }) } });
     expect(rowsOf(fixture.step(5).send)).toMatchObject([{ name: "x", token: 1_011 }]);
-    const release = reportOf(10, { token: fencingToken(1_011), waitedMs: 1, looks: true }, { round: 9 });
+    const release = reportOf(10, { token: fencingToken(1_011), waitedMs: 1, isSubscribed: true }, { round: 9 });
     expect(rowsOf(fixture.receive(10, ONE, release))).toContainEqual({
       name: "x",
       holder: "m2",
@@ -122,7 +123,7 @@ describe("a successor", () => {
     ["for one TTL if the table does not state their expiry", tableOf().map(withoutRevision5), TTL],
   ])("waits for the predecessor's grants %s (N4)", (_, table, endMs) => {
     const fixture = successor(table);
-    fixture.receive(endMs - 1, TWO, reportOf(endMs - 1, { waitedMs: 0, looks: true }, { round: 9 }));
+    fixture.receive(endMs - 1, TWO, reportOf(endMs - 1, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
     expect(fixture.locks.table(fixture.now(endMs - 1))).toMatchObject([{ name: "x", holder: { name: "m1" } }]);
     fixture.step(endMs);
     expect(fixture.locks.table(fixture.now(endMs))).toMatchObject([
@@ -133,7 +134,7 @@ describe("a successor", () => {
   it("passes its grace period on if it hands over before the table has arrived (N5)", () => {
     const fixture = successor([]);
     fixture.setView({ leads: null, leader: null, handedOverTo: TWO, round: 10 });
-    expect(fixture.step(100).send).toMatchObject([{ to: TWO, message: { kind: "lockTable", closedMs: TTL - 100 } }]);
+    expect(fixture.step(100).send).toMatchObject([{ to: TWO, message: { kind: "lockTable", graceMs: TTL - 100 } }]);
   });
 
   it("does not retain the chunks of the table", () => {
@@ -146,7 +147,7 @@ describe("a successor", () => {
 
   it("sends no updates before the table has arrived", () => {
     const fixture = successor([]);
-    const report = reportOf(10, { waitedMs: 0, looks: true }, { round: 9 });
+    const report = reportOf(10, { waitedMs: 0, isSubscribed: true }, { round: 9 });
     expect(fixture.receive(10, TWO, { ...report, rows: report.rows.map((row) => ({ ...row, name: "z" })) })).toEqual(
       [],
     );
@@ -156,10 +157,10 @@ describe("a successor", () => {
 
   it("grants no unreported lock for one TTL if the table is lost (N5)", () => {
     const fixture = successor([]);
-    fixture.receive(10, TWO, reportOf(10, { waitedMs: 0, looks: true }, { round: 9 }));
+    fixture.receive(10, TWO, reportOf(10, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
     expect(fixture.locks.wakeAt(fixture.now(10))).toBe(D / 2);
     fixture.step(D / 2);
-    fixture.receive(TTL - 1, TWO, reportOf(TTL - 1, { waitedMs: 0, looks: true }, { round: 9 }));
+    fixture.receive(TTL - 1, TWO, reportOf(TTL - 1, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
     expect(fixture.locks.table(fixture.now(TTL - 1))).toMatchObject([{ name: "x", holder: null }]);
     fixture.step(TTL);
     expect(fixture.locks.table(fixture.now(TTL))).toMatchObject([{ name: "x", holder: { name: "m2" } }]);
@@ -170,7 +171,7 @@ describe("a successor", () => {
     const holders = (): unknown =>
       fixture.locks.table(fixture.now(60))?.map(({ name, holder }) => [name, holder?.name]);
     const request = (atMs: number, from: Member): void => {
-      fixture.receive(atMs, from, reportOf(atMs, { name: "z", waitedMs: 0, looks: true }, { round: 9 }));
+      fixture.receive(atMs, from, reportOf(atMs, { name: "z", waitedMs: 0, isSubscribed: true }, { round: 9 }));
     };
     request(10, TWO);
     expect(holders()).toContainEqual(["z", undefined]);
@@ -181,21 +182,23 @@ describe("a successor", () => {
   it("adopts no partition count until it learns the one in use, which a table from 0.3.0 omits", () => {
     const holder = { peer: 0, token: fencingToken(1_011) };
     const rows = [{ name: "orders/7", holder, kept: null, waiting: [] }];
-    const peers = [{ member: ONE, life: 1 }];
+    const peers = [{ member: ONE, bootId: 1 }];
     const fixture = successor([
-      { kind: "lockTable", term: term(3), round: 8, part: 0, parts: 1, closedMs: 0, peers, rows },
+      { kind: "lockTable", term: term(3), round: 8, part: 0, parts: 1, graceMs: 0, peers, rows },
     ]);
     const setsOf = (messages: readonly LockOutgoing[]): readonly unknown[] =>
-      messages.flatMap(({ to, message }) => (to === TWO && message.kind === "lockTell" ? (message.shares ?? []) : []));
+      messages.flatMap(({ to, message }) =>
+        to === TWO && message.kind === "lockUpdate" ? (message.shares ?? []) : [],
+      );
     const shareReport = {
       ...reportOf(10, null, { round: 9 }),
-      shares: [{ set: "orders/", client: "b", of: 4, waitedMs: 0 }],
+      shares: [{ set: "orders/", client: "b", size: 4, waitedMs: 0 }],
     };
-    expect(setsOf(fixture.receive(10, TWO, shareReport))).toEqual([{ set: "orders/", of: null, refused: false }]);
-    const held = { name: "orders/7", token: holder.token, held: true, seat: { client: "a", of: 8 } };
+    expect(setsOf(fixture.receive(10, TWO, shareReport))).toEqual([{ set: "orders/", size: null, refused: false }]);
+    const held = { name: "orders/7", token: holder.token, held: true, assignee: { client: "a", size: 8 } };
     fixture.receive(20, ONE, reportOf(20, held, { round: 9 }));
-    const again = fixture.receive(30, TWO, { ...shareReport, word: { life: 1, at: holderMs(30) } });
-    expect(setsOf(again)).toEqual([{ set: "orders/", of: 8, refused: false }]);
+    const again = fixture.receive(30, TWO, { ...shareReport, origin: { bootId: 1, at: holderMs(30) } });
+    expect(setsOf(again)).toEqual([{ set: "orders/", size: 8, refused: false }]);
   });
 
   it("ignores an incomplete table, and one from another leadership", () => {

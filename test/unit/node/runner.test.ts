@@ -170,7 +170,7 @@ describe("CoreRunner", () => {
     fixture.clock.nowMs += 50;
     fixture.finishSync();
     await turn();
-    expect(fixture.sent).toMatchObject([{ remainingMs: 600 }, { word: { at: fixture.clock.nowMs } }]);
+    expect(fixture.sent).toMatchObject([{ remainingMs: 600 }, { origin: { at: fixture.clock.nowMs } }]);
   });
 
   it("batches the inputs that arrive during a sync, and syncs once for them", async () => {

@@ -152,7 +152,7 @@ describe("pledges (R2)", () => {
     const node = member();
     const leftMs = 1.5 * D + U;
     receivePledgeRequest(node.at(500), {
-      origin: { life: bootId, at: holderMs(100) },
+      origin: { bootId, at: holderMs(100) },
       known: [{ ticket: ticketOf(2), leftMs }],
     });
     node.campaign();

@@ -11,11 +11,11 @@ import { D, H, U } from "../../support/timing.ts";
 describe("a leader that hands over (L7)", () => {
   it("revokes its claim, sends the handover and steps down in one step, without a disk write", () => {
     const node = new CoreFixture().hold();
-    node.after(10).ack(1, { word: originAt(77, 3) });
+    node.after(10).ack(1, { origin: originAt(77, 3) });
     const effects = node.after(20).resign(1);
     expect(eventsOf(effects, "released")).toEqual([{ kind: "released", claim: 2, term: 1 }]);
     expect(effects.persist).toBeNull();
-    const fields = { round: node.lastAppendTo(1).round, lastIndex: logIndex(2), word: originAt(77, 3) };
+    const fields = { round: node.lastAppendTo(1).round, lastIndex: logIndex(2), origin: originAt(77, 3) };
     expect(only(effects, "handover")).toEqual(
       handover(1, { ...fields, leaseLeftMs: expect.closeTo(U - 10, 6) as number }),
     );
@@ -142,9 +142,9 @@ describe("the chosen successor", () => {
     node.ack(1, { priority: 9 });
     node.ack(2, { matchIndex: 0 });
     expect(node.core.transferTarget(null, nowOf(node.nowMs))?.name).toBe("m1");
-    node.ack(2, { matchIndex: 0, asking: true });
+    node.ack(2, { matchIndex: 0, wantsLock: true });
     expect(node.core.transferTarget(null, nowOf(node.nowMs))?.name).toBe("m2");
-    node.ack(1, { asking: true, named: true });
+    node.ack(1, { wantsLock: true, hasClientId: true });
     expect(
       node.core.transferTarget(null, nowOf(node.nowMs))?.name,
       "an anonymous poller may be only a health check",
@@ -161,7 +161,7 @@ function follower(options: CoreFixtureOptions = {}): CoreFixture {
 
 function handoverFor(node: CoreFixture, fields: Parameters<typeof handover>[1] = {}): Handover {
   const lastIndex = logIndex(node.entries.length);
-  return handover(node.view.term, { round: 5, lastIndex, leaseLeftMs: 700, word: originAt(node.nowMs), ...fields });
+  return handover(node.view.term, { round: 5, lastIndex, leaseLeftMs: 700, origin: originAt(node.nowMs), ...fields });
 }
 
 describe("the successor (L7)", () => {
@@ -185,7 +185,7 @@ describe("the successor (L7)", () => {
   });
 
   it.each<[string, Partial<Omit<Handover, "kind">>]>([
-    ["with another boot ID", { word: originAt(100, 2) }],
+    ["with another boot ID", { origin: originAt(100, 2) }],
     ["with an older round", { round: 4 }],
     ["for a shorter log", { lastIndex: logIndex(1) }],
     ["for a longer log", { lastIndex: logIndex(3) }],

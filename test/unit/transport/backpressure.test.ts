@@ -27,25 +27,25 @@ const longName = (nth: number): string => String(nth).padEnd(MAX_LOCK_NAME_BYTES
 function longestRow(nth: number): LockTableRow {
   const holder = { peer: MAX_MEMBERS - 1, token: fencingToken(Number.MAX_SAFE_INTEGER) };
   if (nth >= MAX_LOCKS) {
-    return { name: longName(nth), holder: { ...holder, seat: null, retained: true }, kept: null, waiting: [] };
+    return { name: longName(nth), holder: { ...holder, assignee: null, retained: true }, kept: null, waiting: [] };
   }
-  const seat = { client: "c".repeat(MAX_CLIENT_LENGTH), of: MAX_SHARED_LOCKS };
+  const assignee = { client: "c".repeat(MAX_CLIENT_LENGTH), size: MAX_SHARED_LOCKS };
   const waiter = { peer: MAX_MEMBERS - 1, waitedMs: LONG_MS, fifo: true, bypasses: 3 } as const;
   const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => waiter);
-  return { name: longName(nth), holder: { ...holder, seat }, kept: null, waiting };
+  return { name: longName(nth), holder: { ...holder, assignee }, kept: null, waiting };
 }
 
 function largestTable(): readonly LockTableChunk[] {
   const parts = (MAX_LOCKS + MAX_JOB_RECORDS) / MAX_LOCK_ROWS;
   const peers = Array.from({ length: MAX_MEMBERS }, (_, nth) => ({
     member: peerAt(`app-${nth}`.padEnd(63, "x"), nth),
-    life: 2 ** 32 - 1,
+    bootId: 2 ** 32 - 1,
     expiresInMs: LONG_MS,
     silentMs: LONG_MS,
   }));
   return Array.from({ length: parts }, (_, part) => {
     const rows = Array.from({ length: MAX_LOCK_ROWS }, (__, nth) => longestRow(part * MAX_LOCK_ROWS + nth));
-    return { kind: "lockTable", term: term(1), round: 1, part, parts, closedMs: 0, peers, rows };
+    return { kind: "lockTable", term: term(1), round: 1, part, parts, graceMs: 0, peers, rows };
   });
 }
 

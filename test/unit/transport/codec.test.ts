@@ -11,7 +11,7 @@ import { decodeHandshakeResponse, decodeHello, encode } from "../../../src/trans
 import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { PROTOCOL } from "../../../src/transport/wire.ts";
 import type { WireFrame } from "../../../src/transport/wire.ts";
-import { DECODERS, goldenFrames } from "../../support/golden-frames.ts";
+import { DECODERS, goldenFrames, messageOf } from "../../support/golden-frames.ts";
 import { idOf } from "../../support/transport-recorder.ts";
 
 const golden = goldenFrames();
@@ -61,15 +61,31 @@ describe("golden frames", () => {
     const bytes = Buffer.concat([Buffer.from(each.length, "hex"), Buffer.from(each.body)]);
     expect(bytes.readUInt32BE(0)).toBe(bytes.length - 4);
     const decoded: WireFrame = DECODERS[each.by](bytes.subarray(4));
-    expect(decoded).toEqual(each.value);
+    expect(decoded).toEqual(messageOf(each));
     expect(encode(decoded).equals(bytes)).toBe(true);
   });
 
   it("cover every kind of frame", () => {
-    const kinds = new Set(golden.map((each) => each.value.kind));
+    const kinds = new Set(golden.map((each): string => messageOf(each).kind));
     for (const kind of [...Object.keys(MESSAGE_SCHEMAS), "hello", "welcome", "refusal", "ping", "pong"]) {
       expect(kinds).toContain(kind);
     }
+  });
+});
+
+describe("wire names", () => {
+  const renewal = { kind: "lockTell", term: 1, firstRound: 2, number: 3, since: 3, heard: 4, closedMs: 0, rows: [] };
+  const frame = { ...renewal, word: { life: 5, at: 6 }, goodForMs: 7 };
+  const decode = (value: object): unknown => DECODERS.dialler(Buffer.from(JSON.stringify(value)));
+
+  it("are translated", () => {
+    const translated = { seq: 3, baseSeq: 3, ackedReportAt: 4, graceMs: 0, origin: { bootId: 5, at: 6 }, ttlMs: 7 };
+    expect(decode(frame)).toEqual({ kind: "lockUpdate", term: 1, firstRound: 2, rows: [], ...translated });
+  });
+
+  it("are not confused with an unknown field or kind that has the translated name", () => {
+    expect(decode({ ...frame, ttlMs: 9_000 })).toMatchObject({ ttlMs: 7 });
+    expect(decode({ ...frame, kind: "lockUpdate" })).toEqual({ kind: "unknown" });
   });
 });
 
@@ -212,7 +228,7 @@ describe("forward compatibility", () => {
       const target = at.reduce<unknown>((value, key) => new Map(fieldsOf(value)).get(String(key)), each.value);
       if (typeof target !== "object" || target === null || Array.isArray(target)) continue;
       const more = changed(each.value, at, { ...target, more: 1 });
-      expect(decode(Buffer.from(JSON.stringify(more))), `${at.join(".")} with one field more`).toEqual(each.value);
+      expect(decode(Buffer.from(JSON.stringify(more))), `${at.join(".")} with one field more`).toEqual(messageOf(each));
     }
   });
 

@@ -103,7 +103,7 @@ function install(sizes: Sizes = {}): PeerMessage {
 const lockNames = (): string[] =>
   Array.from({ length: MAX_LOCK_ROWS }, (_, at) => String(at).padStart(MAX_LOCK_NAME_BYTES, '"'));
 
-const LONGEST_TIMESTAMP = { life: MAX, at: holderMs(-Number.MAX_VALUE) };
+const LONGEST_TIMESTAMP = { bootId: MAX, at: holderMs(-Number.MAX_VALUE) };
 
 const jobRecords = (count: number): JobRecord[] =>
   Array.from({ length: count }, (_, at) => ({
@@ -134,11 +134,11 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     accepted: false,
     matchIndex: INDEX,
     eligible: false,
-    asking: false,
+    wantsLock: false,
     priority: -MAX,
     leaving: false,
     groupLeaseLeftMs: LONGEST_DURATION_MS,
-    word: LONGEST_TIMESTAMP,
+    origin: LONGEST_TIMESTAMP,
   },
   installSnapshot: install(),
   jobRequest: {
@@ -193,30 +193,30 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     round: MAX,
     lastIndex: INDEX,
     leaseLeftMs: LONGEST_DURATION_MS,
-    word: LONGEST_TIMESTAMP,
+    origin: LONGEST_TIMESTAMP,
   },
-  lockAsk: {
-    kind: "lockAsk",
+  lockReport: {
+    kind: "lockReport",
     term: TERM,
     round: MAX,
-    heard: MAX,
-    word: LONGEST_TIMESTAMP,
+    ackedSeq: MAX,
+    origin: LONGEST_TIMESTAMP,
     promisedMs: LONGEST_DURATION_MS,
     rows: lockNames().map((name) => {
       const [token, waitedMs] = [fencingToken(MAX), MAX + 0.123];
-      return { name, token, held: false, renewed: false, keepMs: LONGEST_DURATION_MS, waitedMs, looks: false };
+      return { name, token, held: false, renewed: false, keepMs: LONGEST_DURATION_MS, waitedMs, isSubscribed: false };
     }),
   },
-  lockTell: {
-    kind: "lockTell",
+  lockUpdate: {
+    kind: "lockUpdate",
     term: TERM,
     firstRound: MAX,
-    number: MAX,
-    since: MAX,
-    heard: LONGEST_TIMESTAMP.at,
-    word: LONGEST_TIMESTAMP,
-    goodForMs: LONGEST_DURATION_MS,
-    closedMs: LONGEST_DURATION_MS,
+    seq: MAX,
+    baseSeq: MAX,
+    ackedReportAt: LONGEST_TIMESTAMP.at,
+    origin: LONGEST_TIMESTAMP,
+    ttlMs: LONGEST_DURATION_MS,
+    graceMs: LONGEST_DURATION_MS,
     rows: lockNames().map((name, at) => {
       return { name, holder: memberAt(at % MAX_MEMBERS).name, token: fencingToken(MAX), refused: false };
     }),
@@ -227,8 +227,8 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     round: MAX,
     part: MAX_LOCKS - 1,
     parts: MAX_LOCKS,
-    closedMs: LONGEST_DURATION_MS,
-    peers: membersOf(MAX_MEMBER_SESSIONS).map((member) => ({ member, life: MAX })),
+    graceMs: LONGEST_DURATION_MS,
+    peers: membersOf(MAX_MEMBER_SESSIONS).map((member) => ({ member, bootId: MAX })),
     rows: lockNames().map((name) => {
       const peer = MAX_MEMBER_SESSIONS - 1;
       const waiting = Array.from({ length: MAX_TRANSFERRED_WAITERS }, () => ({ peer, waitedMs: LONGEST_DURATION_MS }));

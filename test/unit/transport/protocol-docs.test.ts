@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import * as limits from "../../../src/base/limits.ts";
 import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { PROTOCOL, REFUSAL_CODES } from "../../../src/transport/wire.ts";
+import { fromWire } from "../../../src/transport/wire-names.ts";
 
 /** The page, with each paragraph joined into one line. */
 const page = readFileSync(new URL("../../../docs/internals/peer-protocol.md", import.meta.url), "utf8").replaceAll(
@@ -15,7 +16,8 @@ const number = (value: number): string => value.toLocaleString("en-US");
 describe("peer protocol documentation", () => {
   it("has a row for every message", () => {
     const rows = [...page.matchAll(/^\| `([a-zA-Z]+)` \|/gm)].map(([, kind]) => kind);
-    for (const kind of Object.keys(MESSAGE_SCHEMAS)) expect(rows).toContain(kind);
+    for (const kind of Object.keys(MESSAGE_SCHEMAS))
+      expect(rows.map((row) => fromWire({ kind: row }))).toContainEqual({ kind });
   });
 
   it("lists every refusal code and the protocol version", () => {

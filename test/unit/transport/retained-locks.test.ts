@@ -2,14 +2,17 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { lockReportSchema, lockTableChunkSchema } from "../../../src/transport/lock-schemas.ts";
-import { goldenFrames } from "../../support/golden-frames.ts";
+import { goldenFrames, messageOf } from "../../support/golden-frames.ts";
 
-const sample = (kind: string) => goldenFrames().find(({ value }) => value.kind === kind)?.value;
+const sample = (kind: string) =>
+  goldenFrames()
+    .map(messageOf)
+    .find((message) => message.kind === kind);
 
 it("a report preserves the retention of a lock", () => {
-  const row = { name: "report", token: 7, held: true, renewed: true, keepMs: 0, waitedMs: null, looks: false };
+  const row = { name: "report", token: 7, held: true, renewed: true, keepMs: 0, waitedMs: null, isSubscribed: false };
   const rows = [{ ...row, retained: true }];
-  expect(v.parse(lockReportSchema, { ...sample("lockAsk"), rows }).rows).toEqual(rows);
+  expect(v.parse(lockReportSchema, { ...sample("lockReport"), rows }).rows).toEqual(rows);
 });
 
 it("a table chunk preserves the retention of a lock", () => {

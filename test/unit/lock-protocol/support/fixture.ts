@@ -109,13 +109,13 @@ export function reportOf(
   row: Partial<LockReportRow> | null,
   changes: Partial<LockReport> = {},
 ): LockReport {
-  const rest = { name: "x", token: null, held: false, renewed: false, keepMs: 0, waitedMs: null, looks: false };
+  const rest = { name: "x", token: null, held: false, renewed: false, keepMs: 0, waitedMs: null, isSubscribed: false };
   return {
-    kind: "lockAsk",
+    kind: "lockReport",
     term: term(3),
     round: 5,
-    heard: 0,
-    word: { life: 1, at: holderMs(sentAtMs) },
+    ackedSeq: 0,
+    origin: { bootId: 1, at: holderMs(sentAtMs) },
     promisedMs: 0,
     rows: row === null ? [] : [{ ...rest, ...row }],
     ...changes,
@@ -129,15 +129,15 @@ export function updateOf(
   changes: Partial<LockUpdate> = {},
 ): LockUpdate {
   return {
-    kind: "lockTell",
+    kind: "lockUpdate",
     term: term(3),
     firstRound: 1,
-    number: row === null ? 0 : 1,
-    since: 0,
-    heard: holderMs(sentAtMs),
-    word: { life: BOOT_ID, at: holderMs(sentAtMs) },
-    goodForMs: USABLE_TTL,
-    closedMs: 0,
+    seq: row === null ? 0 : 1,
+    baseSeq: 0,
+    ackedReportAt: holderMs(sentAtMs),
+    origin: { bootId: BOOT_ID, at: holderMs(sentAtMs) },
+    ttlMs: USABLE_TTL,
+    graceMs: 0,
     rows: row === null ? [] : [{ name: "x", holder: null, token: null, refused: false, ...row }],
     ...changes,
   };
