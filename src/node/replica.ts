@@ -81,7 +81,7 @@ export interface ReplicaOptions {
    */
   readonly promisedUntil: MonotonicMs | null;
   readonly observe: (event: NodeEvent) => void;
-  /** Called after each batch, once its writes are durable, its messages sent and its events observed. */
+  /** Called after each batch of the core, once its events have been observed. */
   readonly afterBatch: (batch: readonly Effects[], now: Now) => void;
   /** Called when the lock status may have changed, with the current time if the caller has already read the clocks. */
   readonly changed: (now?: Now) => void;
@@ -143,6 +143,7 @@ export class Replica {
     this.#runner = new CoreRunner({
       core,
       clock,
+      timing,
       maxInputQueue: this.#limits.maxInputQueue,
       storage,
       saveSnapshot: (committed) => storage.saveSnapshot({ ...committed, groupId, tokenBase }),

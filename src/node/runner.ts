@@ -1,32 +1,41 @@
 /**
- * The event loop of the Raft core. It feeds inputs to the core one at a time and executes the effects in order:
- * persist, send, notify. Inputs that arrive during a disk sync form the next batch and share one sync (group commit).
+ * The event loop of the Raft core. It feeds inputs to the core one at a time, and executes the effects under the
+ * durability rules in src/raft/effect.ts.
  *
- * Invariant: no message or notification leaves before the writes of its own step and all earlier steps are durable.
- * There are two exceptions:
- * - The application is notified immediately when the lock is acquired.
- * - A Raft leader replicates entries in parallel with its own write (Ongaro's dissertation, section 10.2.1). This never
- *   applies to a batch that persists a term, a vote, a promise or a membership change.
+ * Log writes proceed in the background, like the asynchronous storage writes of etcd, so heartbeats and their replies
+ * continue during a sync. The loop waits for the disk, and queues its inputs, in two cases only:
+ * - A step has changed the term or the vote, or has lengthened the promise. Every message depends on these.
+ * - A sync has stalled. The node then falls silent, so that the group replaces it.
  */
 import { MAX_SLEEP_MS } from "../base/limits.ts";
-import { logIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
+import { type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
+import type { LeaseTiming } from "../lease/timing.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Append, Storage } from "../ports/storage.ts";
+import type { Storage } from "../ports/storage.ts";
 import type { Core } from "../raft/core.ts";
-import type { Effects, Input, Outgoing } from "../raft/effect.ts";
+import { blocksMessages, durablePart } from "../raft/durability.ts";
+import type { Effects, HardState, Input } from "../raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
+import { HeldMessages, withFreshOrigin } from "./held-messages.ts";
+import { WriteQueue } from "./write-queue.ts";
+
+/** A sync that takes less than this part of a heartbeat interval is too short to affect any timeout. */
+const SLOW_SYNC_HEARTBEATS = 1 / 20;
+/** A write has stalled after this many lease durations. A leader with such a disk could not change the membership. */
+const STALLED_WRITE_LEASES = 3;
 
 export interface RunnerOptions {
   readonly core: Core;
   readonly clock: Clock;
+  readonly timing: LeaseTiming;
   readonly maxInputQueue: number;
   readonly storage: Pick<Storage, "append">;
   readonly saveSnapshot: (snapshot: CoreSnapshot) => Promise<void>;
   readonly send: (to: Member, message: Message) => void;
   /** The default lock has been acquired. Called before all other effects, because a long poll may be waiting. */
   readonly onAcquired: () => void;
-  /** Called after each batch, once its writes are durable and its messages have been sent. */
+  /** Called after each batch of steps. The entries that they appended may not be durable yet. */
   readonly afterBatch: (batch: readonly Effects[], now: Now) => void;
   /** Called when storage or the protocol has failed. The process must exit. */
   readonly fail: (error: unknown) => void;
@@ -39,15 +48,39 @@ interface QueuedInput {
 
 export class CoreRunner {
   readonly #options: RunnerOptions;
+  readonly #writes: WriteQueue;
+  readonly #held: HeldMessages;
+  readonly #slowSyncMs: number;
+  /** The hard state that the disk will have once all writes are durable. */
+  #hardState: HardState;
   #queue: QueuedInput[] = [];
   #busy = false;
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
+  #failed = false;
   #timer: { readonly at: MonotonicMs; readonly isAwaited: boolean; readonly cancel: () => void } | null = null;
-  #syncingSince: MonotonicMs | null = null;
 
   constructor(options: RunnerOptions) {
+    const { core, clock, timing, storage, saveSnapshot, send } = options;
     this.#options = options;
+    this.#hardState = core.hardState;
+    this.#slowSyncMs = SLOW_SYNC_HEARTBEATS * timing.heartbeatIntervalMs;
+    this.#writes = new WriteQueue({
+      clock,
+      storage,
+      saveSnapshot,
+      onDurable: (last) => this.#onDurable(last),
+      fail: (error) => this.#fail(error),
+    });
+    this.#held = new HeldMessages({
+      clock,
+      holdMs: this.#slowSyncMs,
+      durablePart: (message) => {
+        const voters = Math.min(core.configuration.voters.length, core.committedConfiguration.voters.length);
+        return durablePart(message, this.#writes.unsynced, voters);
+      },
+      send,
+    });
   }
 
   start(): void {
@@ -61,28 +94,29 @@ export class CoreRunner {
     return true;
   }
 
-  /** Enqueues an input regardless of the queue limit. Resolves once its effects have been executed. */
+  /** Enqueues an input regardless of the queue limit. Resolves after its batch, like `afterBatch`. */
   perform(input: Input): Promise<void> {
     return new Promise((resolve) => this.#enqueue({ input, done: resolve }));
   }
 
   /** How long the current disk sync has been running, or 0 if there is none. */
   syncingMs(now: MonotonicMs): number {
-    return this.#syncingSince === null ? 0 : now - this.#syncingSince;
+    return this.#writes.syncingMs(now);
   }
 
-  /** Waits for the current batch. Inputs that are still queued are dropped, and their promises resolve. */
+  /** Waits for the current batch and all writes. Queued inputs are dropped, and their promises resolve. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
     this.#timer = null;
     await this.#running;
+    await this.#writes.flush();
     for (const queued of this.#queue.splice(0)) queued.done?.();
   }
 
-  #enqueue(queued: QueuedInput): void {
+  #enqueue(queued: QueuedInput, position = this.#queue.length): void {
     if (this.#stopped) return queued.done?.();
-    this.#queue.push(queued);
+    this.#queue.splice(position, 0, queued);
     // `#running` cannot serve as the guard: it is not yet assigned when a callback of the first batch enqueues an
     // input.
     if (!this.#busy) this.#running = this.#run();
@@ -104,11 +138,13 @@ export class CoreRunner {
 
   #fail(error: unknown): void {
     this.#stopped = true;
+    this.#failed = true;
+    this.#held.discard();
     this.#options.fail(error);
   }
 
   async #runBatch(): Promise<Now> {
-    const { core, clock, storage, saveSnapshot, send, onAcquired, afterBatch } = this.#options;
+    const { core, clock, timing, send, onAcquired, afterBatch } = this.#options;
     const batch = this.#queue;
     this.#queue = [];
     // Promises are measured from the receipt of a message, so this time must not precede any arrival (L2, L5).
@@ -121,26 +157,41 @@ export class CoreRunner {
       await Promise.resolve();
     }
     const messages = results.flatMap((result) => result.send);
-    const writes = writesOf(results);
-    // Two voters never send early. Otherwise an entry that the leader loses in a crash could survive only on the other
-    // voter, which may be leaving the group.
-    const maySendEarly = writes.length > 0 && core.configuration.voters.length > 2 && writes.every(allowsEarlySend);
-    const isEarly = ({ message }: Outgoing): boolean => message.kind === "appendRequest" && maySendEarly;
-    for (const { to, message } of messages.filter(isEarly)) send(to, message);
-    for (const write of writes) {
-      this.#syncingSince = clock.monotonic();
-      if (write.kind === "snapshot") await saveSnapshot(write.snapshot);
-      else await storage.append(write.append);
-      this.#syncingSince = null;
+    const isBlocked = this.#queueWrites(results);
+    const isStalled = this.syncingMs(steppedAt.monotonicMs) > STALLED_WRITE_LEASES * timing.leaseDurationMs;
+    let now = steppedAt;
+    if (isBlocked || isStalled) {
+      await this.#writes.flush();
+      if (this.#failed) return now;
+      now = clock.now();
+      const waitedMs = now.monotonicMs - steppedAt.monotonicMs;
+      if (waitedMs > this.#slowSyncMs) this.#enqueue({ input: { kind: "waitedForDisk", waitedMs } }, 0);
+      for (const { to, message } of messages) send(to, withFreshOrigin(withRemainingPromise(message, waitedMs), clock));
+    } else {
+      for (const outgoing of messages) this.#held.sendOrHold(outgoing);
+      void this.#writes.flush();
     }
-    const last = results.flatMap(({ persist }) => persist?.entries ?? []).at(-1);
-    if (last !== undefined) this.#queue.unshift({ input: { kind: "persisted", index: last.index, term: last.term } });
-    const now = writes.length > 0 ? clock.now() : steppedAt;
-    const remaining = messages.filter((outgoing) => !isEarly(outgoing));
-    for (const { to, message } of remaining) send(to, refreshTimestamps(message, steppedAt, now));
     afterBatch(results, now);
     for (const queued of batch) queued.done?.();
     return now;
+  }
+
+  /** Returns whether all messages must wait for these writes. */
+  #queueWrites(results: readonly Effects[]): boolean {
+    let isBlocked = false;
+    for (const effects of results) {
+      this.#writes.add(effects);
+      const hardState = effects.persist?.hardState;
+      if (hardState === undefined) continue;
+      isBlocked ||= blocksMessages(this.#hardState, hardState);
+      this.#hardState = hardState;
+    }
+    return isBlocked;
+  }
+
+  #onDurable(last: Entry | null): void {
+    this.#held.release();
+    if (last !== null) this.#enqueue({ input: { kind: "persisted", index: last.index, term: last.term } }, 0);
   }
 
   /**
@@ -173,75 +224,8 @@ export class CoreRunner {
   }
 }
 
-type Write =
-  { readonly kind: "append"; readonly append: Append } | { readonly kind: "snapshot"; readonly snapshot: CoreSnapshot };
-
-/**
- * Accounts for the time that a reply has waited for the disk. A vote reports the promise that remains at send time, so
- * the candidate waits less (L5). An append reply gets a fresh origin timestamp, so more of the lease remains after a
- * handover (L7).
- */
-function refreshTimestamps(message: Message, steppedAt: Now, now: Now): Message {
-  if (now === steppedAt) return message;
-  if (message.kind === "voteReply") {
-    const remainingMs = message.remainingMs - (now.monotonicMs - steppedAt.monotonicMs);
-    return { ...message, remainingMs: Math.max(0, remainingMs) };
-  }
-  return message.kind === "appendReply" ? { ...message, origin: { ...message.origin, at: now.holderMs } } : message;
-}
-
-/**
- * Whether appends may be sent before this write is durable. A membership change must wait: if the leader lost it, a
- * voter that has it might no longer count as a voter and could block elections.
- */
-function allowsEarlySend(write: Write): boolean {
-  if (write.kind === "snapshot") return false;
-  const { hardState, truncateAfter, entries } = write.append;
-  return hardState === undefined && truncateAfter === undefined && entries.every(({ kind }) => kind !== "config");
-}
-
-/**
- * The writes of a batch, in order. A snapshot follows the append of its own step, and appends between snapshots are
- * merged.
- */
-function writesOf(results: readonly Effects[]): readonly Write[] {
-  const writes: Write[] = [];
-  let start = 0;
-  const appendUpTo = (end: number): void => {
-    const append = mergeAppends(results.slice(start, end));
-    if (append !== null) writes.push({ kind: "append", append });
-    start = end;
-  };
-  for (const [position, { snapshot }] of results.entries()) {
-    if (snapshot === null) continue;
-    appendUpTo(position + 1);
-    writes.push({ kind: "snapshot", snapshot });
-  }
-  appendUpTo(results.length);
-  return writes;
-}
-
-/** Merges the appends of several steps into one with the same result as persisting each in turn. */
-export function mergeAppends(results: readonly Effects[]): Append | null {
-  const appends = results.flatMap(({ persist }) => (persist === null ? [] : [persist]));
-  const first = appends[0];
-  if (first === undefined || appends.length === 1) return first ?? null;
-  let entries: readonly Entry[] = [];
-  let truncateAfter = Number.POSITIVE_INFINITY;
-  for (const append of appends) {
-    const { truncateAfter: keepUpTo } = append;
-    if (keepUpTo !== undefined) {
-      // Entries that this batch added are not on disk yet, so dropping them needs no truncation there.
-      const onDisk = (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1;
-      if (keepUpTo < onDisk) truncateAfter = Math.min(truncateAfter, keepUpTo);
-      entries = entries.filter((entry) => entry.index <= keepUpTo);
-    }
-    entries = [...entries, ...append.entries];
-  }
-  const hardState = appends.findLast((append) => append.hardState !== undefined)?.hardState;
-  return {
-    ...(hardState === undefined ? {} : { hardState }),
-    ...(Number.isFinite(truncateAfter) ? { truncateAfter: logIndex(truncateAfter) } : {}),
-    entries,
-  };
+/** A vote that has waited for the disk reports the promise that remains at send time, so the winner waits less (L5). */
+function withRemainingPromise(message: Message, waitedMs: number): Message {
+  if (message.kind !== "voteReply") return message;
+  return { ...message, remainingMs: Math.max(0, message.remainingMs - waitedMs) };
 }

@@ -7,6 +7,7 @@ import type { MonotonicMs, Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
+import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { NamedLockDriver } from "./named-locks/driver.ts";
 import { Sleeper } from "./timers.ts";
@@ -68,7 +69,9 @@ export class GracefulShutdown {
       }
       const { role, revoked } = core.lockView(now);
       const hasStopped = lock.haveDeadlinesPassed(now);
-      if (isLeaving && role === "leader" && core.members.length === 1 && core.isWaitOver(now) && hasStopped) {
+      // The other members learn of their removal only once it is committed.
+      const isLast = core.members.length === 1 && allMembers(core.committedConfiguration).length === 1;
+      if (isLeaving && role === "leader" && isLast && core.isWaitOver(now) && hasStopped) {
         await perform({ kind: "resign", to: null, stopped: true });
         return true;
       }

@@ -62,9 +62,8 @@ export function startCampaign(state: CoreState, now: Now, out: Outbox): void {
   state.setRole("candidate", out);
   state.setLeader(null, out);
   state.leaderHolding = null;
-  // An election takes two syncs and a round trip, which on a slow disk is far longer than a heartbeat interval.
-  // Starting the next term too early would starve every candidate.
-  state.electionDeadline = state.nextAttemptAt(now.monotonicMs, state.leaderLeaseMs / 2);
+  // Starting the next term before the voters have synced their votes would starve every candidate.
+  state.electionDeadline = state.nextAttemptAt(now.monotonicMs, (state.electionBackoff * state.leaderLeaseMs) / 2);
   state.campaign = newCampaign();
   // The candidate's own promise counts like that of any other voter (L5, braft#463).
   state.campaign.granted.set(state.self.id, promiseExpiry(now, state.promise.remainingMs(now.monotonicMs)));
@@ -72,6 +71,14 @@ export function startCampaign(state: CoreState, now: Now, out: Outbox): void {
   const { lastIndex, lastTerm } = state.log;
   for (const voter of otherVoters(state))
     out.send(voter, { kind: "voteRequest", term: state.term, lastIndex, lastTerm });
+}
+
+/**
+ * Excludes a wait for the disk from the election timeout. It also allows as much time again, up to a lease duration,
+ * because the next step of an election is a sync on another voter, whose disk is probably as slow.
+ */
+export function extendElectionTimeout(state: CoreState, waitedMs: number): void {
+  state.electionDeadline = monotonicMs(state.electionDeadline + waitedMs + Math.min(waitedMs, state.leaderLeaseMs));
 }
 
 export function onPreVoteReply(state: CoreState, from: Member, reply: PreVoteReply, now: Now, out: Outbox): void {

@@ -17,9 +17,9 @@ import {
 } from "../base/types.ts";
 import { ceilingOf } from "../lease/token.ts";
 import { changeMembers, changeTickets, mayChange } from "./change.ts";
-import { onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
+import { extendElectionTimeout, onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
 import { expire, reclaim } from "./claim.ts";
-import type { Effects, Input, MemberChange } from "./effect.ts";
+import type { Effects, HardState, Input, MemberChange } from "./effect.ts";
 import { onAppendRequest, replyToLeader } from "./follower.ts";
 import { checkState, checkTransition, captureBaseline } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
@@ -204,6 +204,10 @@ export class Core {
     return { until: this.#state.promise.deadline, largestMs: this.#state.largestPromiseMs };
   }
 
+  get hardState(): HardState {
+    return this.#state.hardState;
+  }
+
   /** The committed job records. */
   get jobs(): Pick<JobTable, "get" | "records" | "size"> {
     return this.#state.jobs;
@@ -240,6 +244,8 @@ export class Core {
         return this.#receive(input.from, input.message, input.isLegacy === true, now, out);
       case "persisted":
         return onPersisted(state, input.index, input.term, now, out);
+      case "waitedForDisk":
+        return extendElectionTimeout(state, input.waitedMs);
       case "resign":
         return resign(state, input.to, input.stopped, now, out);
       case "reclaim":

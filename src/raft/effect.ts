@@ -1,8 +1,21 @@
 /**
  * The inputs and outputs of one step of the Raft core.
  *
- * The caller carries out `Effects` in field order: persist, send, apply. No message may be sent before the state that
- * it refers to is durable, except that a leader may send its own entries while it writes them (src/node/runner.ts).
+ * The caller performs the writes of all steps in order, and may keep stepping the core while they are in progress. The
+ * state in memory is then ahead of the disk, and a crash loses the difference. These rules, which durability.ts
+ * implements, ensure that nothing outside the process depends on that difference:
+ *
+ * 1. After a change of the term or the vote, or a longer promise, no later message is sent until that write and all
+ *    earlier ones are durable. A vote request therefore describes a durable log.
+ * 2. An append reply acknowledges only durable entries. Its round does not wait for them, because the promise depends
+ *    on rule 1 alone (L2, L4).
+ * 3. A leader sends a configuration, and with two voters any entry, only once it is durable. The append that omits
+ *    such entries still opens a round.
+ * 4. A leader counts itself toward a commit only after a `persisted` input. A committed entry is thus durable on a
+ *    quorum, although not necessarily on this node.
+ *
+ * Nothing else waits for the disk. Tokens, job claims, snapshots, handovers, admissions and the publication of tickets
+ * depend on committed entries, and deadlines on acknowledged rounds. Pledges and tickets do not survive a restart (R1).
  *
  * The core has no timers. `Core.wakeAt` returns the time at which it next needs a `tick`.
  */
@@ -20,6 +33,8 @@ export type Input =
   | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isLegacy?: boolean }
   /** The log is durable up to this entry. Only then does the leader count itself toward committing it. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
+  /** The node has processed no input for this long, because it was waiting for its disk. Irrelevant to safety. */
+  | { readonly kind: "waitedForDisk"; readonly waitedMs: number }
   /**
    * Releases the lock and hands leadership over to the named voter, or to the best one if `to` is null (L7). `stopped`
    * means that the application has confirmed that it stopped, or that all its deadlines have passed. Otherwise the
@@ -126,11 +141,11 @@ export type CoreEvent =
   | { readonly kind: "snapshotTaken"; readonly index: LogIndex; readonly from: "self" | "leader" };
 
 export interface Effects {
-  /** Must be durable before `send` and `apply` are carried out. Null if nothing changed. */
+  /** The write to the WAL, or null if nothing changed. */
   readonly persist: Append | null;
-  /** Must be made durable after `persist` and before `send`. Replaces the log up to its index. Usually null. */
+  /** Written after `persist`. Replaces the log up to its index. Usually null. */
   readonly snapshot: CoreSnapshot | null;
-  /** Messages to send in this order, after `persist`. Any of them may be lost. */
+  /** Messages to send, subject to the rules above. Any of them may be lost or reordered. */
   readonly send: readonly Outgoing[];
   /** The entries that this step committed, in log order. */
   readonly apply: readonly Entry[];

@@ -62,6 +62,7 @@ export function acceptLeaderMessage(
   state.lastAppendAt = now.monotonicMs;
   state.leaderLeaseMs = message.leaseDurationMs;
   state.attempts = 0;
+  state.leaderlessTerms = 0;
   state.handedOverTo = null;
   state.electionDeadline = state.firstAttemptAt(now.monotonicMs, state.electionTimeoutMs);
   return true;

@@ -80,6 +80,7 @@ export function initLeadership(
   };
   state.leadership = leadership;
   state.attempts = 0;
+  state.leaderlessTerms = 0;
   state.lastAppendAt = null;
   state.leaderLeaseMs = timing.leaseDurationMs;
   state.setRole("leader", out);

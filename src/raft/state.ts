@@ -31,6 +31,9 @@ import type { Outbox } from "./outbox.ts";
 import { Prng } from "./random.ts";
 import { type TicketPolicy, TicketState } from "./ticket-state.ts";
 
+/** Lets an election take two lease durations, without delaying the retry after a split vote by more than that. */
+const MAX_ELECTION_BACKOFF = 4;
+
 export interface CoreOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
@@ -184,6 +187,8 @@ export class CoreState {
   leaderLeaseMs: number;
   /** The number of election timeouts since the last message from a leader. */
   attempts = 0;
+  /** The number of terms that this node has entered since the last message from a leader. */
+  leaderlessTerms = 0;
   /** The claim that the leader last reported holding, and the time at which that report becomes stale. */
   leaderHolding: { readonly claim: LogIndex; readonly until: MonotonicMs } | null = null;
   /** The ineligible members as last reported by the leader, or null if it did not report them. */
@@ -260,6 +265,11 @@ export class CoreState {
     return usableLeaseMs(this.leaderLeaseMs, this.timing.clockDrift);
   }
 
+  /** The factor on the time that an election is given. It doubles with each failed one, whose voters may be slow. */
+  get electionBackoff(): number {
+    return Math.min(2 ** Math.max(0, this.leaderlessTerms - 1), MAX_ELECTION_BACKOFF);
+  }
+
   /** Returns the time of the first election attempt: `delayMs` after `from`, plus a random part of the drift margin. */
   firstAttemptAt(from: MonotonicMs, delayMs: number): MonotonicMs {
     return monotonicMs(from + delayMs + this.prng.next() * (this.leaderLeaseMs - this.electionTimeoutMs));
@@ -298,6 +308,7 @@ export class CoreState {
   /** Moves to a new term. Rounds restart at 0, and the current promise becomes a promise to previous leaders. */
   enterTerm(next: Term): void {
     this.term = next;
+    this.leaderlessTerms += 1;
     this.round = 0;
     this.earlierPromiseEnd = this.promise.deadline;
   }

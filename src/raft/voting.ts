@@ -78,7 +78,8 @@ export function onVoteRequest(state: CoreState, from: Member, request: VoteReque
       out.hardStateChanged();
     }
     // After granting a vote, give the candidate time to establish itself (Raft paper, 5.2).
-    const nextAttemptAt = state.nextAttemptAt(now.monotonicMs, state.timing.heartbeatIntervalMs);
+    const delayMs = state.timing.heartbeatIntervalMs + ((state.electionBackoff - 1) * state.leaderLeaseMs) / 2;
+    const nextAttemptAt = state.nextAttemptAt(now.monotonicMs, delayMs);
     state.electionDeadline = monotonicMs(Math.max(state.electionDeadline, nextAttemptAt));
   }
   out.send(from, {

@@ -86,7 +86,8 @@ describe("a change listener", () => {
     await world.add(3);
     await world.until("a write hangs", () => hungAt !== null);
     await world.until("the listener is notified", () => notifications.some(({ response }) => !response.isLeader));
-    expect(notifications[0]?.atMs).toBeLessThanOrEqual((hungAt ?? 0) + U + STEP_MS);
+    // The heartbeats continue for three lease durations.
+    expect(notifications[0]?.atMs).toBeLessThanOrEqual((hungAt ?? 0) + 3 * D + U + STEP_MS);
   });
 
   it("is notified even if a poll or scrape observed the change first, with the same index", async () => {

@@ -1,7 +1,8 @@
 /**
- * Slow disks: a handover waits for few syncs and never for the old holder's, and a group-lease renewal is not delayed.
+ * Slow disks: heartbeats continue during a sync, elections succeed, a handover waits for few syncs and never for the
+ * old holder's, and a group-lease renewal is not delayed.
  */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
@@ -60,4 +61,82 @@ it("forms a stable group of three voters when every sync takes three heartbeats"
   expect([settled.voters.length, settled.tickets?.length]).toEqual([3, 3]);
   await world.run(10_000);
   expect(world.configuration()).toBe(settled);
+});
+
+describe("at the default timing", () => {
+  const timing = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400 };
+
+  async function settled(size: number): Promise<NodeWorld> {
+    const world = await NodeWorld.formed(size, { timing });
+    await world.run(5_000);
+    return world;
+  }
+
+  async function expectSameTenure(world: NodeWorld, disturb: () => Promise<void>): Promise<void> {
+    const holder = world.leader();
+    const { token } = world.status(holder);
+    await disturb();
+    await world.run(30_000, 1_000);
+    expect(world.status(holder)).toMatchObject({ isLeader: true, token });
+  }
+
+  async function failoverMs(world: NodeWorld): Promise<number> {
+    const fromMs = world.clock.nowMs;
+    await world.kill(world.leader(), "lost");
+    await world.until("another pod holds the lock", () => world.holders().length === 1);
+    return world.clock.nowMs - fromMs;
+  }
+
+  describe.each([2, 3, 5])("with %i pods", (size) => {
+    it.each([700, 1_500])("a follower's pause of 1 s does not end the tenure if syncs take %i ms", async (syncMs) => {
+      const world = await settled(size);
+      world.syncMs = () => syncMs;
+      await expectSameTenure(world, async () => {
+        // Each pause begins at a different point between two heartbeats.
+        for (let pauses = 0; pauses < 5; pauses += 1) {
+          const follower = world.follower();
+          world.pause(follower);
+          await world.run(1_000);
+          world.resume(follower);
+          await world.run(5_090);
+        }
+      });
+    });
+
+    it("a pod joins and another leaves without ending the tenure if syncs take 1.5 s", async () => {
+      const world = await settled(size);
+      world.syncMs = () => 1_500;
+      const leaver = world.follower();
+      await expectSameTenure(world, async () => {
+        await world.add(size, { timing });
+        await world.until("the pod has joined", () => world.core(size) !== null);
+        await world.run(10_000, 1_000);
+        await world.stop(leaver);
+      });
+      expect(world.members()).toHaveLength(size);
+    });
+
+    it.each([900, 1_500])("a dead leader is replaced within 10 s if syncs take %i ms", async (syncMs) => {
+      const world = await settled(size);
+      world.syncMs = () => syncMs;
+      expect(await failoverMs(world)).toBeLessThan(10_000);
+      await expectSameTenure(world, () => Promise.resolve());
+    });
+  });
+
+  it.each([3, 5])("elects a leader among %i pods if only the candidate's disk is fast", async (size) => {
+    const world = await settled(size);
+    const isCandidate = (pod: number): boolean => world.core(pod)?.lockView(world.clock.now()).role === "candidate";
+    world.syncMs = (pod) => (isCandidate(pod) ? 0 : 1_500);
+    expect(await failoverMs(world)).toBeLessThan(10_000);
+  });
+
+  it("replaces a leader whose disk hangs, and then admits the pod that it could not", async () => {
+    const world = await settled(3);
+    const holder = world.leader();
+    world.syncMs = (pod) => (pod === holder ? 600_000 : 0);
+    await world.add(3, { timing });
+    await world.until("the pod has joined", () => world.core(3) !== null, 12_000);
+    expect(world.holders()).not.toContain(holder);
+  });
 });

@@ -13,6 +13,8 @@ import { createGroup, HEARTBEAT_MS, journalOf, startGroup } from "../support/pro
 import type { Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
+import { slowSyncsEnv } from "../support/slow-syncs.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
@@ -141,6 +143,35 @@ describe("slow syncs", () => {
       return ((await renewals()) ?? 0) > before + 2_500 / HEARTBEAT_MS ? true : null;
     });
     for (const member of group.members) expect(await member.metric("tenure_lease_lapses_total")).toBe(0);
+    expectNoViolation(journal.violations());
+  });
+
+  it("of 1.5 s do not cost the leader its lease while the configuration changes", async () => {
+    const directory = await createTemporaryDirectory();
+    onTestFinished(directory.remove);
+    const control = join(directory.path, "delay");
+    const group = await startGroup({
+      size: 3,
+      leaseDuration: "2s",
+      heartbeatInterval: "400ms",
+      env: slowSyncsEnv(control),
+    });
+    const journal = journalOf(group);
+    const holder = await group.untilAgreed();
+    const { token } = await holder.leader();
+    const { commitIndex } = await holder.cluster();
+    await writeFile(control, "1500");
+    // The leader unlists the recovery ticket of a silent follower, and lists it again when the follower resumes.
+    const [follower] = group.othersThan(holder);
+    await follower?.pause();
+    await group.until("the leader to append an entry", async () =>
+      (await holder.cluster()).lastIndex > commitIndex ? true : null,
+    );
+    follower?.resume();
+    await group.until("two entries to be committed", async () =>
+      (await holder.cluster()).commitIndex >= commitIndex + 2 ? true : null,
+    );
+    expect(await holder.leader()).toMatchObject({ isLeader: true, token });
     expectNoViolation(journal.violations());
   });
 });

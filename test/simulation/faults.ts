@@ -8,6 +8,7 @@ import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
 import { ticketOwners } from "./liveness.ts";
 import type { Environment } from "./environment.ts";
+import { slowDownDisks } from "./slow-faults.ts";
 import { drawTiming, type RiskyMoment, type FaultKind, FAULT_KINDS } from "./swarm.ts";
 
 interface Burst {
@@ -179,6 +180,8 @@ export class FaultInjector {
         return this.#isolate(target);
       case "quorumLoss":
         return this.#loseQuorum();
+      case "slowDisks":
+        return slowDownDisks(this.#env, target);
       case "scaleUp":
       case "rollout":
       case "shutdown":

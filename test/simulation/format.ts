@@ -12,6 +12,8 @@ export function formatInput(input: Input): string {
       return `<- ${shortName(input.from.name)} ${formatMessage(input.message)}`;
     case "persisted":
       return `persisted ${input.index}/${input.term}`;
+    case "waitedForDisk":
+      return `waited ${input.waitedMs.toFixed(1)} ms for the disk`;
     case "resign":
       return `resign to ${input.to ?? "anyone"}${input.stopped ? "" : ", not stopped"}`;
     case "reclaim":

@@ -148,7 +148,7 @@ export const PROFILES = {
     diskMs: Math.max(swarm.diskMs, 0.01 * swarm.unitMs),
     diskFault: 0.02,
     crashInStep: 0.01,
-    every: { ...swarm.every, ...intervals(swarm.unitMs, { damage: 6, crash: 4, restartAll: 8 }) },
+    every: { ...swarm.every, ...intervals(swarm.unitMs, { damage: 6, crash: 4, restartAll: 8, slowDisks: 20 }) },
   })),
   /** Message loss, duplication, reordering and replay. */
   network: intense((swarm) => ({

@@ -76,6 +76,7 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   // With the default retention, a delayed grant has almost always expired by the time its token is evicted (N7).
   const tombstoneHeartbeats = hasClients && prng.happens(0.5) ? prng.pick([1, 1, 2]) : 0;
   const limits = drawLimits(prng);
+  sometimes("slowDisks", 0.4, 10);
   return {
     ...scenario,
     minPledgeMs,

@@ -50,6 +50,7 @@ export const FAULT_KINDS = [
   "shutdown",
   "reinstall",
   "quorumLoss",
+  "slowDisks",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 

@@ -102,7 +102,7 @@ export class JobDriver implements JobReplica, RecordedKeeps {
     else this.#options.operations.onReply(from, message);
   }
 
-  /** Called after each batch of the Raft core, once its writes are durable. */
+  /** Called after each batch of the Raft core. */
   afterBatch(batch: readonly Effects[]): void {
     const { operations } = this.#options;
     for (const { events, apply } of batch) {

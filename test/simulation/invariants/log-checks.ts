@@ -111,8 +111,8 @@ export class LogChecks {
       () => `n${position} promised until ${promisedUntilMs}, but a restart would cover only ${untilMs}`,
     );
     const entries = this.#unsaved.get(sidecar) ?? [];
+    if (mirror === null || entries.some(({ term }) => term > disk.hardState.term)) return;
     this.#unsaved.delete(sidecar);
-    if (mirror === null) return;
     for (const entry of entries) checkMatching(this.#logOf(sidecar.groupId), machine.position, mirror, entry);
   }
 
@@ -126,7 +126,13 @@ export class LogChecks {
       "durability",
       () => `n${position} promises ${promisesMs} ms, but its disk records ${disk.hardState.largestPromiseMs} ms`,
     );
-    if (message.kind !== "appendReply" || !message.accepted || disk.hardState.term > message.term) return;
+    // A leader of a later term may have replaced the entries since.
+    if (disk.hardState.term > message.term) return;
+    for (const { kind, index, term } of message.kind === "appendRequest" ? message.entries : []) {
+      const isAllowed = kind !== "config" || index <= disk.baseIndex || disk.termAt(index) === term;
+      check(isAllowed, "durability", () => `n${position} sends the configuration ${index} before it is on its disk`);
+    }
+    if (message.kind !== "appendReply" || !message.accepted) return;
     check(
       disk.lastIndex >= message.matchIndex,
       "durability",

@@ -1,7 +1,8 @@
 /**
  * A simulated disk, and the storage port through which one sidecar process uses it.
  *
- * A write is durable once its promise resolves. A write that is in flight during a crash is kept or lost atomically.
+ * A write is durable once its promise resolves. A write that is in flight during a crash is kept or lost atomically,
+ * and the writes that the process has queued behind it are lost.
  * After its first failure, the storage rejects all writes. Torn records and checksums are tested with src/storage.
  */
 import { assert } from "../../../src/base/assert.ts";

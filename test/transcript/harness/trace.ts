@@ -105,6 +105,8 @@ export function describeInput(input: Input): string {
       return `from ${input.from.name}: ${describeMessage(input.message)}`;
     case "persisted":
       return `persisted ${input.index}/${input.term}`;
+    case "waitedForDisk":
+      return `waited ${input.waitedMs} ms for the disk`;
     case "resign":
       return `resign to ${input.to ?? "the best"}`;
     case "reclaim":

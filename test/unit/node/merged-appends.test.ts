@@ -1,7 +1,7 @@
 /** The appends of a batch of steps are merged into one write. */
 import { describe, expect, it } from "vitest";
 import { logIndex, memberId, term } from "../../../src/base/types.ts";
-import { mergeAppends } from "../../../src/node/runner.ts";
+import { mergeAppends } from "../../../src/node/write-queue.ts";
 import type { Append, Effects } from "../../../src/raft/effect.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 
@@ -47,6 +47,6 @@ describe("mergeAppends", () => {
   });
 
   it("returns null if no step persists anything", () => {
-    expect(mergeAppends([{ persist: null, snapshot: null, send: [], apply: [], events: [] }])).toBeNull();
+    expect(mergeAppends([{ persist: null, snapshot: null }])).toBeNull();
   });
 });

@@ -1,4 +1,4 @@
-/** The runner executes the effects of the Raft core in order: persist, send, notify. */
+/** The runner executes the effects of the Raft core under the durability rules of src/raft/effect.ts. */
 import { describe, expect, it } from "vitest";
 import { MAX_SLEEP_MS, MAX_INPUT_QUEUE } from "../../../src/base/limits.ts";
 import { holderMs, logIndex, type MonotonicMs, monotonicMs, type Now, term } from "../../../src/base/types.ts";
@@ -9,8 +9,15 @@ import { Core } from "../../../src/raft/core.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { Effects } from "../../../src/raft/effect.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
-import { appendReply, appendRequest } from "../../support/messages.ts";
+import { noop } from "../../support/entries.ts";
+import { appendReply, appendRequest as anyAppendRequest } from "../../support/messages.ts";
 import { FOREVER } from "../../support/timing.ts";
+
+const TIMING = { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 };
+
+function appendRequest(inTerm: number, fields: Parameters<typeof anyAppendRequest>[1] = {}): Message {
+  return anyAppendRequest(inTerm, { leaseDurationMs: TIMING.leaseDurationMs, ...fields });
+}
 
 class ManualClock implements Clock {
   nowMs = 0;
@@ -31,7 +38,11 @@ class ManualClock implements Clock {
   wakeAt(at: MonotonicMs, callback: () => void, isAwaited = false): () => void {
     const wake = { at, callback, isAwaited };
     this.wakes.push(wake);
-    return () => this.wakes.splice(this.wakes.indexOf(wake), 1);
+    return () => this.cancel(wake);
+  }
+  cancel(wake: object): void {
+    const position = this.wakes.findIndex((each) => each === wake);
+    if (position >= 0) this.wakes.splice(position, 1);
   }
 }
 
@@ -53,7 +64,7 @@ function createFixture(voters = 3, largestPromiseMs = 0): Fixture {
   const members = Array.from({ length: voters }, (_, position) => memberAt(position));
   const core = new Core({
     self: memberAt(0),
-    timing: { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 },
+    timing: TIMING,
     priority: 0,
     seed: 1,
     base: { index: logIndex(0), term: term(0), configuration: { voters: members, learners: [] } },
@@ -75,6 +86,7 @@ function createFixture(voters = 3, largestPromiseMs = 0): Fixture {
       maxInputQueue: MAX_INPUT_QUEUE,
       core,
       clock,
+      timing: TIMING,
       storage: {
         append: (batch: Append) => {
           trace.push(`sync ${batch.hardState?.term ?? "-"} ${batch.entries.length}`);
@@ -128,11 +140,40 @@ async function elect(fixture: Fixture, remainingMs = 0): Promise<void> {
   await turn();
 }
 
+async function receive({ runner }: Fixture, message: Message): Promise<void> {
+  runner.offer({ kind: "message", from: memberAt(1), message });
+  await turn();
+}
+
+/** A follower of m1 in term 1, with nothing left to sync. */
+async function follower(): Promise<Fixture> {
+  const fixture = createFixture(3, 1_000);
+  await receive(fixture, appendRequest(1));
+  fixture.finishSync();
+  await turn();
+  fixture.sent.length = 0;
+  return fixture;
+}
+
+/** Advances the clock and fires the timers that are due. */
+async function advance({ clock }: Fixture, durationMs: number): Promise<void> {
+  clock.nowMs += durationMs;
+  for (const wake of clock.wakes.filter(({ at }) => at <= clock.nowMs)) {
+    clock.cancel(wake);
+    wake.callback();
+  }
+  await turn();
+}
+
+function entryKindsOf(message: Message): readonly string[] {
+  return message.kind === "appendRequest" ? message.entries.map(({ kind }) => kind) : [];
+}
+
 describe("CoreRunner", () => {
   it("replicates a leader's entries in parallel with its write, but a membership change only afterwards", async () => {
     const fixture = createFixture(3, 1_000);
     await elect(fixture);
-    expect(fixture.trace).toEqual(["send m1 appendRequest", "send m2 appendRequest", "sync - 2"]);
+    expect(fixture.trace).toEqual(["send m1 appendRequest", "send m2 appendRequest", "sync - 2", "done 1"]);
     fixture.finishSync();
     await turn();
     fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendReply(1, { matchIndex: 2 }) });
@@ -140,13 +181,87 @@ describe("CoreRunner", () => {
     expect(fixture.trace.slice(-4)).toEqual(["holds", "send m1 appendRequest", "send m2 appendRequest", "done 1"]);
     fixture.runner.offer({ kind: "change", change: { kind: "addLearner", member: memberAt(3) } });
     await turn();
-    expect(fixture.trace.slice(-2)).toEqual(["done 1", "sync - 1"]);
+    expect(fixture.trace.slice(-3)).toEqual(["done 1", "sync - 1", "done 1"]);
+    fixture.sent.length = 0;
+    await advance(fixture, 10);
+    expect(fixture.sent.flatMap(entryKindsOf)).not.toContain("config");
+    expect(fixture.sent).toHaveLength(3);
+    fixture.finishSync();
+    await turn();
+    expect(fixture.sent.slice(3).map((message) => entryKindsOf(message).at(-1))).toEqual(Array(3).fill("config"));
   });
 
-  it("does not send entries early with two voters", async () => {
+  it("sends heartbeats but no entries during a sync with two voters", async () => {
     const fixture = createFixture(2, 1_000);
     await elect(fixture);
-    expect(fixture.trace).toEqual(["sync - 2"]);
+    expect(fixture.trace).toEqual(["sync - 2", "done 1"]);
+    fixture.sent.length = 0;
+    for (const stepMs of [10, 90, 10]) await advance(fixture, stepMs);
+    fixture.finishSync();
+    await turn();
+    expect(fixture.sent).toMatchObject([
+      { round: 1, entries: [] },
+      { round: 2, entries: [] },
+      { round: 2, entries: [{ kind: "noop" }, { kind: "claim" }] },
+    ]);
+  });
+
+  it("acknowledges rounds during a sync, and entries only once they are durable", async () => {
+    const fixture = await follower();
+    await receive(fixture, appendRequest(1, { round: 2, entries: [noop(1, 1)] }));
+    await advance(fixture, 10);
+    await receive(fixture, appendRequest(1, { round: 3, entries: [noop(1, 1), noop(2, 1)] }));
+    await advance(fixture, 10);
+    for (let syncs = 0; syncs < 2; syncs += 1) {
+      fixture.finishSync();
+      await turn();
+    }
+    expect(fixture.sent).toMatchObject([
+      { round: 2, matchIndex: 0 },
+      { round: 3, matchIndex: 0 },
+      { round: 3, matchIndex: 1 },
+      { round: 3, matchIndex: 2 },
+    ]);
+  });
+
+  it("sends one reply if the sync is fast, with the latest status", async () => {
+    const fixture = await follower();
+    await receive(fixture, appendRequest(1, { round: 2, entries: [noop(1, 1)] }));
+    await fixture.runner.perform({ kind: "leave" });
+    fixture.finishSync();
+    await turn();
+    await advance(fixture, 10);
+    expect(fixture.sent).toMatchObject([{ round: 2, matchIndex: 1, leaving: true }]);
+  });
+
+  it("acknowledges a longer lease only once the promise is durable", async () => {
+    const fixture = await follower();
+    await receive(fixture, appendRequest(1, { round: 2, leaseDurationMs: 4_000 }));
+    await advance(fixture, 10);
+    expect(fixture.sent).toEqual([]);
+    fixture.finishSync();
+    await turn();
+    expect(fixture.sent).toMatchObject([{ round: 2, accepted: true }]);
+  });
+
+  it("falls silent when a sync has taken three lease durations", async () => {
+    const fixture = await follower();
+    await receive(fixture, appendRequest(1, { round: 2, entries: [noop(1, 1)] }));
+    for (let round = 3; round < 10; round += 1) {
+      await advance(fixture, 700);
+      await receive(fixture, appendRequest(1, { round }));
+    }
+    expect(fixture.sent.at(-1)).toMatchObject({ round: 6 });
+  });
+
+  it("completes the writes in progress before it stops", async () => {
+    const fixture = await follower();
+    await receive(fixture, appendRequest(1, { round: 2, entries: [noop(1, 1)] }));
+    void fixture.runner.stop().then(() => fixture.trace.push("stopped"));
+    await turn();
+    fixture.finishSync();
+    await turn();
+    expect(fixture.trace.slice(-2)).toEqual(["send m1 appendReply", "stopped"]);
   });
 
   it("sends a vote only once it is durable", async () => {
@@ -162,7 +277,7 @@ describe("CoreRunner", () => {
   it("updates the remaining promise and the origin timestamp at send time", async () => {
     const fixture = createFixture(3, 1_000);
     fixture.runner.offer(voteRequest(1, 1));
-    fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendRequest(1) });
+    fixture.runner.offer({ kind: "message", from: memberAt(1), message: appendRequest(1, { leaseDurationMs: 1_100 }) });
     await turn();
     fixture.clock.nowMs += 400;
     fixture.finishSync();
@@ -209,6 +324,18 @@ describe("CoreRunner", () => {
     fixture.finishSync();
     await turn();
     expect(fixture.runner.syncingMs(fixture.clock.monotonic())).toBe(0);
+  });
+
+  it("does not count a slow sync of its vote toward the election timeout", async () => {
+    const fixture = createFixture(3, 1_000);
+    fixture.clock.nowMs = 3_000;
+    fixture.runner.offer({ kind: "tick" });
+    await receive(fixture, { kind: "preVoteReply", term: term(1), granted: true });
+    fixture.clock.nowMs += 900;
+    fixture.finishSync();
+    await turn();
+    for (let passedMs = 0; passedMs < 1_300; passedMs += 100) await advance(fixture, 100);
+    expect(fixture.sent.at(-1)?.kind).toBe("voteRequest");
   });
 
   it("keeps a single timer armed", async () => {
@@ -271,6 +398,7 @@ describe("CoreRunner with an input offered from a callback", () => {
       maxInputQueue: MAX_INPUT_QUEUE,
       core: core as unknown as Core,
       clock,
+      timing: TIMING,
       storage: {
         append: async () => {
           writing += 1;

@@ -1,0 +1,103 @@
+/**
+ * Performs the writes of the Raft core in the background, one at a time and in order. Appends that are added during a
+ * sync share the next one (group commit).
+ */
+import { logIndex, type MonotonicMs } from "../base/types.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Append, Storage } from "../ports/storage.ts";
+import type { Writes } from "../raft/durability.ts";
+import type { CoreSnapshot, Entry } from "../raft/entry.ts";
+
+export interface WriteQueueOptions {
+  readonly clock: Clock;
+  readonly storage: Pick<Storage, "append">;
+  readonly saveSnapshot: (snapshot: CoreSnapshot) => Promise<void>;
+  /** Called after each sync, with the last entry that it made durable. */
+  readonly onDurable: (last: Entry | null) => void;
+  /** Called when a write has failed. No further write is attempted. */
+  readonly fail: (error: unknown) => void;
+}
+
+export class WriteQueue {
+  readonly #options: WriteQueueOptions;
+  readonly #unsynced: Writes[] = [];
+  #syncingSince: MonotonicMs | null = null;
+  #isWriting = false;
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(options: WriteQueueOptions) {
+    this.#options = options;
+  }
+
+  /** The writes that are not yet durable, in order. */
+  get unsynced(): readonly Writes[] {
+    return this.#unsynced;
+  }
+
+  /** How long the current sync has been running, or 0 if there is none. */
+  syncingMs(now: MonotonicMs): number {
+    return this.#syncingSince === null ? 0 : now - this.#syncingSince;
+  }
+
+  /** Queues the writes of one step. A snapshot follows the append of its own step. */
+  add({ persist, snapshot }: Writes): void {
+    if (persist !== null) this.#unsynced.push({ persist, snapshot: null });
+    if (snapshot !== null) this.#unsynced.push({ persist: null, snapshot });
+  }
+
+  /** Starts the queued writes. Resolves once the queue is empty or a write has failed. */
+  flush(): Promise<void> {
+    if (!this.#isWriting && this.#unsynced.length > 0) this.#writing = this.#writeAll();
+    return this.#writing;
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true;
+    try {
+      while (this.#unsynced.length > 0) await this.#writeNext();
+      this.#isWriting = false;
+    } catch (error) {
+      this.#options.fail(error);
+    }
+  }
+
+  /** Writes the first snapshot, or all the appends that precede it. */
+  async #writeNext(): Promise<void> {
+    const { clock, storage, saveSnapshot, onDurable } = this.#options;
+    const snapshotAt = this.#unsynced.findIndex(({ snapshot }) => snapshot !== null);
+    const writes = this.#unsynced.slice(0, snapshotAt < 0 ? undefined : Math.max(1, snapshotAt));
+    const append = mergeAppends(writes);
+    const snapshot = writes[0]?.snapshot ?? null;
+    this.#syncingSince = clock.monotonic();
+    if (append !== null) await storage.append(append);
+    if (snapshot !== null) await saveSnapshot(snapshot);
+    this.#syncingSince = null;
+    this.#unsynced.splice(0, writes.length);
+    onDurable(append?.entries.at(-1) ?? null);
+  }
+}
+
+/** Merges the appends of several steps into one with the same result as persisting each in turn. */
+export function mergeAppends(results: readonly Writes[]): Append | null {
+  const appends = results.flatMap(({ persist }) => (persist === null ? [] : [persist]));
+  const first = appends[0];
+  if (first === undefined || appends.length === 1) return first ?? null;
+  let entries: readonly Entry[] = [];
+  let truncateAfter = Number.POSITIVE_INFINITY;
+  for (const append of appends) {
+    const { truncateAfter: keepUpTo } = append;
+    if (keepUpTo !== undefined) {
+      // Entries that this batch added are not on disk yet, so dropping them needs no truncation there.
+      const onDisk = (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1;
+      if (keepUpTo < onDisk) truncateAfter = Math.min(truncateAfter, keepUpTo);
+      entries = entries.filter((entry) => entry.index <= keepUpTo);
+    }
+    entries = [...entries, ...append.entries];
+  }
+  const hardState = appends.findLast((append) => append.hardState !== undefined)?.hardState;
+  return {
+    ...(hardState === undefined ? {} : { hardState }),
+    ...(Number.isFinite(truncateAfter) ? { truncateAfter: logIndex(truncateAfter) } : {}),
+    entries,
+  };
+}
