@@ -1,6 +1,7 @@
 /** Collects the events of one request, and decides when a grant may start a function. */
 import type { SidecarError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
+import { describeLocalHolder } from "./local-holds.ts";
 import { log, logRejection } from "./log.ts";
 import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
 import type { Condition } from "./waiting.ts";
@@ -10,28 +11,34 @@ export class Acquisition implements RequestListener {
   isDenied = false;
   /** The sidecar's latest error, until it accepts the request. */
   rejection: SidecarError | null = null;
+  /** Why the request is waiting, or was denied. */
+  status: WaitStatus | null = null;
+  protected readonly transport: Transport;
+  protected readonly name: string | undefined;
   /** The grants under which no function has been started yet. */
   readonly #pending = new Set<Grant>();
   readonly #changed: Condition;
-  #status: WaitStatus | null = null;
 
   /** @param changed notified whenever the state of the acquisition may have changed */
   constructor(transport: Transport, spec: RequestSpec, changed: Condition) {
+    this.transport = transport;
+    this.name = spec.name;
     this.#changed = changed;
     this.request = transport.open(spec, this);
   }
 
   granted(grant: Grant): void {
     this.rejection = null;
-    this.#status = null;
+    this.status = null;
     this.#pending.add(grant);
+    grant.transport = this.transport;
     grant.onChange = this.#changed.notify;
     this.#changed.notify();
   }
 
   waiting(status: WaitStatus): void {
     this.rejection = null;
-    this.#status = status;
+    this.status = status;
   }
 
   denied(status: WaitStatus): void {
@@ -52,12 +59,19 @@ export class Acquisition implements RequestListener {
    * @param busy the locks whose previous function is still running
    */
   take(busy?: ReadonlySet<string | undefined>): Grant | null {
+    const grant = this.peek(busy);
+    if (grant !== null) this.#pending.delete(grant);
+    return grant;
+  }
+
+  /** Like `take`, but the grant remains pending. */
+  peek(busy?: ReadonlySet<string | undefined>): Grant | null {
     for (const grant of this.#pending) {
       if (grant.isLost) {
         this.#pending.delete(grant);
         void grant.owner.release(grant);
       } else if (busy?.has(grant.name) !== true) {
-        if (grant.hasTime(grant.stopMs) && this.#pending.delete(grant)) return grant;
+        if (grant.hasTime(grant.stopMs)) return grant;
         grant.owner.renew();
       }
     }
@@ -75,8 +89,8 @@ export class Acquisition implements RequestListener {
     if (outage !== null && !this.isDenied) return outage;
     if (this.rejection !== null) return this.rejection.message;
     if (this.#pending.size > 0) return "the lock was granted with too little time left";
-    if (this.#status === null) return "the sidecar is unreachable, or has not reported the state of the lock yet";
-    const { holder, reason } = this.#status;
+    if (this.status === null) return "the sidecar is unreachable, or has not reported the state of the lock yet";
+    const { holder, reason } = this.status;
     if (holder === null) return `the sidecar reports the reason "${reason}"`;
     return reason === "follower" ? `it is held by ${holder}` : `it is held by ${holder} (reason: ${reason})`;
   }
@@ -91,6 +105,8 @@ export class PersistentAcquisition extends Acquisition {
     const { reason, client } = status;
     if (reason !== "other-process" || typeof client !== "string" || client === this.#loggedClient) return;
     this.#loggedClient = client;
+    // Each polling request has its own client ID, so the other process can be this one.
+    if (describeLocalHolder(this.transport, [this.name]) !== null) return;
     log(`waiting for another process in this pod to release the lock: ${client}`);
   }
 

@@ -4,7 +4,7 @@ import { serveLock } from "./leader-loop.ts";
 import { log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
-import { checkLockName, checkPositiveDuration } from "./validation.ts";
+import { checkContinuous, checkLockName, checkPositiveDuration, checkStopTime } from "./validation.ts";
 import { Condition, onAbort } from "./waiting.ts";
 
 /** Keeps a callback that always fails from monopolizing the lock. */
@@ -13,13 +13,24 @@ const PAUSE_AFTER_FAILURE_MS = 1_000;
 export interface ElectOptions extends HoldOptions, SidecarOptions {
   /** The name of the lock. Without a name, the election uses the default lock. */
   readonly lock?: string | undefined;
+  /**
+   * Set this if the event loop is never blocked for seconds. A frozen leader is then replaced within 5 s instead of
+   * 20 s. It applies only to the default lock.
+   */
+  readonly continuous?: boolean | undefined;
   /** Called when this process becomes the leader. An error is logged, and ends this term of leadership. */
   readonly onElected?: ((hold: Hold) => unknown) | undefined;
   /** Called when leadership ends, after `onElected` has settled. The lock is released once it has settled too. */
   readonly onRevoked?: (() => unknown) | undefined;
 }
 
-const OPTIONS: OptionNames<ElectOptions> = { ...COMMON_OPTIONS, lock: true, onElected: true, onRevoked: true };
+const OPTIONS: OptionNames<ElectOptions> = {
+  ...COMMON_OPTIONS,
+  lock: true,
+  continuous: true,
+  onElected: true,
+  onRevoked: true,
+};
 
 export interface Election {
   /** Whether this process is the leader. Every read compares the deadline with the clock. */
@@ -31,8 +42,10 @@ export interface Election {
 /** Campaigns for leadership in the background until the election is closed. It installs no signal handlers. */
 export function elect(options: ElectOptions = {}): Election {
   rejectUnknownOptions("elect", options, OPTIONS);
-  const { lock, stopMs, maxHoldMs, onElected, onRevoked } = options;
+  const { lock, continuous, maxHoldMs, onElected, onRevoked } = options;
   if (lock !== undefined) checkLockName(lock);
+  checkContinuous(continuous, lock);
+  const stopMs = checkStopTime(options.stopMs);
   checkPositiveDuration("maxHoldMs", maxHoldMs);
   const transport = transportFor(options.url);
   const closing = new AbortController();
@@ -49,7 +62,7 @@ export function elect(options: ElectOptions = {}): Election {
     const closed = new Condition();
     onAbort(signal, closed.notify);
     while (!signal.aborted) {
-      const spec = { name: lock, stopMs, startedMs: performance.now() };
+      const spec = { name: lock, stopMs, isContinuous: continuous, startedMs: performance.now() };
       // The loop handles lost locks itself. It returns only when the election is closed or `onElected` has failed.
       await serveLock(transport, spec, lead, { signal, maxHoldMs, onOverrun: logOverrun });
       if (!signal.aborted) await closed.wait(PAUSE_AFTER_FAILURE_MS);

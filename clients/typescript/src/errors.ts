@@ -1,5 +1,10 @@
+/** The base class of the library's errors. An invalid argument causes a `RangeError` or a `TypeError` instead. */
+export class TenureError extends Error {
+  override readonly name: string = "TenureError";
+}
+
 /** The lock was lost, or is about to be. */
-export class LockLostError extends Error {
+export class LockLostError extends TenureError {
   override readonly name = "LockLostError";
 
   constructor(message = "the lock was lost, or this process is stopping") {
@@ -8,19 +13,19 @@ export class LockLostError extends Error {
 }
 
 /** The lock was not acquired within the timeout, so the function was not called. */
-export class LockTimeoutError extends Error {
+export class LockTimeoutError extends TenureError {
   override readonly name = "LockTimeoutError";
 }
 
 /** The lock's state is unknown or the sidecar has reached a limit. A job may then not have run in any pod. */
-export class LockUnknownError extends Error {
+export class LockUnknownError extends TenureError {
   override readonly name = "LockUnknownError";
 }
 
 const TEMPORARY_CODES = new Set(["too_many_locks", "too_many_waiters", "too_many_jobs"]);
 
 /** The sidecar rejected a request. */
-export class SidecarError extends Error {
+export class SidecarError extends TenureError {
   override readonly name = "SidecarError";
   /** One of the sidecar's error codes, such as `lock_invalid`. */
   readonly code: string;

@@ -1,7 +1,9 @@
 /** The in-memory transport behind `FakeSidecar`. Its grants do not expire, so tests need no renewals. */
 import * as timers from "node:timers";
+import { SidecarError } from "./errors.ts";
+import { FakeJobs, type FakeRun } from "./fake-jobs.ts";
 import { Grant, type GrantOwner } from "./grant.ts";
-import type { Job, LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
+import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
 import { MAX_TIMER_MS } from "./waiting.ts";
 
 /** Undefined is the default lock. */
@@ -16,15 +18,9 @@ interface Waiter {
   timer?: NodeJS.Timeout;
 }
 
-interface JobRecord {
-  readonly dueTimes: Set<number>;
-  keptUntil: number;
-}
-
 const LEASE_MS = 4_000;
 /** How long a sidecar with the default lease lets an occurrence wait for its lock. */
 const JOB_WAIT_MS = 7_000;
-const DUPLICATE: WaitStatus = { holder: null, reason: "already-ran" };
 
 /** Captured before a test replaces them, so that the fake keeps working while the test's clock is frozen. */
 const { clearTimeout, setImmediate, setTimeout } = timers;
@@ -35,7 +31,8 @@ export class FakeTransport implements Transport {
   /** Whether a lock or set is denied. A setting for one lock overrides that of its set. */
   readonly #denials = new Map<LockName, boolean>();
   readonly #queues = new Map<LockName, Set<Waiter>>();
-  readonly #jobs = new Map<LockName, JobRecord>();
+  readonly #jobs = new FakeJobs();
+  readonly #runs = new WeakMap<Grant, FakeRun>();
   #lastToken = 0;
 
   open(spec: RequestSpec, listener: RequestListener): LockRequest {
@@ -88,7 +85,7 @@ export class FakeTransport implements Transport {
 
   #submit(waiter: Waiter, names: readonly LockName[]): void {
     const { spec, listener } = waiter;
-    if (this.#isDuplicate(spec)) return listener.denied(DUPLICATE);
+    if (this.#refuseJob(waiter)) return;
     for (const name of names) this.#queues.set(name, (this.#queues.get(name) ?? new Set<Waiter>()).add(waiter));
     for (const name of names) this.#grantNext(name);
     if (!names.some((name) => this.#queues.get(name)?.has(waiter) === true)) return;
@@ -131,33 +128,33 @@ export class FakeTransport implements Transport {
     this.#lastToken += 1;
     const grant = new Grant(owner, name, this.#lastToken, spec.stopMs, LEASE_MS);
     grant.extend(Infinity);
+    grant.recordsOutcome = true;
     this.holders.set(name, grant);
     listener.granted(grant);
     if (spec.job === undefined) return;
-    this.#recordRun(spec.job.name ?? name, spec.job);
+    this.#runs.set(grant, this.#jobs.start(spec.job.name ?? name ?? "", spec.job));
     const waiters = [...this.#queues.values()].flatMap((queue) => [...queue]);
-    for (const other of waiters) if (this.#isDuplicate(other.spec)) this.#deny(other, DUPLICATE);
+    for (const other of waiters) this.#refuseJob(other);
   }
 
   #isDenied(name: LockName): boolean {
     return (this.#denials.get(name) ?? this.#denials.get(setOf(name))) === true;
   }
 
-  #isDuplicate({ name, job }: RequestSpec): boolean {
-    const record = this.#jobs.get(job?.name ?? name);
-    if (job === undefined || record === undefined) return false;
-    return job.dueAt === undefined ? job.calledAt < record.keptUntil : record.dueTimes.has(job.dueAt);
-  }
-
-  #recordRun(name: LockName, { dueAt, calledAt, keepMs }: Job): void {
-    const record = this.#jobs.get(name) ?? { dueTimes: new Set(), keptUntil: -Infinity };
-    if (dueAt !== undefined) record.dueTimes.add(dueAt);
-    record.keptUntil = calledAt + keepMs;
-    this.#jobs.set(name, record);
+  /** Ends a request that the job's record rules out, and returns whether it did. */
+  #refuseJob(waiter: Waiter): boolean {
+    const { name = "", job } = waiter.spec;
+    const refusal = job === undefined ? null : this.#jobs.refusal(job.name ?? name, job);
+    if (refusal === null) return false;
+    this.#dequeue(waiter);
+    if (refusal instanceof SidecarError) waiter.listener.rejected(refusal);
+    else waiter.listener.denied(refusal);
+    return true;
   }
 
   #expire(grant: Grant): void {
     grant.deadlineMs = -Infinity;
+    grant.outcome = "interrupted";
     grant.lose();
     this.#free(grant);
   }
@@ -165,6 +162,8 @@ export class FakeTransport implements Transport {
   #free(grant: Grant): void {
     if (this.holders.get(grant.name) !== grant) return;
     this.holders.delete(grant.name);
+    const run = this.#runs.get(grant);
+    if (run !== undefined) run.outcome = grant.wasUsed ? (grant.outcome ?? "unknown") : "withdrawn";
     this.#grantNext(grant.name);
   }
 }

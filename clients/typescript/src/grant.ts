@@ -1,3 +1,5 @@
+export type JobOutcome = "succeeded" | "failed" | "interrupted";
+
 /** The operations on a grant that its transport implements. */
 export interface GrantOwner {
   /** Requests a new deadline soon. */
@@ -24,6 +26,14 @@ export class Grant {
   isWanted = false;
   /** A function was started under this grant. */
   wasUsed = false;
+  /** The function was notified to stop because the grant was not renewed by its stop time. */
+  hasLapsed = false;
+  /** The sidecar will record the outcome of this job. */
+  recordsOutcome = false;
+  /** How the job has ended, if that is known. */
+  outcome: JobOutcome | undefined;
+  /** Identifies the transport that the application's call used, and so the sidecar. */
+  transport: object | undefined;
   /** Called after a renewal or a loss. */
   onChange: () => void = () => {};
   readonly #stopMs: number | undefined;
@@ -55,6 +65,12 @@ export class Grant {
     if (this.isLost) return;
     this.deadlineMs = Math.max(this.deadlineMs, deadlineMs);
     this.onChange();
+  }
+
+  /** A stretched lease makes remaining times longer, so they must not be measured if the sidecar announces its lease. */
+  announceLease(leaseMs: number): void {
+    this.#leaseMs = leaseMs;
+    this.#isLeaseKnown = true;
   }
 
   /**

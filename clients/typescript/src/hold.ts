@@ -2,6 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
+import { runAsHolder } from "./local-holds.ts";
 import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { lastResumeMs, watchPauses } from "./pauses.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
@@ -30,7 +31,10 @@ export interface Hold {
   readonly token: number;
   /** The name of the lock, partition or semaphore slot. Undefined for the default lock. */
   readonly name: string | undefined;
-  /** Aborted when the function must stop, because the lock is lost or may soon be. */
+  /**
+   * Aborted when the function must stop, because the lock is lost or may soon be. This is a signal and not a boolean,
+   * so `if (hold.lost)` is always true. Check `hold.lost.aborted`.
+   */
   readonly lost: AbortSignal;
   /** Whether this partition of a share should move to another process. Return when convenient; it is not revoked. */
   readonly wanted: boolean;
@@ -171,7 +175,7 @@ export class ActiveHold implements Hold {
     this.#check();
     let result: PromiseSettledResult<T>;
     try {
-      result = { status: "fulfilled", value: await work(this) };
+      result = { status: "fulfilled", value: await runAsHolder(grant, () => work(this)) };
     } catch (reason) {
       result = { status: "rejected", reason };
     }
@@ -206,7 +210,10 @@ export class ActiveHold implements Hold {
     if (nowMs >= this.#abandonAtMs && !grant.isLost) grant.owner.abandon(grant);
     const isInGrace = this.#isInGrace(nowMs);
     if (isInGrace) grant.owner.renew();
-    else if (grant.isLost || nowMs >= grant.stopAtMs) this.#signalLoss();
+    else if (grant.isLost || nowMs >= grant.stopAtMs) {
+      grant.hasLapsed ||= !grant.isLost && !this.#isLost;
+      this.#signalLoss();
+    }
     if (nowMs >= grant.deadlineMs) this.#currentStep?.timeOut();
 
     let dueMs = this.#hasOverrun ? Infinity : grant.deadlineMs;

@@ -4,11 +4,11 @@
  * ```ts
  * import { withLock } from "tenure-client";
  *
- * const receipt = await withLock(`orders/${id}`, (hold) => charge(id, hold.token), { timeoutMs: 2_000 });
+ * const receipt = await withLock(`orders/${id}`, (hold) => charge(id, hold.token), { timeoutMs: 10_000 });
  * ```
  */
 export { elect, type Election, type ElectOptions } from "./elect.ts";
-export { LockLostError, LockTimeoutError, LockUnknownError, SidecarError } from "./errors.ts";
+export { LockLostError, LockTimeoutError, LockUnknownError, SidecarError, TenureError } from "./errors.ts";
 export type { Hold, Step, StepOptions } from "./hold.ts";
 export { type LockOptions, withLock } from "./mutex.ts";
 export { runCoordinator } from "./node-cron.ts";

@@ -2,6 +2,8 @@
 import { PersistentAcquisition } from "./acquisition.ts";
 import type { Grant } from "./grant.ts";
 import { ActiveHold, type Outcome, type Supervision, unwrap } from "./hold.ts";
+import { describeLock, warnIfNested } from "./local-holds.ts";
+import { logOnce } from "./log.ts";
 import type { RequestSpec, Transport } from "./transport.ts";
 import { Condition, onAbort } from "./waiting.ts";
 
@@ -9,6 +11,13 @@ export interface LoopSupervision extends Supervision {
   /** Stops the functions and ends the loop. */
   readonly signal: AbortSignal;
 }
+
+/** The active calls of `serveLock`. */
+const candidates = new Set<{
+  readonly transport: Transport;
+  readonly name: string | undefined;
+  readonly signal: AbortSignal;
+}>();
 
 /**
  * Calls `work` each time the lock is acquired. Resolves with its outcome when it finishes without having lost the lock,
@@ -21,6 +30,9 @@ export async function serveLock<T>(
   supervision: LoopSupervision,
 ): Promise<Outcome<T> | null> {
   const { signal } = supervision;
+  const candidate = { transport, name: spec.name, signal };
+  warnOfRivals(transport, spec.name);
+  candidates.add(candidate);
   const changed = new Condition();
   const acquisition = new PersistentAcquisition(transport, spec, changed);
   const unsubscribe = onAbort(signal, changed.notify);
@@ -37,9 +49,21 @@ export async function serveLock<T>(
     }
     return null;
   } finally {
+    candidates.delete(candidate);
     unsubscribe();
     await acquisition.request.close(true);
   }
+}
+
+function warnOfRivals(transport: Transport, name: string | undefined): void {
+  for (const other of candidates) {
+    if (other.transport !== transport || other.name !== name || other.signal.aborted) continue;
+    return logOnce(
+      `this process has already called elect() or run() for ${describeLock(name)}. The calls compete, so only one of ` +
+        "them leads at a time. Start all components from one call, or give each call its own lock",
+    );
+  }
+  warnIfNested(transport, name);
 }
 
 /** Calls `work` for each partition of a share, until the signal is aborted. The first error stops all functions. */

@@ -1,4 +1,5 @@
 /** Messages on standard error. Recurring problems are logged at most once a minute. */
+import { debuglog } from "node:util";
 import { describeError, type SidecarError } from "./errors.ts";
 
 /** Shorter outages are normal while a sidecar starts. */
@@ -9,6 +10,17 @@ const OUTAGE_GAP_MS = 15_000;
 
 export function log(message: string, ...details: readonly unknown[]): void {
   console.error("tenure: %s", message, ...details);
+}
+
+/** For routine events. They are logged only if `NODE_DEBUG` contains `tenure`. */
+export const logRoutine = debuglog("tenure");
+
+const loggedKeys = new Set<string>();
+
+export function logOnce(message: string, key = message): void {
+  if (loggedKeys.has(key)) return;
+  loggedKeys.add(key);
+  log(message);
 }
 
 const lastRejectionMs = new Map<string, number>();

@@ -1,17 +1,21 @@
+import { inspect } from "node:util";
 import { Acquisition } from "./acquisition.ts";
 import { LockLostError, LockTimeoutError, LockUnknownError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { ActiveHold, type Hold, type HoldOptions, unwrap } from "./hold.ts";
+import { describeLocalHolder, warnIfNested } from "./local-holds.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
-import { type RequestSpec, type Transport, TRY_TIMEOUT_MS } from "./transport.ts";
-import { checkLockName, checkLockSet, checkPositiveDuration, invalidArgument } from "./validation.ts";
+import { OLD_VERSION, type RequestSpec, type Transport, TRY_TIMEOUT_MS } from "./transport.ts";
+import { checkLockName, checkLockSet, checkPositiveDuration, checkStopTime, invalidArgument } from "./validation.ts";
 import { Condition, onAbort } from "./waiting.ts";
 
 const MAX_PERMITS = 64;
 /** A session reports the holder only with a renewal, so a waiter requests one this long before its timeout. */
 const STATUS_LEAD_MS = 200;
 const CANCEL_WAIT_MS = 100;
+/** How long a function is delayed at most while the other slots of its semaphore are being released. */
+const SURPLUS_WAIT_MS = 1_000;
 
 export interface LockOptions extends HoldOptions, SidecarOptions {
   /** How long to wait for the lock. It does not limit the function. 0 does not queue. The default is no limit. */
@@ -38,18 +42,18 @@ export async function withLock<T>(
   options: LockOptions = {},
 ): Promise<T> {
   rejectUnknownOptions("withLock", options, OPTIONS);
-  const { timeoutMs = Infinity, permits = 1, maxHoldMs, stopMs, signal } = options;
+  const { timeoutMs = Infinity, permits = 1, maxHoldMs, signal } = options;
+  const stopMs = checkStopTime(options.stopMs);
   const slots = slotNames(name, permits);
-  if (!(timeoutMs >= 0)) throw invalidArgument(`timeoutMs is ${timeoutMs}; expected 0 or more milliseconds`);
+  if (typeof timeoutMs !== "number" || !(timeoutMs >= 0)) {
+    throw invalidArgument(`timeoutMs is ${inspect(timeoutMs)}; expected a number of milliseconds, 0 or more`);
+  }
   checkPositiveDuration("maxHoldMs", maxHoldMs);
   signal?.throwIfAborted();
 
-  const waiter = new Waiter(
-    transportFor(options.url),
-    { name, stopMs, startedMs: performance.now() },
-    slots,
-    timeoutMs,
-  );
+  const transport = transportFor(options.url);
+  if (timeoutMs === Infinity) warnIfNested(transport, name, slots);
+  const waiter = new Waiter(transport, { name, stopMs, startedMs: performance.now() }, slots, timeoutMs);
   const unsubscribe = onAbort(signal, waiter.changed.notify);
   let grant: Grant | null;
   try {
@@ -78,43 +82,54 @@ function slotNames(name: string, permits: number): readonly string[] {
   return permits === 1 ? [name] : Array.from({ length: permits }, (_, slot) => `${name}/${slot}`);
 }
 
-/** Acquires one of several slots. It queues for all of them at once, or tries one after another if the timeout is 0. */
+/**
+ * Acquires a mutex or one slot of a semaphore, with a single request. If the group is too old for that, it queues for
+ * all slots at once, or tries one after another if the timeout is 0.
+ */
 class Waiter {
   readonly changed = new Condition();
   readonly #transport: Transport;
   readonly #spec: RequestSpec;
+  readonly #slots: readonly string[];
   readonly #timeoutMs: number;
-  readonly #untriedSlots: string[];
   readonly #timeoutAtMs: number;
   #statusAtMs: number;
   #acquisitions: readonly Acquisition[];
+  #untriedSlots: string[] = [];
+  /** The requests for the other slots, once one slot has been granted. */
+  #surplus: readonly Acquisition[] | null = null;
 
   constructor(transport: Transport, spec: RequestSpec, slots: readonly string[], timeoutMs: number) {
     const isTry = timeoutMs === 0;
     const waitMs = isTry ? TRY_TIMEOUT_MS : timeoutMs;
     this.#transport = transport;
     this.#spec = { ...spec, timeoutMs, isTry, isFifo: !isTry };
+    this.#slots = slots;
     this.#timeoutMs = timeoutMs;
     this.#timeoutAtMs = spec.startedMs + waitMs;
     this.#statusAtMs = this.#timeoutAtMs - Math.min(STATUS_LEAD_MS, waitMs / 2);
-    this.#untriedSlots = isTry ? slots.slice(1) : [];
-    this.#acquisitions = (isTry ? slots.slice(0, 1) : slots).map((slot) => this.#open(slot));
+    this.#acquisitions = [this.#open({ permits: slots.length > 1 ? slots.length : undefined })];
   }
 
-  /** Returns the first usable grant, and leaves the other queues. Throws if the acquisition has failed. */
+  /** Returns a usable grant once no other request is open. Throws if the acquisition has failed. */
   take(): Grant | null {
-    for (const acquisition of this.#acquisitions) {
-      const grant = acquisition.take();
-      if (grant === null) continue;
-      for (const other of this.#acquisitions) if (other !== acquisition) void other.request.close(false);
-      this.#acquisitions = [acquisition];
-      return grant;
+    const winner = this.#acquisitions.find((acquisition) => acquisition.peek() !== null);
+    if (winner !== undefined && this.#acquisitions.length > 1) {
+      this.#surplus = this.#acquisitions.filter((other) => other !== winner);
+      this.#acquisitions = [winner];
+      return null;
     }
+    const grant = winner?.take() ?? null;
+    if (grant !== null) return grant;
+    // The chosen slot has become unusable while the others were being released.
+    if (this.#surplus !== null) this.#requestEachSlot();
     for (const acquisition of this.#acquisitions) this.#checkProgress(acquisition);
     return null;
   }
 
   wait(): Promise<void> {
+    // A function that blocks the event loop would otherwise keep the other slots from being released.
+    if (this.#surplus !== null) return closeWithin(this.#surplus, SURPLUS_WAIT_MS);
     const nowMs = performance.now();
     if (nowMs >= this.#statusAtMs) {
       this.#statusAtMs = Infinity;
@@ -123,35 +138,49 @@ class Waiter {
     return this.changed.wait(Math.min(this.#statusAtMs, this.#timeoutAtMs) - nowMs);
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#acquisitions.map(({ request }) => request.close(false)));
+  close(): Promise<void> {
+    return closeAll(this.#acquisitions);
   }
 
   /** Like `close`, but an unresponsive sidecar does not delay the caller's error noticeably. */
-  async cancel(): Promise<void> {
-    const closed = new Condition();
-    void this.close().then(closed.notify);
-    await closed.wait(CANCEL_WAIT_MS);
+  cancel(): Promise<void> {
+    return closeWithin(this.#acquisitions, CANCEL_WAIT_MS);
   }
 
-  #open(slot: string): Acquisition {
-    return new Acquisition(this.#transport, { ...this.#spec, name: slot }, this.changed);
+  #open(target: Partial<RequestSpec>): Acquisition {
+    return new Acquisition(this.#transport, { ...this.#spec, ...target }, this.changed);
+  }
+
+  #requestEachSlot(slots = this.#slots): void {
+    const count = this.#timeoutMs === 0 ? 1 : slots.length;
+    void this.close();
+    this.#surplus = null;
+    this.#untriedSlots = slots.slice(count);
+    this.#acquisitions = slots.slice(0, count).map((name) => this.#open({ name }));
   }
 
   #checkProgress(acquisition: Acquisition): void {
-    const { rejection, isDenied } = acquisition;
+    const { rejection, isDenied, status } = acquisition;
     if (rejection !== null) {
       throw rejection.isTemporary ? new LockUnknownError(rejection.message, { cause: rejection }) : rejection;
     }
-    const hasTimedOut = performance.now() >= this.#timeoutAtMs;
-    if (!isDenied && !hasTimedOut) return;
-    const nextSlot = hasTimedOut ? undefined : this.#untriedSlots.shift();
-    if (nextSlot === undefined) {
-      const lock = JSON.stringify(this.#spec.name);
-      const cause = acquisition.describeWait();
-      throw new LockTimeoutError(`could not acquire the lock ${lock} within ${this.#timeoutMs} ms: ${cause}`);
+    if (performance.now() < this.#timeoutAtMs) {
+      if (!isDenied) return;
+      if (status?.reason === OLD_VERSION) return this.#requestEachSlot();
+      if (this.#untriedSlots.length > 0) return this.#requestEachSlot(this.#untriedSlots);
     }
-    void acquisition.request.close(false);
-    this.#acquisitions = [this.#open(nextSlot)];
+    const lock = JSON.stringify(this.#spec.name);
+    const cause = describeLocalHolder(this.#transport, this.#slots) ?? acquisition.describeWait();
+    throw new LockTimeoutError(`could not acquire the lock ${lock} within ${this.#timeoutMs} ms: ${cause}`);
   }
+}
+
+async function closeAll(acquisitions: readonly Acquisition[]): Promise<void> {
+  await Promise.all(acquisitions.map(({ request }) => request.close(false)));
+}
+
+function closeWithin(acquisitions: readonly Acquisition[], timeoutMs: number): Promise<void> {
+  const closed = new Condition();
+  void closeAll(acquisitions).then(closed.notify);
+  return closed.wait(timeoutMs);
 }

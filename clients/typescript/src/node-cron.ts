@@ -1,5 +1,6 @@
 /** The run coordinator for node-cron 4. */
 import { createHash } from "node:crypto";
+import { logOnce } from "./log.ts";
 import { runJob } from "./try-run.ts";
 import { INVALID_CHARACTERS, isLockName, MAX_NAME_BYTES } from "./validation.ts";
 import { startTimer } from "./waiting.ts";
@@ -8,8 +9,13 @@ import { startTimer } from "./waiting.ts";
 const RUN_KEY = /^(?<task>.+):(?<due>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)$/su;
 const HASH_LENGTH = 32;
 
-/** The runs that hold their locks, by key. Each function ends its run, and resolves when the lock is released. */
-const activeRuns = new Map<string, () => Promise<unknown>>();
+/** Ends a run, and resolves when its lock is released. */
+type Completion = (wasInterrupted: boolean) => Promise<unknown>;
+
+/** The runs that hold their locks, by key. */
+const activeRuns = new Map<string, Completion>();
+/** The keys of the runs that are being requested or are running. */
+const requestedKeys = new Set<string>();
 
 /**
  * Runs each occurrence of a node-cron task in only one pod. Pass it to `cron.setRunCoordinator` or as a task's
@@ -20,11 +26,19 @@ export const runCoordinator = {
   shouldRun(key: string, ttlMs = Infinity): Promise<boolean> {
     const { task, due } = RUN_KEY.exec(key)?.groups ?? {};
     const occurrence = task === undefined || due === undefined ? {} : { jobName: toLockName(task), due: new Date(due) };
+    if (requestedKeys.has(key)) {
+      const name = JSON.stringify(task ?? key);
+      logOnce(`several jobs are named ${name} and suppress each other's runs; give each its own name`);
+    }
+    requestedKeys.add(key);
+    const interruption = new AbortController();
+    const options = { ...occurrence, signal: interruption.signal, isBackground: true, hidesResult: true };
     return new Promise((resolve, reject) => {
       const holdUntilComplete = async (): Promise<void> => {
         const expiry = startTimer(() => void completeRun(key), ttlMs).unref();
         await new Promise<void>((complete) => {
-          trackRun(key, () => {
+          trackRun(key, (wasInterrupted) => {
+            if (wasInterrupted) interruption.abort();
             complete();
             return released;
           });
@@ -32,7 +46,7 @@ export const runCoordinator = {
         });
         clearTimeout(expiry);
       };
-      const released = runJob(toLockName(key), holdUntilComplete, { ...occurrence, isBackground: true });
+      const released = runJob(toLockName(key), holdUntilComplete, options).finally(() => requestedKeys.delete(key));
       released.then(resolve, reject);
     });
   },
@@ -42,16 +56,16 @@ export const runCoordinator = {
   },
 };
 
-function trackRun(key: string, complete: () => Promise<unknown>): void {
+function trackRun(key: string, complete: Completion): void {
   if (activeRuns.size === 0) process.on("beforeExit", completeAllRuns);
   activeRuns.set(key, complete);
 }
 
-async function completeRun(key: string): Promise<void> {
+async function completeRun(key: string, wasInterrupted = false): Promise<void> {
   const complete = activeRuns.get(key);
   activeRuns.delete(key);
   if (activeRuns.size === 0) process.off("beforeExit", completeAllRuns);
-  await complete?.();
+  await complete?.(wasInterrupted);
 }
 
 /**
@@ -59,7 +73,7 @@ async function completeRun(key: string): Promise<void> {
  * the process alive, and an empty event loop proves that no task is running.
  */
 function completeAllRuns(): void {
-  for (const key of activeRuns.keys()) void completeRun(key);
+  for (const key of activeRuns.keys()) void completeRun(key, true);
 }
 
 /** Replaces a name that is too long or invalid with a readable prefix and a hash, identically in every pod. */

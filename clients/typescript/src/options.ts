@@ -1,5 +1,5 @@
 /** Detects misspelled options, which the compiler cannot do for JavaScript callers. */
-import { log } from "./log.ts";
+import { logOnce } from "./log.ts";
 import { invalidArgument } from "./validation.ts";
 
 /** Has a key for every option, so that the compiler keeps the list complete. */
@@ -7,8 +7,6 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /** The options that `withLock`, `elect`, `run` and `tryRun` all accept. */
 export const COMMON_OPTIONS = { maxHoldMs: true, stopMs: true, url: true } as const;
-
-const loggedProblems = new Set<string>();
 
 export function rejectUnknownOptions(call: string, options: unknown, valid: object): void {
   const problem = findProblem(call, options, valid);
@@ -18,9 +16,7 @@ export function rejectUnknownOptions(call: string, options: unknown, valid: obje
 /** For calls that ignored unknown options in 0.5.0, and so must keep working with them. Logs each problem once. */
 export function warnOfUnknownOptions(call: string, options: unknown, valid: object): void {
   const problem = findProblem(call, options, valid);
-  if (problem === null || loggedProblems.has(problem)) return;
-  loggedProblems.add(problem);
-  log(problem);
+  if (problem !== null) logOnce(problem);
 }
 
 function findProblem(call: string, options: unknown, valid: object): string | null {

@@ -19,6 +19,7 @@ interface ResponseBody {
   readonly token: number;
   readonly locks?: readonly HeldLock[];
   readonly remainingMs: number;
+  readonly leaseMs?: number;
   readonly deadlineMonotonicNs?: string | null;
   readonly reason: string;
   readonly index: number;
@@ -29,6 +30,8 @@ export interface PollResult extends WaitStatus {
   readonly locks: readonly HeldLock[];
   readonly index: number;
   readonly remainingMs: number;
+  /** The configured usable lease, if the sidecar announces it. */
+  readonly leaseMs: number | undefined;
   readonly deadlineMs: number;
   /** False if the deadline had to be counted from the time at which the request was sent. */
   readonly sharesClock: boolean;
@@ -45,7 +48,8 @@ export class PollingApi {
     this.connection = new PersistentConnection(url);
     this.#url = url;
     this.#spec = spec;
-    this.#path = `${pollPath(spec)}?client=${this.#client}`;
+    const renewal = spec.isContinuous === true ? "&stretch=true&continuous=true" : "&stretch=true";
+    this.#path = `${pollPath(spec)}?client=${this.#client}${spec.name === undefined ? renewal : ""}`;
   }
 
   /** Acquires or renews. `query` may let the sidecar delay its response by up to `waitMs`. */
@@ -88,8 +92,13 @@ export class PollingApi {
   }
 
   /** Without a token, the client ID selects the hold. That works only for named locks. */
-  async resign(name: string | undefined, token?: number, keepMs = 0): Promise<"released" | "not held" | "failed"> {
-    const path = name === undefined ? "/resign" : `/locks/${encodeName(name)}/resign?client=${this.#client}`;
+  async resign(
+    name: string | undefined,
+    token?: number,
+    { keepMs = 0, hasLapsed = false } = {},
+  ): Promise<"released" | "not held" | "failed"> {
+    const defaultPath = hasLapsed ? "/resign?expiring=true" : "/resign";
+    const path = name === undefined ? defaultPath : `/locks/${encodeName(name)}/resign?client=${this.#client}`;
     const body = keepMs > 0 ? { token, keepMs: Math.ceil(keepMs) } : { token };
     try {
       await sendOnce(this.#url, { method: "POST", path, body, timeoutMs: RESIGN_TIMEOUT_MS });
@@ -106,7 +115,8 @@ export class PollingApi {
     if (typeof index !== "number" || !isValid) throw new Error("the response is not from a tenure sidecar");
     const exactMs = exactDeadline(body, sentMs);
     const deadlineMs = exactMs ?? sentMs + remainingMs;
-    return { locks, index, remainingMs, deadlineMs, sharesClock: exactMs !== null, holder, reason, client };
+    const leaseMs = typeof body.leaseMs === "number" && body.leaseMs > 0 ? body.leaseMs : undefined;
+    return { locks, index, remainingMs, leaseMs, deadlineMs, sharesClock: exactMs !== null, holder, reason, client };
   }
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { SidecarError } from "./errors.ts";
 import { Grant, type GrantOwner } from "./grant.ts";
 import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
-import { Outage } from "./log.ts";
+import { logOnce, Outage } from "./log.ts";
 import { type HeldLock, PollingApi, type PollResult } from "./polling-api.ts";
 import {
   type LockRequest,
@@ -21,6 +21,8 @@ const MAX_KEEP_MS = 3_600_000;
 const WAITER_POLL_MS = 10_000;
 const MIN_HOLDER_POLL_MS = 100;
 const MAX_HOLDER_POLL_MS = 500;
+/** The documented tolerance for pauses assumes that a holder polls at least this often. */
+const POLLS_PER_LEASE = 8;
 /** Leaves time for the probe of `/session` that precedes the first try, however short the keep time is. */
 const FIRST_TRY_WITHIN_MS = 1_000;
 
@@ -36,6 +38,9 @@ export class PollingTransport implements Transport {
   }
 
   open(spec: RequestSpec, listener: RequestListener): LockRequest {
+    if (spec.job !== undefined && (spec.job.dueAt !== undefined || spec.job.keepMs > MAX_KEEP_MS)) {
+      logOnce("the sidecar is older than 0.6.0, so due times are ignored, and keep times are limited to 1 hour");
+    }
     const request = new PollingRequest(new PollingApi(this.#url, spec), spec, listener, this.#outage);
     // Separate connections can overtake each other, so a waiter starts only after its predecessor has been queued.
     const predecessor = isQueued(spec) ? this.#arriving.get(spec.name) : undefined;
@@ -74,6 +79,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   /** The index of the previous response, or null if the next response must not be delayed. */
   #index: number | null = null;
   #sharesClock = true;
+  #leaseMs: number | undefined;
   #isDraining = false;
   #acceptsMore = true;
   #hasDeclinedMore = false;
@@ -145,9 +151,12 @@ class PollingRequest implements LockRequest, GrantOwner {
     if (of !== undefined) return this.#releaseShare();
     const entry = this.#entries.get(name);
     const keepMs = entry?.grant.wasUsed === true ? this.#remainingKeepMs() : 0;
-    if (entry?.needsResign === true && (await this.#api.resign(name, entry.grant.token, keepMs)) !== "not held") return;
+    if (entry?.needsResign === true) {
+      const { token, hasLapsed } = entry.grant;
+      if ((await this.#api.resign(name, token, { keepMs, hasLapsed })) !== "not held") return;
+    }
     if (!this.#mayBeGranted || (isQueued(this.#spec) && !(await this.#api.leaveQueue()))) return;
-    await this.#api.resign(name, undefined, keepMs);
+    await this.#api.resign(name, undefined, { keepMs });
   }
 
   async #releaseShare(): Promise<void> {
@@ -207,6 +216,7 @@ class PollingRequest implements LockRequest, GrantOwner {
 
   #apply(result: PollResult): void {
     this.#index = result.index;
+    this.#leaseMs = result.leaseMs;
     this.#isDraining = result.reason === "draining";
     if (result.locks.length > 0) this.#sharesClock = result.sharesClock;
     const tokens = new Map(result.locks.map(({ name, token }) => [name, token]));
@@ -221,7 +231,7 @@ class PollingRequest implements LockRequest, GrantOwner {
     entry.grant.lose();
   }
 
-  #applyGrant({ name, token, wanted = false }: HeldLock, { deadlineMs, remainingMs }: PollResult): void {
+  #applyGrant({ name, token, wanted = false }: HeldLock, { deadlineMs, remainingMs, leaseMs }: PollResult): void {
     const known = this.#entries.get(name);
     const isNew = known?.grant.token !== token;
     if (!isNew && known.isReleased) {
@@ -231,7 +241,8 @@ class PollingRequest implements LockRequest, GrantOwner {
     const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs) : known.grant;
     if (isNew) this.#entries.set(name, { grant, needsResign: true, isReleased: false, staleUntilPoll: 0 });
     grant.isWanted = wanted;
-    grant.measureLease(deadlineMs, remainingMs);
+    if (leaseMs === undefined) grant.measureLease(deadlineMs, remainingMs);
+    else grant.announceLease(leaseMs);
     grant.extend(deadlineMs);
     if (isNew) this.#listener.granted(grant);
   }
@@ -255,7 +266,8 @@ class PollingRequest implements LockRequest, GrantOwner {
   async #resign(entry: Entry): Promise<void> {
     entry.needsResign = false;
     entry.staleUntilPoll = Infinity;
-    await this.#api.resign(entry.grant.name, entry.grant.token);
+    const { name, token, hasLapsed } = entry.grant;
+    await this.#api.resign(name, token, { hasLapsed });
     entry.staleUntilPoll = this.#pollNumber;
   }
 
@@ -268,10 +280,10 @@ class PollingRequest implements LockRequest, GrantOwner {
     if (this.#index === null) return 0;
     const held = [...this.#entries.values()].find(({ needsResign }) => needsResign);
     if (held === undefined) return WAITER_POLL_MS;
-    // Without a shared clock, the time that a poll waits is deducted from the deadline.
-    if (!this.#sharesClock) return MIN_HOLDER_POLL_MS;
     const quarterMs = Math.ceil((held.grant.deadlineMs - performance.now()) / 4);
-    return Math.max(MIN_HOLDER_POLL_MS, Math.min(MAX_HOLDER_POLL_MS, quarterMs));
+    // Without a shared clock, the time that a poll waits is deducted from the deadline.
+    const waitMs = this.#sharesClock ? Math.max(MIN_HOLDER_POLL_MS, quarterMs) : MIN_HOLDER_POLL_MS;
+    return Math.min(waitMs, MAX_HOLDER_POLL_MS, Math.floor((this.#leaseMs ?? Infinity) / POLLS_PER_LEASE));
   }
 
   /**

@@ -1,3 +1,4 @@
+import { TenureError } from "./errors.ts";
 import { type Hold, type HoldOptions, unwrap } from "./hold.ts";
 import { serveLock, serveShare } from "./leader-loop.ts";
 import { log } from "./log.ts";
@@ -5,7 +6,7 @@ import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./option
 import { onShutdown } from "./shutdown.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import type { Transport } from "./transport.ts";
-import { checkLockName, checkLockSet, checkPositiveDuration } from "./validation.ts";
+import { checkContinuous, checkLockName, checkLockSet, checkPositiveDuration, checkStopTime } from "./validation.ts";
 
 const MAX_PARTITIONS = 1_024;
 
@@ -20,6 +21,11 @@ export interface RunOptions extends HoldOptions, SidecarOptions {
   readonly share?: string | undefined;
   /** The number of partitions in the set. It must be the same in all pods. */
   readonly of?: number | undefined;
+  /**
+   * Set this if the event loop is never blocked for seconds. A frozen leader is then replaced within 5 s instead of
+   * 20 s. It applies only to the default lock.
+   */
+  readonly continuous?: boolean | undefined;
   /** Stops the function and ends `run`. By default, SIGTERM and SIGINT do. */
   readonly signal?: AbortSignal | undefined;
   /** Called if the function is still running at the deadline. By default, the process exits with status 1. */
@@ -31,6 +37,7 @@ const OPTIONS: OptionNames<RunOptions> = {
   lock: true,
   share: true,
   of: true,
+  continuous: true,
   signal: true,
   onOverrun: true,
 };
@@ -47,13 +54,16 @@ const activeRuns = new WeakMap<Transport, Set<string>>();
  */
 export async function run<T>(work: (hold: Hold) => T | Promise<T>, options: RunOptions = {}): Promise<T | undefined> {
   warnOfUnknownOptions("run", options, OPTIONS);
-  const { lock, share, of, stopMs, maxHoldMs } = options;
+  const { lock, share, of, continuous, maxHoldMs } = options;
   checkOptions(options);
+  const stopMs = checkStopTime(options.stopMs);
   const transport = transportFor(options.url);
   const active = activeRuns.get(transport) ?? new Set();
   const key = JSON.stringify([lock, share]);
   if (active.has(key)) {
-    throw new Error("tenure: run() is already active for this lock in this process; use withLock() to queue callers");
+    throw new TenureError(
+      "tenure: run() is already active for this lock in this process; use withLock() to queue callers",
+    );
   }
   activeRuns.set(transport, active.add(key));
 
@@ -61,7 +71,7 @@ export async function run<T>(work: (hold: Hold) => T | Promise<T>, options: RunO
   const unsubscribe = options.signal === undefined ? onShutdown(() => shutdown.abort()) : undefined;
   const onOverrun = options.onOverrun ?? (transport.isFake === true ? undefined : exitProcess);
   const supervision = { signal: options.signal ?? shutdown.signal, maxHoldMs, onOverrun };
-  const spec = { name: share ?? lock, of, stopMs, startedMs: performance.now() };
+  const spec = { name: share ?? lock, of, stopMs, isContinuous: continuous, startedMs: performance.now() };
   try {
     if (share !== undefined) {
       await serveShare(transport, spec, work, supervision);
@@ -75,12 +85,13 @@ export async function run<T>(work: (hold: Hold) => T | Promise<T>, options: RunO
   }
 }
 
-function checkOptions({ lock, share, of, maxHoldMs }: RunOptions): void {
+function checkOptions({ lock, share, of, continuous, maxHoldMs }: RunOptions): void {
   if ((share === undefined) !== (of === undefined) || (of !== undefined && (lock !== undefined || of < 1))) {
     throw new TypeError('tenure: a share needs a name and a positive size, and no lock: { share: "orders", of: 64 }');
   }
   if (lock !== undefined) checkLockName(lock);
   if (share !== undefined && of !== undefined) checkLockSet(share, "of", of, MAX_PARTITIONS);
+  checkContinuous(continuous, share ?? lock);
   checkPositiveDuration("maxHoldMs", maxHoldMs);
 }
 

@@ -16,6 +16,9 @@ export interface SessionEvent {
   readonly at?: number;
   readonly ttlMs?: number;
   readonly leaseMs?: number;
+  readonly features?: readonly string[];
+  readonly recordsOutcome?: boolean;
+  readonly routine?: boolean;
   readonly holder?: string | null;
   readonly reason?: string;
   readonly client?: string | null;

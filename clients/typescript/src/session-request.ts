@@ -4,21 +4,25 @@ import { Grant, type GrantOwner } from "./grant.ts";
 import type { SessionEvent } from "./session-connection.ts";
 import {
   type LockRequest,
+  OLD_VERSION,
   type RequestListener,
   type RequestSpec,
   RETRY_MS,
   SHORT_JOB_TIMEOUT_MS,
   type Transport,
+  type WaitStatus,
 } from "./transport.ts";
 
 /** Long enough for a failover, and for the lock of a crashed holder to expire. */
 const JOB_TIMEOUT_MS = 30_000;
+const UNSUPPORTED: WaitStatus = { holder: null, reason: OLD_VERSION };
 
 /** The parts of a session that its requests use. */
 export interface SessionLink {
   /** The transport to use instead, if the sidecar does not support sessions. */
   readonly fallback: Transport | null;
-  readonly isConnected: boolean;
+  /** The features of the sidecar, or null while the session is disconnected. */
+  readonly features: readonly string[] | null;
   readonly outage: string | null;
   readonly leaseMs: number;
   /** Returns a new protocol ID, whose events are routed to the request. */
@@ -112,7 +116,7 @@ export class SessionRequest implements LockRequest, GrantOwner {
 
   /** Sends the request on a new connection, resuming the grants that are not lost. */
   submit(): void {
-    const { name, of, isTry = false, isFifo = false, job } = this.#spec;
+    const { name, of, permits, isTry = false, isFifo = false, job } = this.#spec;
     const held = [...this.#grants.values()].filter(({ isLost }) => !isLost);
     const at = performance.now();
     this.#wasSent = true;
@@ -120,25 +124,26 @@ export class SessionRequest implements LockRequest, GrantOwner {
       const tokens = Object.fromEntries(held.map((grant) => [String(grant.name), grant.token]));
       const options = { ...(!this.#acceptsMore && { more: false }), ...(held.length > 0 && { held: tokens }) };
       void this.#send({ op: "share", name, of, at, ...options });
-    } else if (this.#grants.size === 0) {
-      void this.#send({ op: "acquire", name, at, try: isTry || undefined, fifo: isFifo || undefined, job });
-    } else if (held[0] !== undefined) {
-      void this.#send({ op: "acquire", name, at, token: held[0].token });
+    } else if (this.#grants.size > 0) {
+      for (const grant of held) void this.#send({ op: "acquire", name: grant.name, at, token: grant.token });
+    } else if (permits !== undefined && this.#session.features?.includes("permits") !== true) {
+      // This sidecar would ignore the field, and grant the lock that has the semaphore's own name.
+      this.#deny(UNSUPPORTED);
+    } else {
+      void this.#send({ op: "acquire", name, at, permits, try: isTry || undefined, fifo: isFifo || undefined, job });
     }
   }
 
   receive(event: SessionEvent): void {
-    const { holder = null, reason = "", client } = event;
-    const grant = this.#grants.get(this.#spec.of === undefined ? this.#spec.name : event.name);
+    const { holder = null, reason = "", client, message, routine } = event;
+    const grant = this.#spec.of === undefined ? this.#soleGrant() : this.#grants.get(event.name);
     switch (event.event) {
       case "granted":
         return this.#receiveGrant(event, grant);
       case "waiting":
         return this.#listener.waiting({ holder, reason, client });
       case "denied":
-        this.#hasEnded = true;
-        this.#detach();
-        return this.#listener.denied({ holder, reason });
+        return this.#deny({ holder, reason, message, routine });
       case "wanted":
         if (grant !== undefined) grant.isWanted = event.wanted === true;
         return;
@@ -167,16 +172,31 @@ export class SessionRequest implements LockRequest, GrantOwner {
   /** Enters the sidecar's queue, unless work may still be running under an earlier grant of this request. */
   #start(): void {
     if (this.#hasEnded || this.#id !== null || this.#delegate !== undefined || this.#grants.size > 0) return;
-    this.#delegate = this.#session.fallback?.open(this.#spec, this.#listener);
+    const { fallback } = this.#session;
+    if (fallback !== null && this.#spec.permits !== undefined) return this.#deny(UNSUPPORTED);
+    this.#delegate = fallback?.open(this.#spec, this.#listener);
     if (this.#delegate !== undefined) {
       if (!this.#acceptsMore) this.#delegate.declineMore();
       return;
     }
     this.#id = this.#session.register(this);
-    if (this.#session.isConnected) this.submit();
+    if (this.#session.features !== null) this.submit();
   }
 
-  #receiveGrant({ name = this.#spec.name, token, at, ttlMs }: SessionEvent, known: Grant | undefined): void {
+  #deny(status: WaitStatus): void {
+    this.#hasEnded = true;
+    this.#detach();
+    this.#listener.denied(status);
+  }
+
+  /** The grant of a request that is not a share. */
+  #soleGrant(): Grant | undefined {
+    const [grant] = this.#grants.values();
+    return grant;
+  }
+
+  #receiveGrant(event: SessionEvent, known: Grant | undefined): void {
+    const { name = this.#spec.name, token, at, ttlMs } = event;
     if (typeof token !== "number" || typeof at !== "number" || typeof ttlMs !== "number") return;
     // The confirmation of a resumed partition can cross its release, and must not start the work again.
     if (this.#releasedTokens.get(name) === token) return;
@@ -184,6 +204,7 @@ export class SessionRequest implements LockRequest, GrantOwner {
     if (isNew && known !== undefined) this.#lose(known);
     const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs, this.#session.leaseMs) : known;
     if (grant.isLost) return;
+    grant.recordsOutcome ||= event.recordsOutcome === true;
     this.#grants.set(name, grant);
     if (ttlMs > 0) grant.extend(at + ttlMs);
     this.#session.startRenewing(grant);
@@ -191,9 +212,10 @@ export class SessionRequest implements LockRequest, GrantOwner {
   }
 
   #releaseAll(): Promise<void> {
+    const grant = this.#soleGrant();
     // A keep time of 0 lets another pod run a job that was never started here.
-    const isUnstartedJob = this.#spec.job !== undefined && this.#grants.get(this.#spec.name)?.wasUsed !== true;
-    const written = this.#send({ op: "release", keepMs: isUnstartedJob ? 0 : undefined });
+    const isUnstartedJob = this.#spec.job !== undefined && grant?.wasUsed !== true;
+    const written = this.#send({ op: "release", keepMs: isUnstartedJob ? 0 : undefined, outcome: grant?.outcome });
     this.#detach();
     return written;
   }

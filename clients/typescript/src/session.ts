@@ -19,6 +19,8 @@ const PROBE_INTERVAL_MS = 60_000;
 
 export class Session implements Transport, SessionLink {
   leaseMs = 0;
+  /** Null until the current connection has received `hello`. */
+  features: readonly string[] | null = null;
   readonly #url: string;
   readonly #polling: Transport;
   readonly #client = newClientId();
@@ -53,10 +55,6 @@ export class Session implements Transport, SessionLink {
     return performance.now() < this.#unsupportedUntilMs ? this.#polling : null;
   }
 
-  get isConnected(): boolean {
-    return this.#connection !== null;
-  }
-
   get outage(): string | null {
     return this.#outage.description;
   }
@@ -87,7 +85,7 @@ export class Session implements Transport, SessionLink {
   }
 
   send(message: object): Promise<void> {
-    return this.#connection?.send(message) ?? Promise.resolve();
+    return this.features === null || this.#connection === null ? Promise.resolve() : this.#connection.send(message);
   }
 
   startRenewing(grant: Grant): void {
@@ -133,7 +131,6 @@ export class Session implements Transport, SessionLink {
         for (const request of this.#requests.values()) request.fallBack();
       } else {
         this.#connection = new SessionConnection(socket, this.#receive, this.#disconnect);
-        for (const request of this.#requests.values()) request.submit();
       }
     } catch (error) {
       if (error instanceof SidecarError) {
@@ -150,6 +147,7 @@ export class Session implements Transport, SessionLink {
   /** A broken connection is not a release: the grants stay valid until their deadlines, and are resumed if possible. */
   readonly #disconnect = (error: Error): void => {
     this.#connection = null;
+    this.features = null;
     this.#renewable.clear();
     this.#acknowledged.notify();
     if (this.#requests.size > 0) this.#outage.record(error);
@@ -159,11 +157,19 @@ export class Session implements Transport, SessionLink {
   readonly #receive = (event: SessionEvent): void => {
     this.#outage.end();
     this.#unansweredMs = 0;
-    if (event.event === "hello") this.leaseMs = event.leaseMs ?? 0;
+    if (event.event === "hello") this.#applyHello(event);
     else if (event.event === "renewed") this.#applyRenewal(event);
     else if (event.id !== undefined) this.#requests.get(event.id)?.receive(event);
     else if (event.event === "error") log(`the sidecar could not parse a message: ${event.code}: ${event.message}`);
   };
+
+  /** The form of a request depends on the sidecar's features, so requests are sent only after `hello`. */
+  #applyHello({ leaseMs = 0, features }: SessionEvent): void {
+    if (this.features !== null) return;
+    this.leaseMs = leaseMs;
+    this.features = Array.isArray(features) ? features : [];
+    for (const request of this.#requests.values()) request.submit();
+  }
 
   #applyRenewal({ at, ttlMs }: SessionEvent): void {
     if (typeof at !== "number" || typeof ttlMs !== "number") return;

@@ -8,6 +8,7 @@ export const TRY_TIMEOUT_MS = 2_000;
 export const SHORT_JOB_TIMEOUT_MS = 10_000;
 /** The pause before a failed or rejected request is sent again. */
 export const RETRY_MS = 100;
+export const OLD_VERSION = "old-version";
 
 /** One run of a scheduled job, in the format of the session protocol. */
 export interface Job {
@@ -16,6 +17,9 @@ export interface Job {
   readonly keepMs: number;
   readonly dueAt?: number | undefined;
   readonly name?: string | undefined;
+  /** Set only if `dueAt` was derived from it. */
+  readonly periodMs?: number | undefined;
+  readonly retryFailed?: true | undefined;
 }
 
 export interface RequestSpec {
@@ -23,7 +27,7 @@ export interface RequestSpec {
   readonly name: string | undefined;
   /** Requests a share of a set with this many partitions. */
   readonly of?: number | undefined;
-  /** Requests one slot of a semaphore with this many permits. */
+  /** Requests one slot of a semaphore. A sidecar that does not support this denies it with `OLD_VERSION`. */
   readonly permits?: number | undefined;
   /** When the caller will stop waiting. Only the fake uses it, because a test may have frozen the caller's clock. */
   readonly timeoutMs?: number;
@@ -31,6 +35,8 @@ export interface RequestSpec {
   readonly isTry?: boolean;
   /** Exempts a queued request from balancing, so that no later request passes it. Only a session supports it. */
   readonly isFifo?: boolean;
+  /** Promises to renew the default lock without interruption. */
+  readonly isContinuous?: boolean | undefined;
   readonly job?: Job;
   readonly stopMs?: number | undefined;
   /** When the application made the call, on the clock of `performance.now()`. */
@@ -44,6 +50,10 @@ export interface WaitStatus {
   readonly reason: string;
   /** The client ID of the holder, if it is in this pod and the sidecar reports it. */
   readonly client?: string | null | undefined;
+  /** For a job: the sidecar's explanation. */
+  readonly message?: string | undefined;
+  /** For a job: whether another process has simply run the same occurrence. */
+  readonly routine?: boolean | undefined;
 }
 
 export interface RequestListener {

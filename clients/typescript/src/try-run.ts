@@ -1,12 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { Acquisition } from "./acquisition.ts";
 import { LockUnknownError } from "./errors.ts";
-import { ActiveHold, type Hold, type HoldOptions, unwrap } from "./hold.ts";
-import { log } from "./log.ts";
+import type { JobOutcome } from "./grant.ts";
+import { ActiveHold, type Hold, type HoldOptions, type Outcome, unwrap } from "./hold.ts";
+import { describeLocalHolder } from "./local-holds.ts";
+import { log, logOnce, logRoutine } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { type Job, RETRY_MS } from "./transport.ts";
-import { checkLockName, checkPositiveDuration, invalidArgument } from "./validation.ts";
+import { checkLockName, checkPositiveDuration, checkStopTime, invalidArgument } from "./validation.ts";
 import { Condition, onAbort } from "./waiting.ts";
 
 const DEFAULT_KEEP_MS = 20_000;
@@ -24,6 +26,8 @@ export interface TryOptions extends HoldOptions, SidecarOptions {
    * between runs. The default is 20 s, or half of `periodMs` if that is shorter. The maximum is 31 days.
    */
   readonly keepMs?: number | undefined;
+  /** Runs the occurrence again if its run is recorded as failed. A run that succeeded or was interrupted never is. */
+  readonly retryFailed?: boolean | undefined;
   /** Cancels the call if the job has not started, and otherwise aborts `hold.lost`. */
   readonly signal?: AbortSignal | undefined;
   /** Called if the job is still running at the deadline. By default, a message is written to standard error. */
@@ -35,6 +39,7 @@ const OPTIONS: OptionNames<TryOptions> = {
   due: true,
   periodMs: true,
   keepMs: true,
+  retryFailed: true,
   signal: true,
   onOverrun: true,
 };
@@ -45,13 +50,16 @@ export interface JobOptions extends TryOptions {
   readonly jobName?: string;
   /** Whether the process may exit while the job holds its lock. */
   readonly isBackground?: boolean;
+  /** Whether `work` only waits for the real job, and so cannot report its success. */
+  readonly hidesResult?: boolean;
 }
 
 /**
  * Runs a job that is scheduled in every pod in only one of them. Resolves with true after `work` has run here, and with
  * false if another process is running this occurrence or has already run it. Rejects with the error of `work`.
  *
- * @throws LockUnknownError if the sidecar gave no result in time or rejected the request
+ * @throws LockUnknownError if the sidecar gave no result in time, rejected the request, or has no record of so old an
+ * occurrence
  */
 export function tryRun(lock: string, work: (hold: Hold) => unknown, options: TryOptions = {}): Promise<boolean> {
   warnOfUnknownOptions("tryRun", options, OPTIONS);
@@ -59,21 +67,26 @@ export function tryRun(lock: string, work: (hold: Hold) => unknown, options: Try
 }
 
 export async function runJob(lock: string, work: (hold: Hold) => unknown, options: JobOptions): Promise<boolean> {
-  const { signal, stopMs, maxHoldMs, isBackground = false, onOverrun = (): void => logOverrun(lock) } = options;
+  const { signal, maxHoldMs, isBackground = false, onOverrun = (): void => logOverrun(lock) } = options;
   checkLockName(lock);
   checkPositiveDuration("maxHoldMs", maxHoldMs);
-  const spec = { name: lock, job: describeJob(options), stopMs, startedMs: performance.now() };
+  const job = describeJob(options);
+  const spec = { name: lock, job, stopMs: checkStopTime(options.stopMs), startedMs: performance.now() };
   signal?.throwIfAborted();
 
   const changed = new Condition();
-  const acquisition = new Acquisition(transportFor(options.url), spec, changed);
+  const transport = transportFor(options.url);
+  const acquisition = new Acquisition(transport, spec, changed);
   const unsubscribe = onAbort(signal, changed.notify);
   try {
     while (!acquisition.isDenied) {
       const grant = acquisition.take();
       if (grant !== null) {
         if (isBackground) acquisition.request.unref();
-        unwrap(await new ActiveHold(grant, { signal, maxHoldMs, onOverrun, isBackground }).execute(work));
+        if (job.retryFailed === true && !grant.recordsOutcome) warnOfNoRetry(lock);
+        const outcome = await new ActiveHold(grant, { signal, maxHoldMs, onOverrun, isBackground }).execute(work);
+        grant.outcome = jobOutcomeOf(outcome, options);
+        unwrap(outcome);
         return true;
       }
       checkProgress(lock, acquisition, performance.now() - spec.startedMs);
@@ -81,6 +94,7 @@ export async function runJob(lock: string, work: (hold: Hold) => unknown, option
       await changed.wait(RETRY_MS);
       signal?.throwIfAborted();
     }
+    logSkip(job.name ?? lock, job, acquisition, describeLocalHolder(transport, [lock]));
     return false;
   } finally {
     unsubscribe();
@@ -88,20 +102,52 @@ export async function runJob(lock: string, work: (hold: Hold) => unknown, option
   }
 }
 
-function describeJob({ due, periodMs, keepMs, jobName }: JobOptions): Job {
+function jobOutcomeOf({ result, wasLost, wasLate }: Outcome<unknown>, options: JobOptions): JobOutcome | undefined {
+  if (wasLost || wasLate) return "interrupted";
+  if (options.hidesResult === true) return undefined;
+  return result.status === "fulfilled" ? "succeeded" : "failed";
+}
+
+function logSkip(name: string, job: Job, acquisition: Acquisition, localHolder: string | null): void {
+  const { reason, message, routine } = acquisition.status ?? {};
+  const isDuplicate = reason === "already-ran";
+  const isRoutine = routine ?? (isDuplicate && job.dueAt !== undefined && job.retryFailed !== true);
+  const fallback = isDuplicate ? "it has already run" : `its lock is unavailable: ${acquisition.describeWait()}`;
+  const cause = isDuplicate || localHolder === null ? (message ?? fallback) : `its lock is unavailable: ${localHolder}`;
+  const line = `skipped job ${JSON.stringify(name)}: ${cause}`;
+  if (isRoutine) logRoutine("%s", line);
+  else log(line);
+}
+
+function warnOfNoRetry(name: string): void {
+  logOnce(`job ${JSON.stringify(name)} cannot be retried if it fails: retrying needs tenure 0.7.0 in every sidecar`);
+}
+
+function describeJob({ periodMs, keepMs, jobName, retryFailed = false, ...options }: JobOptions): Job {
+  // In JavaScript, a missing date is often null, which would count as an occurrence in 1970.
+  const due = options.due ?? undefined;
   if (periodMs !== undefined && !(Number.isFinite(periodMs) && periodMs >= 1)) {
     throw invalidArgument(`periodMs is ${periodMs}; expected a finite number of milliseconds, at least 1`);
   }
   if (keepMs !== undefined && !(keepMs <= MAX_KEEP_MS)) {
     throw invalidArgument(`keepMs is ${keepMs}; expected at most ${MAX_KEEP_MS} (31 days)`);
   }
+  if (keepMs !== undefined && keepMs < 0) logOnce(`keepMs is ${keepMs}; expected 0 or more milliseconds. Using 0`);
   const calledAt = Date.now();
   const dueAt = due === undefined ? periodStart(calledAt, periodMs) : Math.floor(Number(due));
   if (dueAt !== undefined && !(Number.isSafeInteger(dueAt) && dueAt >= 0)) {
     throw invalidArgument(`due is ${String(due)}; expected a valid Date, or milliseconds since the Unix epoch`);
   }
   const effectiveKeepMs = Math.max(0, Math.ceil(keepMs ?? Math.min(DEFAULT_KEEP_MS, (periodMs ?? Infinity) / 2)));
-  return { run: randomBytes(12).toString("hex"), calledAt, keepMs: effectiveKeepMs, dueAt, name: jobName };
+  return {
+    run: randomBytes(12).toString("hex"),
+    calledAt,
+    keepMs: effectiveKeepMs,
+    dueAt,
+    name: jobName,
+    periodMs: due === undefined && periodMs !== undefined ? Math.round(periodMs) : undefined,
+    retryFailed: retryFailed ? true : undefined,
+  };
 }
 
 function periodStart(nowMs: number, periodMs: number | undefined): number | undefined {

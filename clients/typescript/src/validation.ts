@@ -1,4 +1,5 @@
 /** Argument checks. An invalid argument fails before any request is sent. */
+import { logOnce } from "./log.ts";
 
 export const MAX_NAME_BYTES = 128;
 /** Control characters, and unpaired surrogates, which UTF-8 cannot encode. */
@@ -28,6 +29,18 @@ export function checkLockSet(name: string, option: string, count: number, maxCou
   }
   checkLockName(name);
   checkLockName(`${name}/${count - 1}`);
+}
+
+/** Returns the stop time to use. A negative one would let the function run past the deadline. */
+export function checkStopTime(stopMs: number | undefined): number | undefined {
+  if (stopMs === undefined || stopMs >= 0) return stopMs;
+  logOnce(`stopMs is ${stopMs}; expected 0 or more milliseconds. Using the default`);
+  return undefined;
+}
+
+export function checkContinuous(continuous: boolean | undefined, name: string | undefined): void {
+  if (continuous !== true || name === undefined) return;
+  throw new TypeError("tenure: continuous applies only to the default lock; remove it, or remove lock and share");
 }
 
 export function checkPositiveDuration(option: string, ms: number | undefined): void {
