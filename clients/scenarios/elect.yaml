@@ -12,13 +12,13 @@
 - { seen: not leading }
 - { quiet: 300 }
 - { program: continues }
-- { seen: release, token: 7 }
+- { seen: release, token: 7, expiring: false }
 - { sidecar: holds, token: 9 }
 - { seen: elected, token: 9 }
 - { program: closes }
 - { seen: revoked }
 - { quiet: 300 }
 - { program: continues }
-- { seen: release, token: 9 }
+- { seen: release, token: 9, expiring: false }
 - { seen: closed }
 - { until: { waiters: 0 } }

@@ -1,5 +1,5 @@
-# A mutex and each slot of a semaphore request FIFO order, including after a reconnect. An election does not.
-- { transport: session }
+# A mutex and the slot requests of a semaphore have FIFO order, including after a reconnect. An election does not.
+- { transport: session, versions: [0.6.0] }
 - { program: locks, call: a, lock: orders/1 }
 - { until: { waiters: 1, fifoWaiters: 1 } }
 - { program: locks, call: b, lock: exports, permits: 3, timeoutMs: 600000 }

@@ -1,5 +1,5 @@
-# A call queues for every slot, keeps the first grant, and withdraws its other requests.
-- { lock: exports }
+# With an old sidecar, a call queues for every slot, keeps the first grant, and withdraws its other requests.
+- { lock: exports, versions: [0.6.0] }
 - { program: locks, call: a, permits: 3 }
 - { until: { waiters: 3 } }
 - { sidecar: holds, lock: exports/1, token: 7 }

@@ -12,6 +12,6 @@
 - { quiet: 300 }
 # The sidecar still has token 7, but the function is never called twice under one token.
 - { sidecar: recovers }
-- { seen: release, token: 7 }
+- { seen: release, token: 7, expiring: true }
 - { sidecar: holds, token: 9 }
 - { seen: held, token: 9 }

@@ -7,5 +7,5 @@
 - { until: abandoned }
 - { quiet: 200 }
 - { program: returns }
-- { seen: release, token: 7, kept: true }
+- { seen: release, token: 7, kept: true, outcome: interrupted }
 - { seen: ran }

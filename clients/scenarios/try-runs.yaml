@@ -6,6 +6,6 @@
 - { job: { keepMs: 20000 }, transport: session }
 - { program: returns }
 - { seen: release, token: 7, connections: 0, kept: true, transport: polling }
-- { seen: release, token: 7, keepMs: null, transport: session }
+- { seen: release, token: 7, keepMs: null, outcome: succeeded, transport: session }
 - { seen: ran }
 - { seen: exit, status: 0 }

@@ -1,5 +1,7 @@
-# Another pod holds the lock, so the job is skipped immediately.
-- { lock: nightly-report }
+# Another pod holds the lock, so the job is skipped immediately, with a warning that names that pod.
+- { lock: nightly-report, versions: [current, 0.6.0] }
 - { program: tries }
 - { seen: skipped }
+- { logs: skipped job, once: true }
+- { logs: app-0 }
 - { seen: exit, status: 0 }

@@ -18,6 +18,8 @@ export interface DriverEvent {
   readonly connections?: number;
   readonly kept?: boolean;
   readonly keepMs?: number | null;
+  readonly outcome?: string | null;
+  readonly expiring?: boolean;
   readonly looksNs?: readonly number[];
   readonly stepsNs?: readonly number[];
 }

@@ -20,6 +20,9 @@ const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> =
   more: ({ seen }) => seen === "release",
   kept: ({ seen }) => seen === "release",
   keepMs: ({ seen }) => seen === "release",
+  expiring: ({ seen }) => seen === "release",
+  // Only a session reports outcomes.
+  outcome: ({ outcome }) => outcome !== undefined,
 };
 
 /** Returns what is wrong with an event that matches its line, or null. */

@@ -1,10 +1,18 @@
-/** The HTTP API of the fake sidecar, as in version 0.5.0: docs/reference/http-api.md. */
+/** The HTTP API of the fake sidecar: docs/reference/http-api.md. Named locks behave as in version 0.5.0. */
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { isLockName } from "../../src/lock-protocol/name.ts";
-import { CLIENT_ID, ERRORS, type FakeLock, type FakeState, OWN_POD, WAITER_TIMEOUT_MS } from "./fake-state.ts";
+import {
+  CLIENT_ID,
+  ERRORS,
+  type FakeLock,
+  type FakeState,
+  LEASE_MS,
+  OWN_POD,
+  WAITER_TIMEOUT_MS,
+} from "./fake-state.ts";
 import { check, isIntegerIn, ProtocolViolation } from "./session-messages.ts";
 
 const MAX_KEEP_MS = 3_600_000;
@@ -34,6 +42,10 @@ export class FakePolling {
   rejectsNextRelease = false;
   /** The offset of the sidecar's monotonic clock from that of the client. */
   clockOffsetMs = 0;
+  /** The time left in each renewal of the default lock, for a client that accepts a stretched lease. */
+  stretchedMs = LEASE_MS;
+  /** The query of each poll of the default lock. */
+  readonly queries: URLSearchParams[] = [];
   readonly #state: FakeState;
   readonly #supportsSessions: boolean;
   /** The open connections on which a client has polled, with the ID of that client. */
@@ -107,6 +119,8 @@ export class FakePolling {
       return this.#sendError(response, ERRORS[code].status, code, ERRORS[code].message);
     }
     this.#track(exchange);
+    if (name === null) this.queries.push(query);
+    check(name === null || !(query.has("stretch") || query.has("continuous")), "a parameter requires the default lock");
     if (set !== undefined && name !== null) return this.#pollShare(name, exchange);
     return this.#pollLock(this.#state.lock(name), exchange);
   }
@@ -160,13 +174,16 @@ export class FakePolling {
     const next = this.#queue.find((each) => each.lock === lock)?.client ?? client;
     if (lock.isAvailable && next === client) lock.owner = client;
     const isLeader = lock.reason === "holder" && (client === "" || lock.owner === client);
-    const lease = this.#lease(isLeader ? [lock] : []);
+    const isCurrent = this.#supportsSessions && this.#state.version === "current";
+    const isStretched = isCurrent && query.get("stretch") === "true";
+    const lease = this.#lease(isLeader ? [lock] : [], isStretched ? this.stretchedMs : LEASE_MS);
     if (isLeader && this.#state.withholdGrant()) return;
     this.#send(response, isLeader ? 200 : 503, {
       isLeader,
       name: lock.holder,
       token: isLeader ? lock.token : null,
       ...lease,
+      ...(isCurrent && { leaseMs: LEASE_MS }),
       reason: lock.reason === "holder" && !isLeader ? "other-process" : lock.reason,
       index: lock.index,
       ...(!this.ignoresClientIds && { client: lock.owner }),
@@ -195,8 +212,8 @@ export class FakePolling {
   }
 
   /** Renews these locks, and returns the fields that the responses for locks and shares have in common. */
-  #lease(held: readonly FakeLock[]): object {
-    const remainingMs = held.length > 0 ? this.#state.takeRemainingMs() : 0;
+  #lease(held: readonly FakeLock[], leaseMs = LEASE_MS): object {
+    const remainingMs = held.length > 0 ? this.#state.takeRemainingMs(leaseMs) : 0;
     const deadlineNs = process.hrtime.bigint() + BigInt(remainingMs + this.clockOffsetMs) * 1_000_000n;
     for (const lock of held) lock.extend(remainingMs);
     const deadlineMonotonicNs = held.length > 0 ? String(deadlineNs) : null;
@@ -215,7 +232,7 @@ export class FakePolling {
     await this.#state.waitWhileHanging();
   }
 
-  #resign(lock: FakeLock, { client, body, response }: Exchange): void {
+  #resign(lock: FakeLock, { query, client, body, response }: Exchange): void {
     const { token = lock.token, keepMs, ...unknown } = body;
     check(Object.keys(unknown).length === 0, "the body has an unknown field");
     check(lock.name !== null || "token" in body, "a release of the default lock must have a token");
@@ -225,7 +242,7 @@ export class FakePolling {
     const more = this.#acceptsMore.get(client);
     const release = {
       token: lock.token,
-      ...(lock.name !== null && { lock: lock.name }),
+      ...(lock.name === null ? { expiring: query.get("expiring") === "true" } : { lock: lock.name }),
       ...(more !== undefined && { more }),
       connections: this.connections,
       keepMs: keepMs ?? null,

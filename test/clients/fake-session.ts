@@ -14,6 +14,7 @@ import {
 } from "./session-messages.ts";
 
 const NEWLINE = 0x0a;
+const FEATURES = ["future-feature", "permits"];
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tenure-session\r\n\r\n";
 const FAILED = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 8\r\n\r\nnot JSON";
 
@@ -104,9 +105,14 @@ class Session {
     );
   }
 
+  get #isCurrent(): boolean {
+    return this.#state.version === "current";
+  }
+
   open(head: Buffer): void {
     // One write, so that the first messages arrive together with the HTTP response. Clients must ignore the second.
-    this.#socket.write(UPGRADED + encode({ event: "hello", leaseMs: LEASE_MS }) + encode({ event: "future-event" }));
+    const hello = { event: "hello", leaseMs: LEASE_MS, ...(this.#isCurrent && { features: FEATURES }) };
+    this.#socket.write(UPGRADED + encode(hello) + encode({ event: "future-event" }));
     const receive = (data: Buffer): void => {
       this.#input = Buffer.concat([this.#input, data]);
       this.advance();
@@ -166,6 +172,7 @@ class Session {
       message.op !== "share" || shares.every((share) => share.message.name !== name),
       "the set has a share already",
     );
+    check(this.#isCurrent || !("permits" in message), "the sidecar has not announced that it supports permits");
     this.#usedIds.add(id);
     this.#state.requests += 1;
     if (message.op === "acquire" && message.job !== undefined) this.#log.jobs.push(message.job);
@@ -194,11 +201,14 @@ class Session {
     this.#send({ event: "renewed", at: this.#at, ttlMs });
   }
 
-  #release({ id, name, token, keepMs }: Release): void {
+  #release({ id, name, token, keepMs, outcome }: Release): void {
     const request = this.#requests.get(id);
     if (request === undefined) return;
     const { message, holds } = request;
     check(name === undefined || message.op === "share", "only the release of a partition has a name");
+    // A request that resumes a hold does not repeat its job.
+    const mayHaveRun = "token" in message || ("job" in message && holds.some(({ withheld }) => withheld === null));
+    check(outcome === undefined || mayHaveRun, "only a job that has started has an outcome");
     const released = holds.filter((hold) => name === undefined || (hold.lock.name === name && hold.token === token));
     request.holds = holds.filter((hold) => !released.includes(hold));
     if (name === undefined) this.#requests.delete(id);
@@ -214,6 +224,7 @@ class Session {
         ...(message.op === "share" && { more: name !== undefined && message.more !== false }),
         keepMs: keepMs ?? null,
         kept,
+        outcome: outcome ?? null,
       });
     }
     this.#state.notify();
@@ -239,22 +250,37 @@ class Session {
     if (message.op === "share") {
       if (message.more === false) return;
       for (const lock of this.#state.partitions(message.name)) if (lock.isAvailable) this.#grant(request, lock);
-    } else if (request.isWaiting) {
-      const lock = this.#state.lock(message.name);
-      if (lock.isAvailable) {
-        lock.jobKeepMs = message.job?.keepMs ?? 0;
-        this.#grant(request, lock);
-      } else if ((message.try === true || message.job !== undefined) && lock.reason !== "waiting") {
-        this.#requests.delete(message.id);
-        this.#send({ event: "denied", id: message.id, ...describe(lock) });
-      }
+    } else if (request.isWaiting) this.#serveWaiter(request, message);
+  }
+
+  #serveWaiter(request: Request, { id, name, permits, job, try: isTry = false }: Acquire): void {
+    const deny = (status: object): void => {
+      this.#requests.delete(id);
+      this.#send({ event: "denied", id, ...status });
+    };
+    if (permits !== undefined && this.#state.hasOldLeader) return deny({ holder: null, reason: "old-version" });
+    for (let slot = 0; slot < (permits ?? 1); slot += 1) {
+      const lock = this.#state.lock(permits === undefined ? name : `${name}/${slot}`);
+      if (!lock.isAvailable) continue;
+      lock.jobKeepMs = job?.keepMs ?? 0;
+      return this.#grant(request, lock);
     }
+    const lock = this.#firstLock(request);
+    if ((!isTry && job === undefined) || lock.reason === "waiting") return;
+    deny({ ...describe(lock), ...(job !== undefined && this.#isCurrent && explainSkip(lock)) });
+  }
+
+  /** The requested lock, or the first slot of a semaphore. */
+  #firstLock({ message }: Request): FakeLock {
+    return this.#state.lock("permits" in message ? `${message.name}/0` : message.name);
   }
 
   #grant(request: Request, lock: FakeLock): void {
     const { name, token } = lock;
     const ttlMs = this.#state.takeRemainingMs();
-    const granted = { event: "granted", id: request.message.id, name, token, at: this.#at, ttlMs };
+    const { message } = request;
+    const recordsOutcome = ("job" in message && this.#isCurrent && !this.#state.hasOldLeader) || undefined;
+    const granted = { event: "granted", id: message.id, name, token, at: this.#at, ttlMs, recordsOutcome };
     const withheld = this.#state.withholdGrant() ? granted : null;
     lock.owner = this.#client;
     request.isWaiting = false;
@@ -280,7 +306,7 @@ class Session {
   #reportWaiting(trigger: ClientMessage): void {
     for (const [id, request] of this.#requests) {
       if (!request.isWaiting || (trigger.op === "acquire" && trigger.id !== id)) continue;
-      const status = describe(this.#state.lock(request.message.name));
+      const status = describe(this.#firstLock(request));
       if (request.reported !== JSON.stringify(status)) this.#send({ event: "waiting", id, ...status });
       request.reported = JSON.stringify(status);
     }
@@ -299,6 +325,11 @@ class Session {
 
 function describe({ holder, reason }: FakeLock): { readonly holder: string | null; readonly reason: string } {
   return { holder, reason: reason === "holder" ? "other-process" : reason };
+}
+
+function explainSkip({ reason, hasFailed }: FakeLock): { readonly routine: boolean; readonly message: string } {
+  if (reason !== "already-ran") return { routine: false, message: "the previous run is still running in app-0" };
+  return { routine: !hasFailed, message: `this occurrence has already ${hasFailed ? "failed" : "succeeded"} in app-0` };
 }
 
 function lossReason({ isAbandoned, reason }: FakeLock): string {

@@ -7,7 +7,7 @@ import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { FakePolling } from "./fake-polling.ts";
 import { FakeSessions } from "./fake-session.ts";
-import { type ErrorCode, FakeState, type Health, type ReleaseRecord } from "./fake-state.ts";
+import { type ErrorCode, FakeState, type Health, type ReleaseRecord, type Version } from "./fake-state.ts";
 import type { Job } from "./session-messages.ts";
 
 export type { ReleaseRecord } from "./fake-state.ts";
@@ -27,6 +27,7 @@ const LOCK_ACTIONS = {
   "holds for another process": "holder",
   denies: "follower",
   "denies a duplicate": "already-ran",
+  "denies a failed run": "already-ran",
   drains: "draining",
   revokes: "revoked",
   "awaits an election": "waiting",
@@ -37,6 +38,9 @@ type LockAction = keyof typeof LOCK_ACTIONS;
 export type Action =
   | LockAction
   | "grants all"
+  | "has an old leader"
+  | "has a current leader"
+  | "is downgraded"
   | "hangs"
   | "fails"
   | "is unreachable"
@@ -58,6 +62,8 @@ export interface Counts {
   readonly waiters: number;
   /** Waiters whose request has `"fifo":true`. */
   readonly fifoWaiters: number;
+  /** Waiters whose request has `permits`. */
+  readonly semaphoreWaiters: number;
   readonly sessionRequests: number;
   readonly jobRequests: number;
   readonly renewals: number;
@@ -97,8 +103,10 @@ export class FakeSidecar {
   static async start(
     onRelease: (release: ReleaseRecord) => void,
     transport: Transport = "session",
+    version: Version = "current",
   ): Promise<FakeSidecar> {
     const sidecar = new FakeSidecar(onRelease, transport);
+    sidecar.#state.version = version;
     await once(sidecar.#server.listen(0, HOST), "listening");
     return sidecar;
   }
@@ -128,6 +136,7 @@ export class FakeSidecar {
       holds: this.#state.locks.filter(({ owner }) => owner !== null).length,
       waiters: this.#polling.waiters + this.#sessions.waiters.length,
       fifoWaiters: this.#sessions.waiters.filter(({ fifo }) => fifo === true).length,
+      semaphoreWaiters: this.#sessions.waiters.filter(({ permits }) => permits !== undefined).length,
       sessionRequests: this.#state.sessionRequests,
       jobRequests: this.jobs.length,
       renewals: this.#sessions.log.renewals,
@@ -137,6 +146,11 @@ export class FakeSidecar {
   /** The `job` field of each request that had one. */
   get jobs(): readonly Job[] {
     return this.#sessions.log.jobs;
+  }
+
+  /** The query of each poll of the default lock. */
+  get queries(): readonly URLSearchParams[] {
+    return this.#polling.queries;
   }
 
   /** The protocol violations of the client. */
@@ -175,12 +189,18 @@ export class FakeSidecar {
     this.#polling.clockOffsetMs = offsetMs;
   }
 
+  /** Sets the time left in each renewal of the default lock. */
+  stretchLease(remainingMs: number): void {
+    this.#polling.stretchedMs = remainingMs;
+  }
+
   /** Executes a `sidecar` line of a scenario. */
   play(action: Action, token = 0, name = this.lock): void {
     if (isLockAction(action)) {
       const lock = this.#state.lock(name);
       // The holder of a draining lock can still release it.
       this.#state.update(lock, LOCK_ACTIONS[action], action === "drains" ? lock.token : token);
+      lock.hasFailed = action === "denies a failed run";
       if (action === "holds for another process") lock.owner = OTHER_PROCESS;
     } else this.#configure(action, token);
     this.#state.notify();
@@ -207,6 +227,13 @@ export class FakeSidecar {
     switch (action) {
       case "grants all":
         return state.grantAll(token);
+      case "has an old leader":
+      case "has a current leader":
+        state.hasOldLeader = action === "has an old leader";
+        return;
+      case "is downgraded":
+        state.version = "0.6.0";
+        return this.#dropConnections();
       case "hangs":
         return this.#setHealth("hanging");
       case "fails":

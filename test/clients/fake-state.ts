@@ -17,6 +17,7 @@ export const ERRORS = {
 } as const;
 
 export type ErrorCode = keyof typeof ERRORS;
+export type Version = "current" | "0.6.0";
 export type Health = "healthy" | "hanging" | "unreachable" | "failing";
 
 /** A release by the client: `POST /resign`, or `release` in a session. */
@@ -32,6 +33,10 @@ export interface ReleaseRecord {
   readonly keepMs: number | null;
   /** Whether a keep time applies after the release. */
   readonly kept: boolean;
+  /** In a session: the outcome of a job, or null if the release has none. */
+  readonly outcome?: string | null;
+  /** For the default lock: whether the client released it because it was not renewed in time. */
+  readonly expiring?: boolean;
 }
 
 export class FakeLock {
@@ -45,6 +50,8 @@ export class FakeLock {
   owner: string | null = null;
   isWanted = false;
   isAbandoned = false;
+  /** Whether the run that the reason `already-ran` refers to has failed. */
+  hasFailed = false;
   /** The keep time of the job that has received the token in a session. */
   jobKeepMs = 0;
   /** The last deadline that was issued, on CLOCK_MONOTONIC. */
@@ -83,6 +90,9 @@ export class FakeState {
   readonly violations: string[] = [];
   readonly onRelease: (release: ReleaseRecord) => void;
   health: Health = "healthy";
+  version: Version = "current";
+  /** Whether the group's Raft leader is older than this sidecar. */
+  hasOldLeader = false;
   /** Counts new requests for locks, so that a scenario can wait until a call has reached the sidecar. */
   requests = 0;
   /** Counts the requests to open a session, whether or not sessions are supported. */
@@ -151,8 +161,8 @@ export class FakeState {
   }
 
   /** Returns the time left in the current grant or renewal. */
-  takeRemainingMs(): number {
-    const remainingMs = this.isAboutToExpire ? 0 : LEASE_MS;
+  takeRemainingMs(leaseMs = LEASE_MS): number {
+    const remainingMs = this.isAboutToExpire ? 0 : leaseMs;
     this.isAboutToExpire = false;
     return remainingMs;
   }

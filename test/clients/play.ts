@@ -4,6 +4,7 @@ import { Timeout } from "../support/timeout.ts";
 import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
 import { expectOutput, expectQuiet } from "./expectations.ts";
 import { type Counts, FakeSidecar, type Transport } from "./fake-sidecar.ts";
+import type { Version } from "./fake-state.ts";
 import { type Condition, headerOf, type Line, repetitionsOf } from "./scenario.ts";
 
 /** How long to wait for the request of a further call, which the client may have queued locally. */
@@ -12,6 +13,7 @@ const STARTING_COMMANDS = new Set(["runs", "tries", "schedules", "locks", "elect
 
 export interface PlayOptions {
   readonly transport?: Transport;
+  readonly version?: Version;
   /** The tolerance of `after: deadline`. */
   readonly earlyMs?: number;
 }
@@ -22,9 +24,9 @@ export async function play(
   command: readonly string[],
   options: PlayOptions = {},
 ): Promise<void> {
-  const { transport = "session", earlyMs = 0 } = options;
+  const { transport = "session", version, earlyMs = 0 } = options;
   const header = headerOf(lines);
-  const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "release", ...release }), transport);
+  const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "release", ...release }), transport, version);
   sidecar.lock = header.lock ?? null;
   sidecar.set = header.share ?? null;
   const driver = new Driver(command, header.address?.replace("PORT", String(sidecar.port)) ?? sidecar.url);
@@ -73,11 +75,13 @@ class Player {
     else if (line.assigns !== undefined) sidecar.assignShare(line.assigns, line.wanted ?? []);
     else if (line.rejects !== undefined) sidecar.reject(line.rejects, line.once ?? false);
     else if (line.clockOffsetMs !== undefined) sidecar.shiftClock(line.clockOffsetMs);
+    else if (line.stretchesToMs !== undefined) sidecar.stretchLease(line.stretchesToMs);
     else if (line.program !== undefined) this.#sendCommand(line.program, line);
     else if (line.signal !== undefined) this.#driver.kill(line.signal);
     else if (line.until !== undefined) await this.#expectCondition(line.until, line.lock ?? sidecar.lock);
     else if (line.quiet !== undefined) await this.#expectQuiet(line.quiet, line.renewals);
     else if (line.job !== undefined) this.#expectJob(line.job);
+    else if (line.polls !== undefined) this.#expectParameters(line.polls);
     else await expectOutput(this.#driver, line, () => this.#findTimingMismatch(line));
   }
 
@@ -111,7 +115,14 @@ class Player {
     if (renewals < min) throw new Timeout(`the client sent only ${renewals} renewals`);
   }
 
-  #expectJob({ keepMs, dueAt, periodMs }: NonNullable<Line["job"]>): void {
+  #expectParameters(names: readonly string[]): void {
+    const { queries } = this.#sidecar;
+    if (queries.length === 0) throw new Error("the client has not polled");
+    const incomplete = queries.find((query) => names.some((name) => query.get(name) !== "true"));
+    if (incomplete !== undefined) throw new Error(`the client polled with ${incomplete.toString()}`);
+  }
+
+  #expectJob({ keepMs, dueAt, periodMs, retryFailed }: NonNullable<Line["job"]>): void {
     const { jobs } = this.#sidecar;
     const [job] = jobs;
     if (job === undefined) throw new Error("no request had a job");
@@ -121,7 +132,8 @@ class Player {
     if (!isRepeated) throw new Error(`the requests of one call differ: ${JSON.stringify(jobs)}`);
     // The client may read its clock separately for `calledAt` and for the due time.
     const dueTimes = periodMs === undefined ? [dueAt] : [-250, 250].map((ms) => dueTime(job.calledAt + ms, periodMs));
-    if (job.keepMs !== keepMs || !dueTimes.includes(job.dueAt)) throw new Error(`the job is ${JSON.stringify(job)}`);
+    const hasOptions = job.keepMs === keepMs && job.periodMs === periodMs && job.retryFailed === retryFailed;
+    if (!hasOptions || !dueTimes.includes(job.dueAt)) throw new Error(`the job is ${JSON.stringify(job)}`);
   }
 
   #findTimingMismatch(line: Line): string | null {

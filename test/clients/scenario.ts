@@ -3,7 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { parse } from "yaml";
 import type { Action, Counts, Share, Transport } from "./fake-sidecar.ts";
-import type { ErrorCode } from "./fake-state.ts";
+import type { ErrorCode, Version } from "./fake-state.ts";
+import type { Job } from "./session-messages.ts";
 
 const DIRECTORY = join(import.meta.dirname, "..", "..", "clients", "scenarios");
 
@@ -15,6 +16,7 @@ export interface Line {
   readonly lock?: string;
   readonly share?: string;
   readonly transport?: Transport;
+  readonly versions?: readonly Version[];
   readonly times?: number;
 
   readonly sidecar?: Action;
@@ -23,6 +25,7 @@ export interface Line {
   readonly rejects?: ErrorCode;
   readonly once?: boolean;
   readonly clockOffsetMs?: number;
+  readonly stretchesToMs?: number;
   readonly program?: string;
   readonly signal?: NodeJS.Signals;
   readonly permits?: number;
@@ -32,7 +35,8 @@ export interface Line {
   readonly quiet?: number;
   readonly renewals?: readonly [min: number, max: number];
   readonly logs?: string;
-  readonly job?: { readonly keepMs: number; readonly dueAt?: number; readonly periodMs?: number };
+  readonly job?: Pick<Job, "keepMs" | "dueAt" | "periodMs" | "retryFailed">;
+  readonly polls?: readonly string[];
 
   readonly seen?: string | readonly string[];
   readonly seenOneOf?: readonly string[];
@@ -48,17 +52,22 @@ export interface Line {
   readonly more?: boolean;
   readonly kept?: boolean;
   readonly keepMs?: number | null;
+  readonly outcome?: string | null;
+  readonly expiring?: boolean;
 }
 
 export interface Scenario {
   readonly title: string;
   readonly lines: readonly Line[];
   readonly transport: Transport;
+  readonly version: Version;
 }
 
 /** Returns the first line if it only describes the scenario. */
 export function headerOf([first = {}]: readonly Line[]): Line {
-  return Object.keys(first).every((key) => ["address", "lock", "share", "transport"].includes(key)) ? first : {};
+  return Object.keys(first).every((key) => ["address", "lock", "share", "transport", "versions"].includes(key))
+    ? first
+    : {};
 }
 
 /** Expands the `times` field of a line. */
@@ -78,15 +87,19 @@ function readDirectory(directory: string): ReadonlyMap<string, readonly Line[]> 
   return new Map(files.map((file) => [basename(file, ".yaml"), read(file)]));
 }
 
-/** Reads all scenarios, once for each transport to which they apply. */
+/** Reads all scenarios, once for each transport and version to which they apply. */
 export function readScenarios(): readonly Scenario[] {
   return [...readDirectory(DIRECTORY)].flatMap(([name, lines]): readonly Scenario[] => {
+    const { transport: only, versions = ["current"] } = headerOf(lines);
     // The default lock is always polled, even if the sidecar supports sessions.
-    if (lines.every(({ lock, share }) => lock === undefined && share === undefined)) {
-      return [{ title: name, lines, transport: "session" }];
-    }
-    const { transport: only } = headerOf(lines);
-    const transports: readonly Transport[] = only === undefined ? ["session", "polling"] : [only];
-    return transports.map((transport) => ({ title: `${name} (${transport})`, lines, transport }));
+    const isDefaultLock = lines.every(({ lock, share }) => lock === undefined && share === undefined);
+    const variant = (transport: Transport, version: Version): Scenario => {
+      const labels = [...(isDefaultLock ? [] : [transport]), ...(version === "current" ? [] : [version])];
+      return { title: labels.length === 0 ? name : `${name} (${labels.join(", ")})`, lines, transport, version };
+    };
+    return [
+      ...(only === "polling" ? [] : versions.map((version) => variant("session", version))),
+      ...(only === "session" || isDefaultLock ? [] : [variant("polling", "current")]),
+    ];
   });
 }

@@ -6,6 +6,8 @@ import { isLockName, isSetName } from "../../src/lock-protocol/name.ts";
 
 const MAX_MESSAGE_BYTES = 256 * 1_024;
 const MAX_KEEP_MS = 31 * 24 * 3_600_000;
+const MAX_PERMITS = 64;
+const OUTCOMES: ReadonlySet<unknown> = new Set([undefined, "succeeded", "failed", "interrupted"]);
 const RUN_ID = /^[A-Za-z\d]{1,32}$/u;
 /** The client runs on this machine, so a `calledAt` that is further from the present has the wrong unit or epoch. */
 const MAX_CALL_AGE_MS = 600_000;
@@ -16,6 +18,8 @@ export interface Job {
   readonly keepMs: number;
   readonly dueAt?: number;
   readonly name?: string;
+  readonly periodMs?: number;
+  readonly retryFailed?: boolean;
 }
 
 export interface Acquire {
@@ -25,6 +29,7 @@ export interface Acquire {
   readonly at: number;
   readonly try?: boolean;
   readonly fifo?: boolean;
+  readonly permits?: number;
   readonly job?: Job;
   readonly token?: number;
 }
@@ -43,6 +48,7 @@ export interface Release {
   readonly op: "release";
   readonly id: number;
   readonly keepMs?: number;
+  readonly outcome?: string;
   readonly name?: string;
   readonly token?: number;
 }
@@ -87,21 +93,29 @@ export function parseMessage(line: Uint8Array): ClientMessage {
   return message as unknown as ClientMessage;
 }
 
-function checkAcquire({ name, try: isTry, fifo, job, token }: Fields): void {
+function checkAcquire({ name, try: isTry, fifo, permits, job, token }: Fields): void {
   check(name !== undefined, "name is missing");
   check(isTry === undefined || typeof isTry === "boolean", "try must be a boolean");
   check(fifo === undefined || typeof fifo === "boolean", "fifo must be a boolean");
   const isQueued = isTry !== true && job === undefined && token === undefined;
   check(fifo !== true || isQueued, "fifo applies only to a request that queues");
-  if (job === undefined) return;
+  check(permits === undefined || isIntegerIn(permits, 2, MAX_PERMITS), "permits must be an integer from 2 to 64");
+  check(permits === undefined || (job ?? token) === undefined, "permits cannot be combined with job or token");
+  if (job !== undefined) checkJob(job);
+}
+
+function checkJob(job: unknown): void {
   check(isObject(job), "job must be an object");
-  const { run, calledAt, keepMs, dueAt, name: jobName } = job;
+  const { run, calledAt, keepMs, dueAt, periodMs, retryFailed, name: jobName } = job;
   const nowMs = Date.now();
   check(typeof run === "string" && RUN_ID.test(run), "job.run must have 1 to 32 letters and digits");
   check(isIntegerIn(calledAt, nowMs - MAX_CALL_AGE_MS, nowMs + 1_000), "job.calledAt is not the time of the call");
   check(isIntegerIn(keepMs, 0, MAX_KEEP_MS), "job.keepMs must be an integer of up to 31 days");
   check(dueAt === undefined || isIntegerIn(dueAt, 0), "job.dueAt must be an integer");
   check(jobName === undefined || isName(jobName), "job.name is invalid");
+  check(periodMs === undefined || isIntegerIn(periodMs, 1), "job.periodMs must be a positive integer");
+  check(periodMs === undefined || dueAt !== undefined, "job.periodMs requires job.dueAt");
+  check(retryFailed === undefined || retryFailed === true, "job.retryFailed must be true or absent");
 }
 
 function checkShare({ name, of, more, held = {} }: Fields): void {
@@ -114,7 +128,8 @@ function checkShare({ name, of, more, held = {} }: Fields): void {
   }
 }
 
-function checkRelease({ name, token, keepMs }: Fields): void {
+function checkRelease({ name, token, keepMs, outcome }: Fields): void {
+  check(OUTCOMES.has(outcome), "outcome is invalid");
   check((name === undefined) === (token === undefined), "the release of a partition needs both name and token");
   check(keepMs === undefined || isIntegerIn(keepMs, 0, MAX_KEEP_MS), "keepMs must be an integer of up to 31 days");
 }

@@ -11,5 +11,5 @@
 - { seen: held, call: c }
 - { program: returns, call: c }
 - { seen: ran, call: c }
-- { program: schedules, call: d, keepMs: 1 }
+- { program: schedules, call: d, keepMs: 600000 }
 - { seen: skipped, call: d }

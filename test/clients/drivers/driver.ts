@@ -31,6 +31,8 @@ interface Command {
   readonly permits?: number;
   readonly dueAt?: number;
   readonly periodMs?: number;
+  readonly retryFailed?: boolean;
+  readonly continuous?: boolean;
 }
 
 const PARTITIONS = 64;
@@ -139,8 +141,8 @@ function classify(error: unknown): string {
   return message.includes("already active") ? "refused" : "failed";
 }
 
-function jobOptions({ keepMs, stopMs, maxHoldMs, dueAt, periodMs }: Command): TryOptions {
-  return { keepMs, stopMs, maxHoldMs, due: dueAt, periodMs };
+function jobOptions({ keepMs, stopMs, maxHoldMs, dueAt, periodMs, retryFailed }: Command): TryOptions {
+  return { keepMs, stopMs, maxHoldMs, due: dueAt, periodMs, retryFailed };
 }
 
 async function runOrTry(command: Command): Promise<void> {
@@ -150,7 +152,8 @@ async function runOrTry(command: Command): Promise<void> {
     if (program === "tries") {
       report((await tryRun(lock ?? "", work, { ...options, ...jobOptions(command) })) ? "ran" : "skipped");
     } else {
-      await run(work, { ...options, lock, share, of: share === undefined ? undefined : PARTITIONS });
+      const of = share === undefined ? undefined : PARTITIONS;
+      await run(work, { ...options, lock, share, of, continuous: command.continuous });
       report("ended");
     }
   } catch (error) {

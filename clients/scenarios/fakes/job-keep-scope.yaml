@@ -1,0 +1,16 @@
+# A keep time applies only to runs without a due time. It blocks neither an occurrence nor a mutex.
+- { lock: report }
+- { program: schedules, call: a, keepMs: 15000 }
+- { seen: held, call: a }
+- { program: returns, call: a }
+- { seen: ran, call: a }
+- { program: locks, call: b, timeoutMs: 0 }
+- { seen: held, call: b }
+- { program: returns, call: b }
+- { seen: returned, call: b }
+- { program: schedules, call: c, dueInMs: 0, keepMs: 600000 }
+- { seen: held, call: c }
+- { program: returns, call: c }
+- { seen: ran, call: c }
+- { program: schedules, call: d, keepMs: 600000 }
+- { seen: skipped, call: d }

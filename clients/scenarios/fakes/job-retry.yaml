@@ -1,0 +1,30 @@
+# On request, a failed occurrence runs again. A running or successful one does not.
+- { lock: report }
+- { program: schedules, call: a, dueInMs: 0 }
+- { seen: held, call: a }
+- { program: schedules, call: b, dueInMs: 0, retryFailed: true }
+- { seen: skipped, call: b }
+- { program: fails, call: a }
+- { seen: failed, call: a }
+- { program: schedules, call: c, dueInMs: 0 }
+- { seen: skipped, call: c }
+- { logs: already failed }
+- { program: schedules, call: d, dueInMs: 0, retryFailed: true }
+- { seen: held, call: d }
+- { program: returns, call: d }
+- { seen: ran, call: d }
+- { program: schedules, call: e, dueInMs: 0, retryFailed: true }
+- { seen: skipped, call: e }
+# Without a due time, a retry ignores the keep time of a failed run.
+- { program: schedules, call: f, lock: manual, keepMs: 600000 }
+- { seen: held, call: f }
+- { program: fails, call: f }
+- { seen: failed, call: f }
+- { program: schedules, call: g, lock: manual, keepMs: 600000 }
+- { seen: skipped, call: g }
+- { program: schedules, call: h, lock: manual, keepMs: 600000, retryFailed: true }
+- { seen: held, call: h }
+- { program: returns, call: h }
+- { seen: ran, call: h }
+- { program: schedules, call: i, lock: manual, keepMs: 600000, retryFailed: true }
+- { seen: skipped, call: i }

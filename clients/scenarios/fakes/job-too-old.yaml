@@ -1,0 +1,43 @@
+# A record lists the 8 latest occurrences. The result for an older one is unknown.
+- { lock: report }
+- { program: schedules, call: c0, dueInMs: -9000 }
+- { seen: held, call: c0 }
+- { program: returns, call: c0 }
+- { seen: ran, call: c0 }
+- { program: schedules, call: c1, dueInMs: -8000 }
+- { seen: held, call: c1 }
+- { program: returns, call: c1 }
+- { seen: ran, call: c1 }
+- { program: schedules, call: c2, dueInMs: -7000 }
+- { seen: held, call: c2 }
+- { program: returns, call: c2 }
+- { seen: ran, call: c2 }
+- { program: schedules, call: c3, dueInMs: -6000 }
+- { seen: held, call: c3 }
+- { program: returns, call: c3 }
+- { seen: ran, call: c3 }
+- { program: schedules, call: c4, dueInMs: -5000 }
+- { seen: held, call: c4 }
+- { program: returns, call: c4 }
+- { seen: ran, call: c4 }
+- { program: schedules, call: c5, dueInMs: -4000 }
+- { seen: held, call: c5 }
+- { program: returns, call: c5 }
+- { seen: ran, call: c5 }
+- { program: schedules, call: c6, dueInMs: -3000 }
+- { seen: held, call: c6 }
+- { program: returns, call: c6 }
+- { seen: ran, call: c6 }
+- { program: schedules, call: c7, dueInMs: -2000 }
+- { seen: held, call: c7 }
+- { program: returns, call: c7 }
+- { seen: ran, call: c7 }
+- { program: schedules, call: c8, dueInMs: -1000 }
+- { seen: held, call: c8 }
+- { program: returns, call: c8 }
+- { seen: ran, call: c8 }
+- { program: schedules, call: listed, dueInMs: -8000 }
+- { seen: skipped, call: listed }
+- { program: schedules, call: old, dueInMs: -10000 }
+- { seen: unknown, call: old }
+- { logs: job_unrecorded }

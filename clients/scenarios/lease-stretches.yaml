@@ -1,0 +1,23 @@
+# The client accepts a stretched lease, and keeps its deadline when the lease shrinks. The stop time follows the
+# announced lease: a quarter of the stretched one would be as long as a normal lease.
+- { stretchesToMs: 16000 }
+- { sidecar: holds, token: 7 }
+- { program: runs, continuous: true }
+- { seen: held, token: 7 }
+- { polls: [stretch, continuous] }
+- { stretchesToMs: 4000 }
+- { quiet: 1000 }
+- { sidecar: is unreachable }
+- { quiet: 5000 }
+- { sidecar: recovers }
+- { quiet: 8000 }
+- { program: steps }
+- { seen: step, token: 7 }
+- { program: ends }
+- { seen: step ended }
+- { sidecar: drains }
+- { seen: lost, by: deadline }
+- { program: returns }
+- { seen: release, token: 7, expiring: false }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

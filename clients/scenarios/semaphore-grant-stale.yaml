@@ -1,0 +1,13 @@
+# A slot is lost before the body could start. The call then requests the semaphore again, and not only that slot.
+- { lock: exports, transport: session }
+- { program: locks, call: a, permits: 3 }
+- { until: { semaphoreWaiters: 1 } }
+- { sidecar: delays responses }
+- { sidecar: is about to expire }
+- { sidecar: holds, lock: exports/0, token: 7 }
+- { sidecar: revokes, lock: exports/0 }
+- { sidecar: sends delayed responses }
+- { seen: release, lock: exports/0, token: 7 }
+- { until: { waiters: 1, semaphoreWaiters: 1 } }
+- { sidecar: holds, lock: exports/2, token: 8 }
+- { seen: held, call: a, lock: exports/2, token: 8 }

@@ -1,0 +1,17 @@
+# While the Raft leader is old, a call requests each slot instead. Later calls use one request again.
+- { lock: exports, transport: session }
+- { program: locks, call: a, permits: 3 }
+- { until: { waiters: 1, semaphoreWaiters: 1 } }
+- { sidecar: has an old leader }
+- { until: { waiters: 3, fifoWaiters: 3, semaphoreWaiters: 0 } }
+- { sidecar: holds, lock: exports/1, token: 7 }
+- { seen: held, call: a, lock: exports/1, token: 7 }
+- { until: { waiters: 0 } }
+- { sidecar: holds, lock: exports/2, token: 8 }
+- { program: locks, call: b, permits: 3, timeoutMs: 0 }
+- { seen: held, call: b, lock: exports/2, token: 8 }
+- { program: locks, call: c, permits: 3, timeoutMs: 500 }
+- { seen: timed out, call: c }
+- { sidecar: has a current leader }
+- { program: locks, call: d, permits: 3 }
+- { until: { waiters: 1, semaphoreWaiters: 1 } }

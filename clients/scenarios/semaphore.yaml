@@ -1,0 +1,23 @@
+# A waiter is one request. It is repeated after a reconnect, whereas a hold is resumed under the name of its slot.
+- { lock: exports, transport: session }
+- { program: locks, call: a, permits: 3 }
+- { until: { waiters: 1, semaphoreWaiters: 1 } }
+- { sidecar: holds, lock: exports/1, token: 7 }
+- { seen: held, call: a, lock: exports/1, token: 7 }
+- { program: locks, call: b, permits: 3, timeoutMs: 0 }
+- { seen: timed out, call: b }
+- { logs: app-0 }
+- { program: locks, call: c, permits: 3 }
+- { until: { waiters: 1, semaphoreWaiters: 1 } }
+- { sidecar: drops connections }
+- { until: { sessionRequests: 2, waiters: 1, semaphoreWaiters: 1 } }
+- { quiet: 4500 }
+- { sidecar: holds, lock: exports/2, token: 8 }
+- { seen: held, call: c, lock: exports/2, token: 8 }
+- { program: returns, call: a }
+- { seen: [release, returned], call: a, lock: exports/1, token: 7 }
+- { sidecar: revokes, lock: exports/2 }
+- { seen: lost, call: c, lock: exports/2, by: deadline }
+# One permit is the plain lock.
+- { program: locks, call: d, permits: 1 }
+- { until: { waiters: 1, fifoWaiters: 1, semaphoreWaiters: 0 } }
