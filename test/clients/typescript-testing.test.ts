@@ -227,6 +227,28 @@ describe("runCoordinator", () => {
   });
 });
 
+describe("with frozen timers", () => {
+  beforeEach(() => void vi.useFakeTimers());
+
+  it("a timeout elapses in real time, or when the timers are advanced", async () => {
+    sidecar.deny("export");
+    await expect(withLock("export", noop, { timeoutMs: 20 })).rejects.toThrow(/held by other-pod$/u);
+    const waiting = withLock("export", noop, { timeoutMs: 3_600_000 }).catch((error: unknown) => error);
+    await vi.advanceTimersByTimeAsync(3_600_000);
+    expect(await waiting).toBeInstanceOf(LockTimeoutError);
+  });
+
+  it("a hold survives a jump of the clock, and a revoked lock is acquired again", async () => {
+    const lostAfterJump: boolean[] = [];
+    await run(async (hold) => {
+      await vi.advanceTimersByTimeAsync(3_600_000);
+      lostAfterJump.push(hold.lost.aborted);
+      if (hold.token === 1) sidecar.revoke();
+    });
+    expect(lostAfterJump).toEqual([false, false]);
+  });
+});
+
 describe("a misspelled option", () => {
   /** The compiler rejects these options in a literal, but nothing checks a JavaScript caller. */
   const unchecked = (options: unknown): object => options as object;

@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
+import type { Version } from "./fake-state.ts";
 
 const CLIENT = new URL("../../clients/typescript/src/index.ts", import.meta.url).href;
 
@@ -17,9 +18,9 @@ interface Execution {
 }
 
 /** Runs a program against a sidecar that grants every lock. Rejects unless it exits by itself with status 0. */
-async function execute(transport: Transport, source: string): Promise<Execution> {
+async function execute(transport: Transport, source: string, version?: Version): Promise<Execution> {
   const releases: ReleaseRecord[] = [];
-  const sidecar = await FakeSidecar.start((release) => releases.push(release), transport);
+  const sidecar = await FakeSidecar.start((release) => releases.push(release), transport, version);
   onTestFinished(() => sidecar.close());
   sidecar.play("grants all", 7);
   const directory = await createTemporaryDirectory();
@@ -49,6 +50,12 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
   it("has sent the release when withLock resolves", async () => {
     const { releases } = await execute(transport, `await tenure.withLock("a", () => {}); process.exit();`);
     await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(1);
+  });
+
+  it("has released the surplus slots of an old sidecar's semaphore before the function starts", async () => {
+    const source = `await tenure.withLock("a", () => process.exit(), { permits: 3 });`;
+    const { sidecar } = await execute(transport, source, "0.6.0");
+    await expect.poll(() => sidecar.counts, { timeout: 20_000 }).toMatchObject({ holds: 1, waiters: 0 });
   });
 
   it("causes no listener warnings with many concurrent calls", async () => {
@@ -100,6 +107,17 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
     );
     expect(stdout).toBe("7\n");
   });
+});
+
+it("the node-cron coordinator reports an abandoned run as interrupted, and never guesses a result", async () => {
+  const { releases } = await execute(
+    "session",
+    `const { shouldRun, onComplete } = tenure.runCoordinator;
+     await shouldRun("completed:2030-01-01T00:00:00.000Z");
+     await onComplete("completed:2030-01-01T00:00:00.000Z");
+     await shouldRun("abandoned:2030-01-01T00:00:00.000Z");`,
+  );
+  expect(releases.map(({ outcome }) => outcome)).toEqual([null, "interrupted"]);
 });
 
 it("the TypeScript client opens one session in each thread and cluster worker", async () => {

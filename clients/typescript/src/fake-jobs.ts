@@ -1,4 +1,4 @@
-/** The job records of `FakeSidecar`. They follow docs/internals/jobs.md, except for wrong clocks and changed periods. */
+/** The job records of `FakeSidecar`. They obey docs/internals/jobs.md, except for wrong clocks and changed periods. */
 import { SidecarError } from "./errors.ts";
 import type { JobOutcome } from "./grant.ts";
 import type { Job, WaitStatus } from "./transport.ts";

@@ -67,7 +67,7 @@ export class Grant {
     this.onChange();
   }
 
-  /** A stretched lease makes remaining times longer, so they must not be measured if the sidecar announces its lease. */
+  /** A stretched lease lengthens remaining times, so they must not be measured if the sidecar announces its lease. */
   announceLease(leaseMs: number): void {
     this.#leaseMs = leaseMs;
     this.#isLeaseKnown = true;

@@ -1,4 +1,4 @@
-/** The locks that this process holds. The sidecar cannot tell its calls apart, so the client names them as the cause. */
+/** The locks that this process holds. The sidecar cannot distinguish its calls, so only the client can name them. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Grant } from "./grant.ts";
 import { logOnce } from "./log.ts";
