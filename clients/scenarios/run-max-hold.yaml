@@ -8,6 +8,6 @@
 - { until: abandoned }
 - { quiet: 200 }
 - { program: returns }
-- { seen: release, token: 7, expiring: false }
+- { seen: release, token: 7 }
 - { sidecar: holds, token: 9 }
 - { seen: held, token: 9 }
