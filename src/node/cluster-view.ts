@@ -9,7 +9,7 @@ import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { CoreView } from "../raft/view.ts";
 import type { SeenAgo } from "./holder-watch.ts";
-import type { ApplicationActivity } from "./client-sessions.ts";
+import type { ApplicationActivity } from "./client-liveness.ts";
 import type { Peers } from "./peers.ts";
 
 const MS_PER_SECOND = 1_000;

@@ -30,7 +30,7 @@ import { describeJoinWait } from "./cluster-view.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
-import { SnapshotTransfer } from "./jobs/snapshot-transfer.ts";
+import { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { unixMs } from "./jobs/wall-clock.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";

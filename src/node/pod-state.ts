@@ -6,8 +6,8 @@
  */
 import type { Clock } from "../ports/clock.ts";
 import { JobOperations } from "./jobs/operations.ts";
-import { PendingRequests } from "./named-locks/pending-requests.ts";
-import { ApplicationActivity, ClientSessions } from "./client-sessions.ts";
+import { PendingRequests } from "./locks/requests.ts";
+import { ApplicationActivity, ClientSessions } from "./client-liveness.ts";
 import type { CapacityLimits } from "./options.ts";
 
 export class PodState {

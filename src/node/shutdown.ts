@@ -9,7 +9,7 @@ import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
 import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
-import type { NamedLockDriver } from "./named-locks/driver.ts";
+import type { NamedLockDriver } from "./locks/driver.ts";
 import { Sleeper } from "./timers.ts";
 
 /** A stopping member gives up after this long without a Raft leader, because only a leader can remove it. */

@@ -12,7 +12,7 @@ import { type FencingToken, monotonicMs, type MonotonicMs, type Now, type Term }
 import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { Reason } from "../../ports/application.ts";
 import type { LockView } from "../../raft/view.ts";
-import type { ClientSessions } from "../client-sessions.ts";
+import type { ClientSessions } from "../client-liveness.ts";
 
 /** The variable part of a `/leader` response, without the change index. */
 export interface LeaderStatus {

@@ -4,7 +4,7 @@
  */
 import type { Now } from "../../base/types.ts";
 import type { LockDetails } from "../../ports/operator.ts";
-import type { PendingRequests } from "../named-locks/pending-requests.ts";
+import type { PendingRequests } from "../locks/requests.ts";
 
 const NO_HOLD = { pod: null, client: null, token: null, heldMs: null, draining: false } as const;
 const UNUSED = { ...NO_HOLD, keptMs: 0, waiters: 0, longestWaitMs: null } as const;

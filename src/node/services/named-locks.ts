@@ -34,9 +34,9 @@ import type {
 import type { Session, SessionEvent, Sessions } from "../../ports/session.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
 import { isKeptAt } from "../../job-records/rules.ts";
-import { jobKeepOf, releaseWithKeep } from "../jobs/lock-keep.ts";
+import { jobKeepOf, releaseWithKeep } from "../locks/keep-time.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { PendingRequests, TopicEvent } from "../named-locks/pending-requests.ts";
+import type { PendingRequests, TopicEvent } from "../locks/requests.ts";
 import type { TenureNode } from "../node.ts";
 import { type CapacityLimits, capacityLimits } from "../options.ts";
 import type { SessionHost } from "../session/context.ts";

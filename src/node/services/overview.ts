@@ -17,7 +17,7 @@ import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { PendingRequests } from "../named-locks/pending-requests.ts";
+import type { PendingRequests } from "../locks/requests.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
 

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { LockReason, ShareReason } from "../../ports/named-locks.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "../../ports/session.ts";
-import { releaseWithKeep } from "../jobs/lock-keep.ts";
+import { releaseWithKeep } from "../locks/keep-time.ts";
 import type { PodState } from "../pod-state.ts";
 
 export interface SessionHost {

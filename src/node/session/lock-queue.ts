@@ -11,14 +11,14 @@ import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
 import type { LockInterest } from "../../lock-protocol/interest.ts";
 import type { AcquireMessage, Obstacle, ReleaseMessage } from "../../ports/session.ts";
-import { jobKeepOf } from "../jobs/lock-keep.ts";
+import { jobKeepOf } from "../locks/keep-time.ts";
 import type { Grant, RunningJob, SessionContext, Waiter } from "./context.ts";
-import { JobRequest } from "./job-request.ts";
+import { PendingJob } from "../locks/job-claim.ts";
 import { type OnEnd, Target } from "./target.ts";
 
 interface QueuedRequest extends Waiter {
   readonly isTry: boolean;
-  readonly job: JobRequest | null;
+  readonly job: PendingJob | null;
 }
 
 export class LockQueue extends Target {
@@ -47,7 +47,7 @@ export class LockQueue extends Target {
     // The process is a single waiter, so one request for FIFO order covers the others in this queue.
     if (message.fifo === true) this.interest = { ...this.interest, isFifo: true };
     const onChange = (): void => this.#onJobChange(request);
-    const job = message.job && new JobRequest(this.context.host, this.interest.name, message.job, now, onChange);
+    const job = message.job && new PendingJob(this.context.host, this.interest.name, message.job, now, onChange);
     const request: QueuedRequest = { id, isTry: message.try === true, job: job ?? null, reported: null };
     this.#waiting.set(id, request);
     if (this.#endIfRefused(request)) return;

@@ -18,7 +18,7 @@ import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../.
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { ClientSessions } from "../client-sessions.ts";
+import type { ClientSessions } from "../client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
 

@@ -5,11 +5,11 @@
  * message, and to the rest of the node it looks like a message that the network has delayed. A lost part is not
  * retransmitted: Raft and the join protocol repeat the whole message, which restarts a stalled transfer.
  */
-import { MAX_JOB_RECORDS, SNAPSHOT_STALL_MS } from "../../base/limits.ts";
-import type { Member, MemberId, MonotonicMs } from "../../base/types.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { type SnapshotMessage, type SnapshotPart, type SnapshotPartAck, withJobs } from "../../ports/job-messages.ts";
-import type { JobRecord } from "../../job-records/table.ts";
+import { MAX_JOB_RECORDS, SNAPSHOT_STALL_MS } from "../base/limits.ts";
+import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
+import type { Clock } from "../ports/clock.ts";
+import { type SnapshotMessage, type SnapshotPart, type SnapshotPartAck, withJobs } from "../ports/job-messages.ts";
+import type { JobRecord } from "../job-records/table.ts";
 
 export interface SnapshotTransferOptions {
   readonly clock: Pick<Clock, "monotonic">;

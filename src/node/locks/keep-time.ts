@@ -9,7 +9,7 @@ import type { LocalHold } from "../../lock-protocol/effect.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { isKeptAt } from "../../job-records/rules.ts";
 import type { PodState } from "../pod-state.ts";
-import { unixMs } from "./wall-clock.ts";
+import { unixMs } from "../jobs/wall-clock.ts";
 
 export interface RecordedKeep {
   readonly keepMs: number;

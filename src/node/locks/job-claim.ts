@@ -11,10 +11,10 @@ import { isLockName } from "../../lock-protocol/name.ts";
 import type { JobRequestOutcome } from "../../ports/observer.ts";
 import type { JobRun, Obstacle } from "../../ports/session.ts";
 import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../job-records/rules.ts";
-import { needsRetention } from "../jobs/lock-keep.ts";
+import { needsRetention } from "./keep-time.ts";
 import type { JobOutcome } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { SessionHost } from "./context.ts";
+import type { SessionHost } from "../session/context.ts";
 
 /** One claim, with the token of the hold under which it was made. */
 interface Attempt {
@@ -22,7 +22,7 @@ interface Attempt {
   outcome: JobOutcome | null;
 }
 
-export class JobRequest {
+export class PendingJob {
   readonly #host: SessionHost;
   readonly #claim: JobClaim;
   readonly #validationError: TenureError | null;
