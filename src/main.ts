@@ -187,7 +187,7 @@ async function startSidecar(
   let announcer: Announcer | null = null;
   const application = new NodeApplication(node);
   const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
-  const services = { application, overview, operator: new NodeOperator(node), locks: new NodeLocks(node, application) };
+  const services = { application, overview, operator: new NodeOperator(node), locks: new NodeLocks(node) };
   announcer = await announceHolder(settings, application, observer);
   const { api, ops } = await startServers(settings, services, metrics, observer);
   await node.start();

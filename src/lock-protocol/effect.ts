@@ -4,9 +4,15 @@
  * No effect waits for a disk write: named-lock state is not persisted, and every message is derived from the state of
  * the Raft core at the time of the step.
  */
-import type { FencingToken, Member, MonotonicMs } from "../base/types.ts";
+import type { FencingToken, Member, MonotonicMs, Now } from "../base/types.ts";
 import type { Interest, ShareId, Topic } from "./interest.ts";
 import type { LockMessage } from "./message.ts";
+
+/** The clocks at the time of a step. Only recorded keep times depend on the wall clock (J3). */
+export interface LockTime extends Now {
+  /** Whole milliseconds since the Unix epoch. */
+  readonly wallMs: number;
+}
 
 export type LockInput =
   /** The Raft core has taken a step, or the time returned by `wakeAt` has been reached. */

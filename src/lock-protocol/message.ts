@@ -6,8 +6,8 @@
  * acknowledged, so messages may be lost, delayed or duplicated. Times are sent as durations, or are echoed to the node
  * that measured them, so no two clocks are compared.
  *
- * The messages require protocol revision 2, and the fields for shares require revision 3. A property that is renamed here
- * must keep its name on the wire (src/transport/wire-names.ts).
+ * The messages require protocol revision 2, and the fields for shares require revision 3. A property that is renamed
+ * here must keep its name on the wire (src/transport/wire-names.ts).
  */
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../base/types.ts";
@@ -189,7 +189,7 @@ export interface ShareRecipient {
   readonly size: number;
 }
 
-/** Decodes the recipient in a report or an update, where an absent `assignee` means that the lock was requested by name. */
+/** Decodes the recipient in a report or an update. Without an `assignee`, the lock was requested by name. */
 export function decodeRowRecipient({
   assignee,
 }: LockReportRow | LockUpdateRow): Exclude<Recipient, { kind: "unknown" }> {

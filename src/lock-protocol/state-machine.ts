@@ -25,11 +25,12 @@ import {
   type LockListing,
   LockOutbox,
   type LockStatus,
+  type LockTime,
   type ShareStatus,
 } from "./effect.ts";
 import type { Interest, LockInterest, ShareId } from "./interest.ts";
-import type { RecordedKeeps } from "./leader/keep.ts";
 import { LockLeader } from "./leader/leader.ts";
+import { RecordedKeeps } from "./leader/recorded-keeps.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
 import { LOCK_LIMITS, type LockLimits } from "./limits.ts";
 import { LockMember } from "./member/member.ts";
@@ -44,11 +45,10 @@ const MAX_LOOPBACK_ROWS_PER_ENTRY = 32;
 
 export interface LockStateMachineOptions {
   /** Queried at every step, so that no grant depends on a stale view of the lease. */
-  readonly core: Pick<Core, "leadershipView" | "tokenOf">;
+  readonly core: Pick<Core, "leadershipView" | "tokenOf" | "jobs">;
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly limits?: LockLimits;
-  readonly recordedKeeps?: RecordedKeeps;
   readonly startedAt: Now;
 }
 
@@ -57,6 +57,7 @@ export class LockStateMachine {
   readonly #timing: LockTiming;
   readonly #limits: LockLimits;
   readonly #member: LockMember;
+  readonly #recordedKeeps: RecordedKeeps;
   readonly #assembler = new TableAssembler();
   /** Null unless this node leads. */
   #leader: LockLeader | null = null;
@@ -68,13 +69,14 @@ export class LockStateMachine {
     this.#options = options;
     this.#timing = lockTimingOf(options.timing);
     this.#limits = options.limits ?? LOCK_LIMITS;
+    this.#recordedKeeps = new RecordedKeeps(options.core);
     this.#member =
       predecessor === undefined ? new LockMember(this.#timing, this.#limits, options.startedAt) : predecessor.#member;
     if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
   }
 
   /** @param isBatched if true, nothing is reported or granted until a later step, which the caller must make. */
-  step(input: LockInput, now: Now, isBatched = false): LockEffects {
+  step(input: LockInput, now: LockTime, isBatched = false): LockEffects {
     const { core, self } = this.#options;
     const view = core.leadershipView();
     const outbox = new LockOutbox(self);
@@ -149,7 +151,7 @@ export class LockStateMachine {
   }
 
   /** Lists the locks of the whole group, or returns null if this node does not lead. */
-  table(now: Now): readonly LockListing[] | null {
+  table(now: LockTime): readonly LockListing[] | null {
     return this.#leader?.list(now) ?? null;
   }
 
@@ -164,12 +166,12 @@ export class LockStateMachine {
       if (isHandedOver) for (const chunk of previous.exportTable(round, now)) outbox.send(handedOverTo, chunk);
     }
     if (leading === null) return;
-    const { self, core, recordedKeeps } = this.#options;
+    const { self, core } = this.#options;
     const options = {
       self,
       timing: this.#timing,
       limits: this.#limits,
-      recordedKeeps,
+      recordedKeeps: this.#recordedKeeps,
       tokenOf: (index: LogIndex) => core.tokenOf(index),
     };
     const leader = isSameLeadership && previous !== null ? previous : new LockLeader(options, view, leading, now);
@@ -227,7 +229,7 @@ export class LockStateMachine {
   }
 
   /** Sends the reports and updates that are due. Messages to the local node are delivered within the same step. */
-  #flush(view: LeadershipView, now: Now, outbox: LockOutbox): void {
+  #flush(view: LeadershipView, now: LockTime, outbox: LockOutbox): void {
     let [rows, maxRows] = [0, MAX_LOOPBACK_ROWS_PER_ENTRY];
     do {
       for (let message = outbox.takeLoopback(); message !== undefined; message = outbox.takeLoopback()) {

@@ -25,6 +25,7 @@ import {
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
 import { unexpired } from "../job-records/rules.ts";
+import { NodeGroupHealth } from "./group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
@@ -61,7 +62,15 @@ export class TenureNode {
     this.options = options;
     const { clock, name, transport, entropy, groupLease, addresses, timing } = options;
     const limits = capacityLimits(options);
-    this.pod = new PodState(clock, options.applicationTimeoutMs, timing.leaseDurationMs, limits);
+    this.pod = new PodState({
+      clock,
+      timing,
+      limits,
+      podName: name,
+      applicationTimeoutMs: options.applicationTimeoutMs,
+      group: new NodeGroupHealth(this),
+      observe: (event) => this.observe(event),
+    });
     this.peers = new Peers(name, transport, () => this.replicas.membership());
     const supportsJobs = (peer: Member): boolean => this.peers.supportsRevision(MIN_REVISION_JOBS, peer);
     this.#snapshots = new SnapshotTransfer({
@@ -240,6 +249,7 @@ export class TenureNode {
 
   notifyChange(now?: Now): void {
     for (const listener of this.#listeners) listener(now);
+    this.pod.locks.onGroupChange(now);
     if (this.#hasNoLeader(now)) this.#search.start();
   }
 

@@ -2,7 +2,6 @@
 import {
   MAX_INPUT_QUEUE,
   MAX_JOB_OPERATIONS,
-  MAX_JOB_RECORDS,
   MAX_RELEASES_PER_TURN,
   SNAPSHOT_PART_RECORDS,
   TOKEN_HEADROOM,
@@ -41,8 +40,6 @@ export interface CapacityLimits extends CoreLimits, LockLimits {
   readonly tokenHeadroom: number;
   /** The shortest pledge of one of three or more voters, and so the time to recover from quorum loss. Default: 10 s. */
   readonly minPledgeMs: number;
-  /** Job records of the group. The leader enforces it. Default: MAX_JOB_RECORDS. */
-  readonly maxJobs: number;
   /** Operations on job records per message. Default: MAX_JOB_OPERATIONS. */
   readonly maxJobOperations: number;
   /** Job records per message of a snapshot. Default: SNAPSHOT_PART_RECORDS. */
@@ -58,7 +55,6 @@ export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): Capacit
     maxReleasesPerTurn: MAX_RELEASES_PER_TURN,
     tokenHeadroom: TOKEN_HEADROOM,
     minPledgeMs: MIN_PLEDGE_MS,
-    maxJobs: MAX_JOB_RECORDS,
     maxJobOperations: MAX_JOB_OPERATIONS,
     snapshotPartRecords: SNAPSHOT_PART_RECORDS,
     ...limits,

@@ -4,25 +4,23 @@
  *
  * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
-import type { Clock } from "../ports/clock.ts";
+import { ApplicationActivity } from "./client-liveness.ts";
 import { JobOperations } from "./jobs/operations.ts";
-import { PendingRequests } from "./locks/requests.ts";
-import { ApplicationActivity, ClientSessions } from "./client-liveness.ts";
-import type { CapacityLimits } from "./options.ts";
+import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
 
 export class PodState {
   readonly activity: ApplicationActivity;
-  /** Requests for named locks. They have their own client sessions, and do not count as demand for the default lock. */
-  readonly lockRequests: PendingRequests;
+  readonly locks: LocalLocks;
   readonly jobs: JobOperations;
   #eligible = true;
   #stopping = false;
 
-  constructor(clock: Clock, applicationTimeoutMs: number, leaseDurationMs: number, limits: CapacityLimits) {
+  constructor(options: Omit<LocalLocksOptions, "jobs">) {
+    const { clock, applicationTimeoutMs, limits } = options;
+    const { leaseDurationMs } = options.timing;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
-    const sessions = new ClientSessions(clock, applicationTimeoutMs, leaseDurationMs);
-    this.lockRequests = new PendingRequests(clock, sessions, applicationTimeoutMs, limits.maxReleasesPerTurn);
+    this.locks = new LocalLocks({ ...options, jobs: this.jobs });
   }
 
   /** Whether the application or an operator allows this pod to hold locks. */
@@ -44,12 +42,12 @@ export class PodState {
     this.#eligible = eligible;
     // A shutdown overrides eligibility: its drain is neither cancelled nor shortened.
     if (this.#stopping) return;
-    if (eligible) this.lockRequests.endDrain();
-    else this.lockRequests.drain(drainTimeoutMs);
+    if (eligible) this.locks.endDrain();
+    else this.locks.drain("ineligible", drainTimeoutMs);
   }
 
   stop(drainTimeoutMs: number): void {
     this.#stopping = true;
-    this.lockRequests.drain(drainTimeoutMs);
+    this.locks.drain("draining", drainTimeoutMs);
   }
 }

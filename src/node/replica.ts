@@ -186,7 +186,7 @@ export class Replica {
     const { pod } = this.#options;
     this.#runner.start();
     pod.jobs.attach(this.jobs);
-    pod.lockRequests.attach(this.namedLocks);
+    pod.locks.attach(this.namedLocks);
     this.#statusTimer.rearm(this.#clock.now());
   }
 
@@ -347,13 +347,12 @@ export class Replica {
   }
 
   stopNamedLocks(): void {
-    const { lockRequests } = this.#options.pod;
     this.namedLocks.stop();
-    if (lockRequests.driver === this.namedLocks) lockRequests.attach(null);
+    this.#options.pod.locks.detach(this.namedLocks);
   }
 
   #createNamedLocks(): NamedLockDriver {
-    const { node, pod, self, observe, previousLocks } = this.#options;
+    const { node, self, observe, previousLocks } = this.#options;
     const { clock, timing, transport } = node;
     return new NamedLockDriver(
       {
@@ -361,7 +360,6 @@ export class Replica {
         self,
         timing,
         limits: this.#limits,
-        recordedKeeps: this.jobs,
         clock,
         send: (to, message) => {
           // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
@@ -369,8 +367,6 @@ export class Replica {
         },
         offer: (input) => this.offer(input),
         observe,
-        changed: (names) => pod.lockRequests.notify(names, "change"),
-        answered: (names) => pod.lockRequests.notify(names, "answer"),
       },
       previousLocks,
     );

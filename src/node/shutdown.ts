@@ -88,8 +88,8 @@ export class GracefulShutdown {
   /** Whether this pod holds no named lock, and the Raft leader has acknowledged that or the wait has timed out. */
   #areNamedLocksReleased({ monotonicMs }: Now): boolean {
     const { namedLocks } = this.#options;
-    if (namedLocks.isIdle) return true;
-    if (namedLocks.holds.length > 0) return false;
+    if (namedLocks.state.isIdle) return true;
+    if (namedLocks.state.holds.length > 0) return false;
     if (this.#releaseReportedAt === null) {
       this.#releaseReportedAt = monotonicMs;
       namedLocks.step({ kind: "stop" });

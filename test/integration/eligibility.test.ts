@@ -27,7 +27,7 @@ describe("a pod that is made ineligible", () => {
   it("reports draining to a client that holds partitions, and ineligible to one that holds none", async () => {
     const world = await NodeWorld.formed(1);
     const application = new NodeApplication(world.node(0));
-    const locks = new NodeLocks(world.node(0), application);
+    const locks = new NodeLocks(world.node(0));
     const poll = (client: string) => locks.requestShare(shareRequestFor(2, client)).response;
     await world.until("the client holds both partitions", () => poll("holder").locks.length === 2);
     void application.setEligible(false);
@@ -38,7 +38,7 @@ describe("a pod that is made ineligible", () => {
   it("never renews a drained hold when it becomes eligible again, because the release may be in flight", async () => {
     const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
     const application = new NodeApplication(world.node(0));
-    const locks = new NodeLocks(world.node(0), application);
+    const locks = new NodeLocks(world.node(0));
     const lock = () => locks.requestLock({ name: "report", client: "a", wants: "lock" }).response;
     const share = () => locks.requestShare(shareRequestFor(2, "b")).response;
     await world.until("both clients are holders", () => [lock().isLeader, share().locks.length === 2].every(Boolean));

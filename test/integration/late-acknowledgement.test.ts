@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import type { LockInput } from "../../src/lock-protocol/effect.ts";
-import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
@@ -10,7 +9,7 @@ it("a delayed grant does not revive a hold whose release was acknowledged late (
   const world = await NodeWorld.formed(3, DEFAULTS);
   await world.run(15_000);
   if (world.leader() !== 0) await world.moveTo(0);
-  const locks = new NodeLocks(world.node(1), new NodeApplication(world.node(1)));
+  const locks = new NodeLocks(world.node(1));
   const request = (client: string) => locks.requestLock({ name: "report", client, wants: "lock" }).response;
   await world.until("the first client acquires the lock", () => request("first").isLeader);
   const token = present(request("first").token, "a holder has a token");

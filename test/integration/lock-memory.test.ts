@@ -13,7 +13,7 @@ const ENTRIES_PER_ITEM = 8;
 
 function footprints(pods: LockPods): readonly number[] {
   return pods.world.ordinals().map((pod) => {
-    const { member = Number.NaN, leader = Number.NaN } = pods.world.node(pod).pod.lockRequests.driver?.footprint ?? {};
+    const { member, leader } = pods.world.node(pod).pod.locks.footprint;
     return member + leader;
   });
 }

@@ -3,7 +3,6 @@
  * so the pod must still recognize its token when the partition heals (N7).
  */
 import { expect, it } from "vitest";
-import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { present } from "../../src/base/assert.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
@@ -22,7 +21,7 @@ it.each([
   await world.run(3_000);
   if (world.leader() !== 0) await world.moveTo(0);
   await world.run(30_000, 100);
-  const locks = new NodeLocks(world.node(1), new NodeApplication(world.node(1)));
+  const locks = new NodeLocks(world.node(1));
   const request = (client: string) => locks.requestLock({ name: "report", client, wants: "lock" }).response;
   await world.until("the first client acquires the lock", () => request("first").isLeader);
   const token = present(request("first").token, "a holder has a token");

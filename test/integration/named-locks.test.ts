@@ -16,7 +16,7 @@ const NAME = "report";
 
 async function start(size: number, applicationTimeoutMs = 0) {
   const world = await NodeWorld.formed(size, { applicationTimeoutMs });
-  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
+  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at)));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const request = (at: number, client: string, name = NAME): LockResponse =>
     pod(at).requestLock({ name, client, wants: "lock" }).response;
@@ -82,7 +82,7 @@ describe("a named lock", () => {
     await world.kill(0);
     await world.start(0);
     expect(index - initial, "changes outnumber milliseconds").toBeGreaterThan(world.clock.nowMs - startedAtMs);
-    const restarted = new NodeLocks(world.node(0), new NodeApplication(world.node(0)));
+    const restarted = new NodeLocks(world.node(0));
     expect(restarted.requestLock({ name: NAME, client: "a", wants: "lock" }).response.index).toBeGreaterThan(index);
   });
 

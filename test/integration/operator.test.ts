@@ -1,5 +1,6 @@
 /** Operator commands from any pod, and the diagnostics for named locks, in simulated time. */
 import { describe, expect, it, vi } from "vitest";
+import { PendingRequests } from "../../src/node/locks/requests.ts";
 import { present } from "../../src/base/assert.ts";
 import { runCommand } from "../../src/node/operator/commands.ts";
 import type { NodeOptions } from "../../src/node/options.ts";
@@ -113,7 +114,7 @@ describe("revoke", () => {
   it("times out and frees its slot if the hold never ends", async () => {
     const { pods, world, at, finish, first, second } = await start();
     await pods.holdAll(first, ["report"]);
-    vi.spyOn(world.node(first).pod.lockRequests, "release").mockReturnValue();
+    vi.spyOn(PendingRequests.prototype, "release").mockReturnValue();
     const outcome = at(second)
       .revoke("report", null)
       .catch((error: unknown) => error);

@@ -12,7 +12,7 @@ const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
 /** Returns a function that counts the holds that the pod has looked up since this call. */
 function countVisits(pods: LockPods): () => number {
-  const driver = present(pods.world.node(0).pod.lockRequests.driver, "the pod is in a group");
+  const driver = present(pods.world.node(0).replica, "the pod is in a group").namedLocks.state;
   const [all, some] = [vi.spyOn(driver, "holds", "get"), vi.spyOn(driver, "holdsOf")];
   return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;
 }

@@ -188,7 +188,7 @@ describe.each([
   it("moves at its last deadline, although the client keeps renewing", async () => {
     const { a, b, world, first, connect, now } = await contended();
     if (reason === "abandoned") a.send({ op: "abandon", id: 1 });
-    else if (reason === "revoked") world.node(first).pod.lockRequests.revoke(NAME);
+    else if (reason === "revoked") world.node(first).pod.locks.revoke(NAME);
     else {
       a.close();
       connect("a").send(acquire(2, "another"));

@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
-import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import type { ShareResponse } from "../../src/ports/named-locks.ts";
 import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
@@ -14,7 +13,7 @@ const TTL = 2.5 * D;
 
 async function start(podCount: number) {
   const world = await NodeWorld.formed(podCount, { applicationTimeoutMs: 0 });
-  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at), new NodeApplication(world.node(at))));
+  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at)));
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const poll = (at: number, size = 64, client = "a", more = true): ShareResponse =>
     pod(at).requestShare(shareRequestFor(size, client, more)).response;

@@ -72,6 +72,5 @@ function totalEntries({ machines }: World): number {
 }
 
 function entriesOf({ sidecar }: Machine): Readonly<Record<"requests" | "member" | "leader", number>> {
-  const requests = sidecar?.node.pod.lockRequests;
-  return { requests: requests?.size ?? 0, ...(requests?.driver?.footprint ?? { member: 0, leader: 0 }) };
+  return sidecar?.node.pod.locks.footprint ?? { requests: 0, member: 0, leader: 0 };
 }

@@ -115,7 +115,7 @@ export class NodeProcess {
     this.limits = capacityLimits(this.node.options);
     this.#monitor = new LimitMonitor(machine.position, this.limits, env);
     this.application = new NodeApplication(this.node);
-    this.locks = new NodeLocks(this.node, this.application);
+    this.locks = new NodeLocks(this.node);
     this.operator = swarm.operatorEveryMs > 0 ? new NodeOperator(this.node) : null;
     this.application.onChange(() => machine.poll());
   }

@@ -3,7 +3,7 @@
  * this module wraps their `step` methods without changing their behavior.
  */
 import type { Now } from "../../src/base/types.ts";
-import type { LockEffects, LockInput } from "../../src/lock-protocol/effect.ts";
+import type { LockEffects, LockInput, LockTime } from "../../src/lock-protocol/effect.ts";
 import { LockStateMachine } from "../../src/lock-protocol/state-machine.ts";
 import { Core } from "../../src/raft/core.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
@@ -28,7 +28,7 @@ Core.prototype.step = function step(this: Core, input: Input, now: Now): Effects
 LockStateMachine.prototype.step = function step(
   this: LockStateMachine,
   input: LockInput,
-  now: Now,
+  now: LockTime,
   isBatched?: boolean,
 ): LockEffects {
   if (isReading(now)) now.sidecar.machine.countStep();

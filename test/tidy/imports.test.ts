@@ -36,31 +36,34 @@ const LAYERS: readonly (readonly string[])[] = [
 /** The files and directories of src/node, from the bottom up, under the same rules. */
 const NODE_LAYERS: readonly (readonly string[])[] = [
   ["write-queue.ts", "held-messages.ts"],
-  ["options.ts", "event.ts", "timers.ts", "runner.ts", "peers.ts", "client-sessions.ts", "holder-watch.ts"],
-  ["cluster-view.ts"],
+  ["options.ts", "event.ts", "timers.ts", "runner.ts", "peers.ts", "client-liveness.ts", "holder-watch.ts"],
+  ["cluster-view.ts", "snapshot-transfer.ts"],
   ["group-lease"],
   ["membership"],
-  ["named-locks", "jobs"],
+  ["jobs"],
+  ["locks"],
   ["pod-state.ts"],
-  ["default-lock", "jobs/lock-keep.ts"],
+  ["default-lock"],
   ["shutdown.ts"],
   ["replica.ts"],
-  ["replica-manager.ts"],
+  ["replica-manager.ts", "group-health.ts"],
   ["node.ts"],
   ["session", "operator"],
   ["services"],
 ];
 
+const PRIVATE_FILES = /^src\/node\/locks\/(?:requests|notifications|keep-time)\.ts$/u;
+
 const moduleOf = (path: string): string => path.split("/", 2).join("/");
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
 const isInNode = (path: string): boolean => moduleOf(path) === "src/node";
-/** A file that is listed by name is a part of its own; any other file belongs to its directory. */
-const nodePartOf = (path: string): string =>
-  NODE_LAYERS.flat().find((part) => path === `src/node/${part}`) ?? path.split("/")[2] ?? "";
+const nodePartOf = (path: string): string => path.split("/")[2] ?? "";
 const nodeLayerOf = (path: string): number => NODE_LAYERS.findIndex((parts) => parts.includes(nodePartOf(path)));
 
 function problemWithinNode(path: string, target: string): string | null {
-  if (nodePartOf(target) === nodePartOf(path) || nodeLayerOf(target) < nodeLayerOf(path)) return null;
+  if (nodePartOf(target) === nodePartOf(path)) return null;
+  if (PRIVATE_FILES.test(target)) return "is private to LocalLocks";
+  if (nodeLayerOf(target) < nodeLayerOf(path)) return null;
   return `is in ${nodeLayerOf(target) === nodeLayerOf(path) ? "the same" : "a higher"} layer of src/node`;
 }
 
@@ -103,12 +106,15 @@ describe("imports", () => {
     ["in a module without a layer", "src/util/a.ts", "", "has no layer"],
     ["from a higher part of the node", "src/node/membership/a.ts", 'import "../node.ts";', "higher layer of src/node"],
     ["between independent parts of the node", "src/node/peers.ts", 'import "./timers.ts";', "same layer of src/node"],
+    ["past LocalLocks", "src/node/session/a.ts", 'import "../locks/requests.ts";', "private to LocalLocks"],
     ["in a part of the node without a layer", "src/node/util.ts", "", "has no layer in src/node"],
   ])("%s are rejected", (_, path, text, expected) => {
     const others = { "src/ports/b.ts": "", "src/transport/b.ts": "", "src/node/node.ts": "", "test/b.ts": "" };
-    expect(findImportProblems(treeOf({ ...others, "src/node/timers.ts": "", [path]: text }))).toEqual([
-      expect.stringContaining(expected),
-    ]);
+    expect(
+      findImportProblems(
+        treeOf({ ...others, "src/node/timers.ts": "", "src/node/locks/requests.ts": "", [path]: text }),
+      ),
+    ).toEqual([expect.stringContaining(expected)]);
   });
 
   it("from a lower layer, within a module or outside src are allowed", () => {

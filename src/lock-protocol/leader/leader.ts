@@ -26,7 +26,7 @@ import {
 import { namedLockTtlMs } from "../../lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
-import type { LockOutbox, LockListing } from "../effect.ts";
+import type { LockListing, LockOutbox, LockTime } from "../effect.ts";
 import type { LockLimits } from "../limits.ts";
 import {
   encodeRowRecipient,
@@ -36,7 +36,7 @@ import {
   type LockUpdateRow,
 } from "../message.ts";
 import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
-import type { RecordedKeeps } from "./keep.ts";
+import type { RecordedKeeps } from "./recorded-keeps.ts";
 import { checkGrant } from "./invariants.ts";
 import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
@@ -48,7 +48,7 @@ export interface LeaderOptions {
   readonly self: Member;
   readonly timing: LockTiming;
   readonly limits: LockLimits;
-  readonly recordedKeeps?: RecordedKeeps | undefined;
+  readonly recordedKeeps: RecordedKeeps;
   readonly tokenOf: (index: LogIndex) => FencingToken;
 }
 
@@ -79,7 +79,7 @@ export class LockLeader {
   constructor(options: LeaderOptions, view: LeadershipView, leading: LeadingView, now: Now) {
     const { leaseDurationMs } = options.timing;
     this.#options = options;
-    this.#table = new LockTable(options.limits.maxLocks, options.recordedKeeps?.maxRecords ?? 0);
+    this.#table = new LockTable(options.limits.maxLocks, options.limits.maxJobs);
     this.#bootId = view.bootId;
     this.term = view.term;
     this.firstRound = leading.firstRound;
@@ -157,7 +157,7 @@ export class LockLeader {
   }
 
   /** Grants free locks and sends the updates that are due, provided that this leader is known to be current (N2). */
-  grantAndRenew(leading: LeadingView, now: Now, outbox: LockOutbox): void {
+  grantAndRenew(leading: LeadingView, now: LockTime, outbox: LockOutbox): void {
     if (this.awaitsTable || !mayGrant(leading, now)) return;
     if (!this.#isGraceOver && this.#gracePeriod.isOver(now)) this.#endGracePeriod();
     for (const set of this.#table.resolveSetSizes(
@@ -202,7 +202,7 @@ export class LockLeader {
     return next === Infinity ? null : monotonicMs(next);
   }
 
-  list(now: Now): readonly LockListing[] {
+  list(now: LockTime): readonly LockListing[] {
     const listings: LockListing[] = [];
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, waiters } = lock;
@@ -223,8 +223,8 @@ export class LockLeader {
     }
     const { recordedKeeps } = this.#options;
     const listed = new Set(listings.map(({ name }) => name));
-    for (const name of recordedKeeps?.keptNames ?? []) {
-      const keep = listed.has(name) ? null : (recordedKeeps?.keepOf(name, now) ?? null);
+    for (const name of recordedKeeps.names) {
+      const keep = listed.has(name) ? null : recordedKeeps.keepOf(name, now);
       if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
     }
     return listings;
@@ -317,7 +317,7 @@ export class LockLeader {
   }
 
   /** If the lock is free, grants it to the waiter that its set chooses, under a new token. */
-  #grant(lock: LockEntry, leading: LeadingView, now: Now): void {
+  #grant(lock: LockEntry, leading: LeadingView, now: LockTime): void {
     if (lock.holder === null && lock.kept === null) this.#loadKeep(lock, now);
     const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
     const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
@@ -334,8 +334,8 @@ export class LockLeader {
   }
 
   /** The records are complete here, because this leader has committed an entry of its own (N2). */
-  #loadKeep(lock: LockEntry, now: Now): void {
-    const keep = this.#options.recordedKeeps?.keepOf(lock.name, now) ?? null;
+  #loadKeep(lock: LockEntry, now: LockTime): void {
+    const keep = this.#options.recordedKeeps.keepOf(lock.name, now);
     if (keep === null) return;
     this.#table.keep(lock, keep.by, keep.until, true);
     this.#announce(lock);

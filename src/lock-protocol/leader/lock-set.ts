@@ -14,7 +14,7 @@ import { assert } from "../../base/assert.ts";
 import { MAX_REBALANCE_DELAY_MS, MIN_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
 import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Recipient, ShareRecipient } from "../message.ts";
-import type { Keep } from "./keep.ts";
+import type { Keep } from "./recorded-keeps.ts";
 import type { MemberSession } from "./member-session.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 

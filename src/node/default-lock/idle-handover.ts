@@ -21,8 +21,8 @@ export interface IdleHandoverOptions {
 export class IdleHandover {
   readonly #options: IdleHandoverOptions;
   /**
-   * The activity last reported to the core. `wantsLock`: the application wants the lock. `hasClientId`: an active client has an
-   * ID.
+   * The activity last reported to the core. `wantsLock`: the application wants the lock. `hasClientId`: an active
+   * client has an ID.
    */
   #reported = { wantsLock: false, hasClientId: false };
   #lastAttemptAt = -Infinity;

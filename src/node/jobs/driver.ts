@@ -1,11 +1,9 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
-import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import type { Keep, RecordedKeeps } from "../../lock-protocol/leader/keep.ts";
+import type { Member } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Effects, Input } from "../../raft/effect.ts";
-import { isKeptAt } from "../../job-records/rules.ts";
 import type { JobRecord } from "../../job-records/table.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import { JobLeader } from "./leader.ts";
@@ -25,11 +23,9 @@ export interface JobDriverOptions {
   readonly offer: (input: Input) => boolean;
 }
 
-export class JobDriver implements JobReplica, RecordedKeeps {
+export class JobDriver implements JobReplica {
   readonly #options: JobDriverOptions;
   readonly #leader: JobLeader;
-  /** The end of each lock's keep time on the monotonic clock, fixed at first use. */
-  readonly #keepEnds = new WeakMap<JobRecord, MonotonicMs>();
 
   constructor(options: JobDriverOptions) {
     const { core, clock, maxJobs, offer } = options;
@@ -63,32 +59,6 @@ export class JobDriver implements JobReplica, RecordedKeeps {
 
   latest(name: string): JobRecord | undefined {
     return this.#options.core.latestJobs().get(name);
-  }
-
-  /**
-   * Returns the recorded keep time of a released lock, if it is still running (J3). However wrong the wall clock is,
-   * no more than the whole keep time can remain.
-   */
-  keepOf(name: string, now: Now): Keep | null {
-    const record = this.committed(name);
-    if (record?.run !== null) return null;
-    let until = this.#keepEnds.get(record);
-    if (until === undefined) {
-      // The wall clock is read in whole milliseconds, and rounding must not shorten the keep time.
-      const wallMs = unixMs(this.#options.clock) - 1;
-      const leftMs = isKeptAt(record, wallMs) ? record.keepUntil - Math.max(wallMs, record.startedAt) : 0;
-      until = monotonicMs(now.monotonicMs + leftMs);
-      this.#keepEnds.set(record, until);
-    }
-    return until > now.monotonicMs ? { by: record.pod, until } : null;
-  }
-
-  get keptNames(): readonly string[] {
-    return this.#options.core.jobs.records.filter(({ run }) => run === null).map(({ name }) => name);
-  }
-
-  get maxRecords(): number {
-    return this.#options.maxJobs;
   }
 
   send(to: Member, message: JobRequest | JobReply): void {

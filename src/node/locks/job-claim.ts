@@ -7,14 +7,67 @@
 import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import type { LeaseTiming } from "../../lease/timing.ts";
+import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { isLockName } from "../../lock-protocol/name.ts";
-import type { JobRequestOutcome } from "../../ports/observer.ts";
+import { lockTimingOf } from "../../lock-protocol/timing.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
 import type { JobRun, Obstacle } from "../../ports/session.ts";
 import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../job-records/rules.ts";
 import { needsRetention } from "./keep-time.ts";
-import type { JobOutcome } from "../jobs/operations.ts";
+import type { JobOperations, JobOutcome } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { SessionHost } from "../session/context.ts";
+import type { CapacityLimits } from "../options.ts";
+import type { PendingRequests } from "./requests.ts";
+
+export interface JobClaimsOptions {
+  readonly clock: Clock;
+  readonly timing: LeaseTiming;
+  readonly limits: Pick<CapacityLimits, "maxLockRequests">;
+  readonly jobs: JobOperations;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+/** Creates the pod's jobs, and keeps those that are running while their clients reconnect. */
+export class JobClaims {
+  readonly clock: Clock;
+  readonly jobs: JobOperations;
+  readonly observe: (event: NodeEvent) => void;
+  readonly requests: Pick<PendingRequests, "release" | "drainCause">;
+  /** The longest time for which a crashed holder keeps a lock from the next one. */
+  readonly jobWaitMs: number;
+  readonly #maxParked: number;
+  /** By lock name, oldest first. */
+  readonly #parked = new Map<string, { readonly token: FencingToken; readonly job: PendingJob }>();
+
+  constructor({ clock, timing, limits, jobs, observe }: JobClaimsOptions, requests: JobClaims["requests"]) {
+    this.clock = clock;
+    this.jobs = jobs;
+    this.observe = observe;
+    this.requests = requests;
+    // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
+    this.jobWaitMs = lockTimingOf(timing).ttlMs + timing.leaseDurationMs;
+    this.#maxParked = limits.maxLockRequests;
+  }
+
+  open(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
+    return new PendingJob(this, lock, run, now, onChange);
+  }
+
+  park(lock: string, token: FencingToken, job: PendingJob): void {
+    this.#parked.set(lock, { token, job });
+    const [oldest = ""] = this.#parked.keys();
+    if (this.#parked.size > this.#maxParked) this.#parked.delete(oldest);
+  }
+
+  resume(lock: string, token: FencingToken): PendingJob | null {
+    const parked = this.#parked.get(lock);
+    if (parked?.token !== token) return null;
+    this.#parked.delete(lock);
+    return parked.job;
+  }
+}
 
 /** One claim, with the token of the hold under which it was made. */
 interface Attempt {
@@ -23,7 +76,7 @@ interface Attempt {
 }
 
 export class PendingJob {
-  readonly #host: SessionHost;
+  readonly #host: JobClaims;
   readonly #claim: JobClaim;
   readonly #validationError: TenureError | null;
   readonly #receivedAt: MonotonicMs;
@@ -35,7 +88,7 @@ export class PendingJob {
   #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
 
   /** @param onChange called when `mayStart` or `refusal` may have changed, but never from within a method. */
-  constructor(host: SessionHost, lock: string, run: JobRun, now: Now, onChange: () => void) {
+  constructor(host: JobClaims, lock: string, run: JobRun, now: Now, onChange: () => void) {
     const [calledAt, dueAt] = [Math.round(run.calledAt), run.dueAt === undefined ? null : Math.round(run.dueAt)];
     const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
     this.#host = host;
@@ -43,7 +96,7 @@ export class PendingJob {
     this.#validationError = validate(this.#claim);
     this.#receivedAt = now.monotonicMs;
     this.#onChange = onChange;
-    this.#unwatch = host.pod.jobs.watch(this.#claim.name, () => this.#onChange?.());
+    this.#unwatch = host.jobs.watch(this.#claim.name, () => this.#onChange?.());
   }
 
   /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
@@ -53,7 +106,7 @@ export class PendingJob {
     const attempt: Attempt = { token, outcome: null };
     this.#attempt = attempt;
     const claim = { ...this.#claim, startedAt: this.#clientWallMs() };
-    this.#host.pod.jobs.submit(
+    this.#host.jobs.submit(
       () => claim,
       (outcome) => {
         attempt.outcome = outcome;
@@ -66,13 +119,13 @@ export class PendingJob {
   /** Returns the reason why the job will not start, whatever the state of its lock, or null if it still may. */
   refusal(): Obstacle | TenureError | null {
     if (this.#validationError !== null) return this.#validationError;
-    const { pod, clock } = this.#host;
+    const { requests, clock } = this.#host;
     const { name, calledAt, keepMs } = this.#claim;
     const outcome = this.#attempt?.outcome ?? null;
     if (outcome?.kind === "full") return tableIsFull(name);
     const ranIn = outcome?.kind === "duplicate" ? outcome.pod : this.#knownDuplicate(outcome);
     if (ranIn !== null) return { holder: ranIn, reason: "already-ran" };
-    if (!pod.mayHold) return { holder: null, reason: pod.stopping ? "draining" : "ineligible" };
+    if (requests.drainCause !== null) return { holder: null, reason: requests.drainCause };
     // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
     const isTooLate = outcome?.isMixed === true && keepMs > 0 && unixMs(clock) - calledAt > keepMs / 2;
     return isTooLate ? tooLateWithoutRecord(name) : null;
@@ -91,7 +144,7 @@ export class PendingJob {
     }
     if (this.#blocked?.by !== obstacle.holder) this.#blocked = { by: obstacle.holder, since: now };
     if (now - this.#blocked.since >= this.#host.jobWaitMs) return false;
-    return this.#mayBeClaimed || (this.#claim.dueAt !== null && this.#host.pod.jobs.driver?.isMixed !== true);
+    return this.#mayBeClaimed || (this.#claim.dueAt !== null && this.#host.jobs.driver?.isMixed !== true);
   }
 
   /**
@@ -100,7 +153,7 @@ export class PendingJob {
    */
   deny({ reason }: Obstacle): void {
     if (reason === "already-ran") return this.finish("duplicate");
-    const record = this.#host.pod.jobs.driver?.latest(this.#claim.name);
+    const record = this.#host.jobs.driver?.latest(this.#claim.name);
     const isKept = reason === "kept" || (record !== undefined && isDuplicate(record, this.#claim));
     this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome: isKept ? "duplicate" : "busy" });
     this.cancel();
@@ -117,7 +170,7 @@ export class PendingJob {
   /** The job has not started and will not. */
   cancel(): void {
     this.detach();
-    if (this.#mayBeClaimed) this.#host.pod.jobs.amend(this.#claim.name, this.#claim.run, 0);
+    if (this.#mayBeClaimed) this.#host.jobs.amend(this.#claim.name, this.#claim.run, 0);
   }
 
   /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
@@ -126,31 +179,38 @@ export class PendingJob {
     this.#unwatch();
   }
 
+  /** The job is running and its client's connection has closed. See `LocalLocks.resumeJob`. */
+  park(lock: string, token: FencingToken): void {
+    this.#host.park(lock, token, this);
+  }
+
   /**
-   * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given. Returns the time
-   * for which the pod must retain the lock.
+   * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given.
+   *
+   * @param hold null if the hold has ended already.
    */
-  release(keepMs: number | undefined): number {
-    const { jobs } = this.#host.pod;
+  release(hold: LocalHold | null, keepMs: number | undefined): void {
+    const { jobs } = this.#host;
     const { name, run, calledAt } = this.#claim;
     const wallMs = this.#clientWallMs();
     if (keepMs !== undefined) jobs.amend(name, run, keepMs === 0 ? 0 : Math.ceil(wallMs + keepMs));
     const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
     const hasOccurrence = this.#claim.dueAt !== null;
-    if (!needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, hasOccurrence, isMixed })) return 0;
-    return Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
+    const isRetained = needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, hasOccurrence, isMixed });
+    const retainMs = Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
+    if (hold !== null) this.#host.requests.release(hold, isRetained ? retainMs : 0);
   }
 
   /** Whether this request has claimed the run, or the same request on an earlier connection has. */
   get #mayBeClaimed(): boolean {
     if (this.#attempt !== null) return true;
-    const record = this.#host.pod.jobs.driver?.latest(this.#claim.name);
+    const record = this.#host.jobs.driver?.latest(this.#claim.name);
     return record !== undefined && isRepeated(record, this.#claim);
   }
 
   /** Returns the pod of the last run, if this pod's replica is enough to show that the request is a duplicate. */
   #knownDuplicate(outcome: JobOutcome | null): string | null {
-    const { jobs } = this.#host.pod;
+    const { jobs } = this.#host;
     const { name } = this.#claim;
     const committed = jobs.driver?.committed(name);
     if (committed === undefined || outcome?.kind === "recorded") return null;

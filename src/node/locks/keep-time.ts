@@ -1,15 +1,19 @@
 /**
- * How a keep time is enforced (J3). The job record is the primary mechanism: it denies claims
- * (src/job-records) and tries (`jobKeepOf`), and delays grants (`JobDriver.keepOf`).
- * Where a record is not enough, the pod also retains the lock.
+ * Every decision that this pod makes about a keep time (J3).
+ *
+ * The job record is the primary mechanism: it denies claims (src/job-records) and tries (`denialOf`), and delays grants
+ * (src/lock-protocol/leader/recorded-keeps.ts). Where a record is not enough, the pod also retains the lock.
  * `needsRetention` alone decides that, for jobs and for plain locks.
  */
 import { MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
-import type { LocalHold } from "../../lock-protocol/effect.ts";
-import type { Clock } from "../../ports/clock.ts";
 import { isKeptAt } from "../../job-records/rules.ts";
-import type { PodState } from "../pod-state.ts";
+import type { LocalHold } from "../../lock-protocol/effect.ts";
+import { isOfLock } from "../../lock-protocol/leader/recorded-keeps.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobOperations } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
+import type { PendingRequests } from "./requests.ts";
+import type { Denied } from "./status.ts";
 
 export interface RecordedKeep {
   readonly keepMs: number;
@@ -27,33 +31,56 @@ export function needsRetention({ keepMs, hasOccurrence, isMixed }: RecordedKeep)
   return isMixed || (!hasOccurrence && keepMs <= MAX_RETAINED_KEEP_MS);
 }
 
-/**
- * Releases a plain lock that must stay unavailable for `keepMs`. The pod retains the lock at least until the group has
- * recorded the keep time.
- */
-export function releaseWithKeep({ lockRequests, jobs }: PodState, clock: Clock, hold: LocalHold, keepMs: number): void {
-  lockRequests.release(hold, keepMs);
-  if (keepMs <= 0) return;
-  const { name, token } = hold;
-  const startedAt = clock.monotonic();
-  jobs.submit(
-    () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
-    ({ kind, isMixed }) => {
-      if (kind !== "recorded" || needsRetention({ keepMs, hasOccurrence: false, isMixed })) return;
-      lockRequests.driver?.step({ kind: "endKeep", name, token });
-    },
-  );
+export interface KeepTimesOptions {
+  readonly clock: Clock;
+  readonly podName: string;
+  readonly jobs: JobOperations;
 }
 
-/** Returns the reason to deny a try for this lock, if a job of the same name is within its keep time. */
-export function jobKeepOf(
-  { jobs }: PodState,
-  podName: string,
-  clock: Clock,
-  name: string,
-): { readonly holder: string; readonly reason: "kept" | "follower" } | null {
-  const record = jobs.driver?.latest(name);
-  // The Raft leader enforces the keep time of a released lock itself.
-  if (record === undefined || record.run === null || !isKeptAt(record, unixMs(clock))) return null;
-  return { holder: record.pod, reason: record.pod === podName ? "kept" : "follower" };
+export class KeepTimes {
+  readonly #options: KeepTimesOptions;
+  readonly #requests: Pick<PendingRequests, "release" | "endKeep">;
+
+  constructor(options: KeepTimesOptions, requests: Pick<PendingRequests, "release" | "endKeep">) {
+    this.#options = options;
+    this.#requests = requests;
+  }
+
+  /**
+   * Releases a plain lock that must stay unavailable for `keepMs`. The pod retains the lock at least until the group
+   * has recorded the keep time.
+   */
+  release(hold: LocalHold, keepMs: number): void {
+    const { jobs, clock } = this.#options;
+    this.#requests.release(hold, keepMs);
+    if (keepMs <= 0) return;
+    const { name } = hold;
+    const startedAt = clock.monotonic();
+    jobs.submit(
+      () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
+      ({ kind, isMixed }) => {
+        if (kind !== "recorded" || needsRetention({ keepMs, hasOccurrence: false, isMixed })) return;
+        this.#requests.endKeep(hold);
+      },
+    );
+  }
+
+  /** Returns the reason to deny a try for this lock, if a job of the same name is within its keep time. */
+  denialOf(name: string): Denied | null {
+    const { jobs, clock, podName } = this.#options;
+    const record = jobs.driver?.latest(name);
+    // The Raft leader enforces the keep time of a released lock itself.
+    if (record === undefined || isOfLock(record) || !isKeptAt(record, unixMs(clock))) return null;
+    return { kind: "denied", holder: record.pod, reason: record.pod === podName ? "kept" : "follower" };
+  }
+
+  /**
+   * Whether a lock that the leader reports as held by `holder` is in fact within a keep time that this pod has set. The
+   * leader reports a recorded keep time like a hold, even to the pod that released the lock.
+   */
+  isOwnKeep(name: string, holder: string | null): boolean {
+    const { jobs, clock, podName } = this.#options;
+    const record = holder === podName ? jobs.driver?.latest(name) : undefined;
+    return record !== undefined && isOfLock(record) && isKeptAt(record, unixMs(clock));
+  }
 }

@@ -1,7 +1,7 @@
 /**
  * Tracks the lock, watch and share requests of this pod's clients, and detects clients that have gone away. A request
- * spans the HTTP requests (polls) with which its client repeats it. Requests outlive a group, and are resubmitted to
- * the next one.
+ * lives while it has a subscriber, which is a session or a long poll, and from one poll to the next. Requests outlive a
+ * group, and are resubmitted to the next one.
  *
  * A client that stops polling is removed from the queue. Its locks are released when it resigns, or when it is gone and
  * all its issued deadlines have passed (C4 and C5 in docs/reference/writing-a-client.md).
@@ -16,19 +16,18 @@ import { DeadlineQueue } from "../../base/deadline-queue.ts";
 import { WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
-import { type Interest, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
+import { type Interest, isAcquiring, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ClientSessions } from "../client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
+import type { Notifications } from "./notifications.ts";
+import type { DrainCause } from "./status.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
 const MIN_REVIEW_INTERVAL_MS = 20;
 
-/** The status has changed, or some request has received its first response from the leader. */
-export type TopicEvent = "change" | "answer";
-
-export interface PendingRequest {
+interface PendingRequest {
   interest: Interest;
   readonly since: MonotonicMs;
   lastPollAt: MonotonicMs;
@@ -37,14 +36,22 @@ export interface PendingRequest {
   hasDisconnected: boolean;
 }
 
+export type WaitingRequest = Readonly<Pick<PendingRequest, "interest" | "since" | "isSuspended">>;
+
+export interface PendingRequestsOptions {
+  readonly clock: Clock;
+  /** A connected holder loses a lock that it has not polled for this long. 0 disables the timeout. */
+  readonly timeoutMs: number;
+  readonly maxReleasesPerTurn: number;
+}
+
 export class PendingRequests {
-  readonly clients: ClientSessions;
+  readonly #clients: ClientSessions;
+  readonly #subscribers: Pick<Notifications, "has">;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** By `keyOf`. A request stays for as long as its client holds a lock through it. */
   readonly #requests = new Map<string, PendingRequest>();
-  /** The number of polls that await a response, by `keyOf`. A poll may outlast its request and create another. */
-  readonly #openPolls = new Map<string, number>();
   /** When each request is reviewed next. */
   readonly #reviews = new DeadlineQueue<PendingRequest>();
   /** By client: the requests that were last reviewed or repeated while the client was connected. */
@@ -58,18 +65,18 @@ export class PendingRequests {
   readonly #maxReleasesPerTurn: number;
   #releasesInTurn = 0;
   #driver: NamedLockDriver | null = null;
-  #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
   #hasSeenRequest = false;
-  #isDraining = false;
+  #drainCause: DrainCause | null = null;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
 
-  /** @param timeoutMs a connected holder loses a lock that it has not polled for this long. 0 disables the timeout. */
-  constructor(clock: Clock, clients: ClientSessions, timeoutMs: number, maxReleasesPerTurn: number) {
+  constructor(options: PendingRequestsOptions, clients: ClientSessions, subscribers: Pick<Notifications, "has">) {
+    const { clock, timeoutMs, maxReleasesPerTurn } = options;
     this.#clock = clock;
     this.#maxReleasesPerTurn = maxReleasesPerTurn;
     this.#nextTurn = new Debouncer(clock, MIN_REVIEW_INTERVAL_MS, () => this.#reviewDue());
-    this.clients = clients;
+    this.#clients = clients;
+    this.#subscribers = subscribers;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#timer = new DeadlineTimer(
       clock,
@@ -83,53 +90,42 @@ export class PendingRequests {
     return this.#driver;
   }
 
-  /** Sets the single listener, which outlives the drivers. */
-  subscribe(listener: (topics: readonly Topic[], event: TopicEvent) => void): void {
-    this.#listener = listener;
-  }
-
-  notify(topics: readonly Topic[], event: TopicEvent): void {
-    this.#listener(topics, event);
+  /** Null unless the pod is draining. */
+  get drainCause(): DrainCause | null {
+    return this.#drainCause;
   }
 
   has(interest: Interest): boolean {
     return this.#requests.has(keyOf(interest));
   }
 
-  get all(): Iterable<PendingRequest> {
-    return this.#requests.values();
-  }
-
-  /** The clients that are waiting for a lock by name. */
-  get waiters(): readonly { readonly name: string; readonly since: MonotonicMs }[] {
-    return [...this.#requests.values()].flatMap(({ interest, since, isSuspended }) =>
-      interest.kind === "lock" && !isSuspended && this.holdsOf(interest).length === 0
-        ? { name: interest.name, since }
-        : [],
+  /** The requests that want a lock and have none. */
+  get waiting(): readonly WaitingRequest[] {
+    return [...this.#requests.values()].filter(
+      ({ interest }) => isAcquiring(interest) && this.holdsOf(interest).length === 0,
     );
   }
 
-  /** Whether any client has used named locks since the sidecar started. */
-  get hasBeenUsed(): boolean {
-    return this.#hasSeenRequest || this.clients.hasSeenClient;
+  get hasSeenRequest(): boolean {
+    return this.#hasSeenRequest;
   }
 
   get size(): number {
     return this.#requests.size;
   }
 
-  /** Resubmits the requests to the driver of a new group. Null means that the pod has left its group. */
-  attach(driver: NamedLockDriver | null): void {
+  /** Resubmits the requests to a new driver, or to none if the pod has left its group. Returns their topics. */
+  attach(driver: NamedLockDriver | null): readonly Topic[] {
     const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
     this.#driver = driver;
-    if (this.#isDraining) driver?.step({ kind: "setEligible", eligible: false });
+    if (this.#drainCause !== null) driver?.step({ kind: "setEligible", eligible: false });
     this.batchEach(this.#requests.values(), ({ interest, isSuspended }) => {
       if (!isSuspended) driver?.step({ kind: "request", interest });
     });
-    this.notify([...topics], "change");
+    return [...topics];
   }
 
-  /** Runs the action for each item, and reports all changes in one batch. Use it for every loop that changes locks. */
+  /** Runs the action for each item, and reports all changes in one batch. */
   batchEach<Item>(items: Iterable<Item>, action: (item: Item) => void): void {
     const work = (): void => {
       for (const item of items) action(item);
@@ -140,10 +136,10 @@ export class PendingRequests {
 
   /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
   trackConnection(client: string): () => void {
-    const close = this.clients.trackConnection(client);
+    const close = this.#clients.trackConnection(client);
     return () => {
       close();
-      if (this.clients.isConnected(client)) return;
+      if (this.#clients.isConnected(client)) return;
       const requests = this.#connected.get(client) ?? [];
       this.#connected.delete(client);
       this.batchEach(requests, (request) => {
@@ -166,35 +162,24 @@ export class PendingRequests {
     this.#hasSeenRequest = true;
     this.#schedule(request, at + WAITER_TIMEOUT_MS, now);
     // A holder polls frequently, and its polls need no step of the state machine.
-    const isHolder = interest.kind === "lock" && this.#driver?.holdOf(interest.name)?.client === interest.client;
+    const isHolder = interest.kind === "lock" && this.holdOf(interest.name)?.client === interest.client;
     if (!isHolder) this.#driver?.step({ kind: "request", interest }, now);
   }
 
-  /** Tracks a poll that awaits its response. Call the returned function once, when the poll ends. */
-  trackPoll(interest: Interest): () => void {
-    const key = keyOf(interest);
-    this.#openPolls.set(key, (this.#openPolls.get(key) ?? 0) + 1);
-    return () => {
-      const remaining = (this.#openPolls.get(key) ?? 0) - 1;
-      if (remaining > 0) this.#openPolls.set(key, remaining);
-      else this.#openPolls.delete(key);
-      const request = this.#requests.get(key);
-      if (request === undefined) return;
-      const now = this.#clock.now();
-      request.lastPollAt = now.monotonicMs;
-      if (this.#followsConnection(interest)) this.#schedule(request, now.monotonicMs + WAITER_TIMEOUT_MS, now);
-      else this.#review(request, now);
-    };
+  /** A session or a poll has stopped awaiting the request. That counts as its last poll. */
+  onUnsubscribed(interest: Interest): void {
+    const request = this.#requests.get(keyOf(interest));
+    if (request === undefined) return;
+    const now = this.#clock.now();
+    request.lastPollAt = now.monotonicMs;
+    if (this.#followsConnection(interest)) this.#schedule(request, now.monotonicMs + WAITER_TIMEOUT_MS, now);
+    else this.#review(request, now);
   }
 
-  hasOpenPoll(interest: Interest): boolean {
-    return this.#openPolls.has(keyOf(interest));
-  }
-
-  /** Has no effect while another poll of the same request awaits its response. */
+  /** Has no effect while the request has a subscriber. */
   suspend(interest: Interest): void {
     const request = this.#requests.get(keyOf(interest));
-    if (request === undefined || request.isSuspended || this.hasOpenPoll(interest)) return;
+    if (request === undefined || request.isSuspended || this.#subscribers.has(interest)) return;
     request.isSuspended = true;
     this.#driver?.step({ kind: "suspend", interest });
     // No deadline was issued for these, so nothing can be running under them.
@@ -219,6 +204,11 @@ export class PendingRequests {
     this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
+  /** The pod no longer retains a lock that it has released with a keep time. */
+  endKeep({ name, token }: LocalHold): void {
+    this.#driver?.step({ kind: "endKeep", name, token });
+  }
+
   /** Releases the hold as soon as its issued deadline has passed. */
   expire(hold: LocalHold): void {
     const { name, token, issuedDeadline } = hold;
@@ -236,34 +226,37 @@ export class PendingRequests {
 
   /**
    * Takes a lock from its client without an overlap: the hold gets no further deadline, and is released when the client
-   * resigns or the last issued deadline has passed. Returns the hold, or null if no client in this pod holds the lock.
+   * resigns or the last issued deadline has passed.
    */
-  revoke(name: string): LocalHold | null {
+  revoke(name: string): void {
     this.#driver?.step({ kind: "revoke", name });
-    const hold = this.#driver?.holdOf(name) ?? null;
+    const hold = this.holdOf(name);
     if (hold !== null) this.expire(hold);
-    return hold;
+  }
+
+  holdOf(name: string): LocalHold | null {
+    return this.#driver?.state.holdOf(name) ?? null;
   }
 
   holdsOf(interest: Interest): readonly LocalHold[] {
-    return this.#driver?.holdsOf(interest) ?? [];
+    return this.#driver?.state.holdsOf(interest) ?? [];
   }
 
   /**
    * Starts a drain, in which the pod acquires no locks and issues no deadlines. Each lock is released when its client
    * resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
-  drain(timeoutMs: number): void {
+  drain(cause: DrainCause, timeoutMs: number): void {
     const until = this.#clock.monotonic() + timeoutMs;
-    this.#drainUntil = this.#isDraining ? Math.min(until, this.#drainUntil) : until;
-    this.#isDraining = true;
+    this.#drainUntil = this.#drainCause === null ? until : Math.min(until, this.#drainUntil);
+    this.#drainCause = cause;
     this.#driver?.step({ kind: "setEligible", eligible: false });
     this.batchEach(this.#requests.values(), (request) => this.#review(request, this.#clock.now()));
   }
 
   /** The pod may acquire locks again. Those that it held during the drain are still released. */
   endDrain(): void {
-    this.#isDraining = false;
+    this.#drainCause = null;
     this.#driver?.step({ kind: "setEligible", eligible: true });
   }
 
@@ -271,8 +264,8 @@ export class PendingRequests {
   #review(request: PendingRequest, now: Now): void {
     const at = now.monotonicMs;
     const { interest, lastPollAt } = request;
-    // A grant or an expiry does not trigger a review, so a request is reviewed periodically unless a poll is open.
-    let next = this.hasOpenPoll(interest) ? Infinity : at + WAITER_TIMEOUT_MS;
+    // A grant or an expiry does not trigger a review, so a request is reviewed periodically unless it has a subscriber.
+    let next = this.#subscribers.has(interest) ? Infinity : at + WAITER_TIMEOUT_MS;
     let isHolding = false;
     const due: LocalHold[] = [];
     for (const hold of this.holdsOf(interest)) {
@@ -281,7 +274,7 @@ export class PendingRequests {
       else [next, isHolding] = [Math.min(next, releaseAt), true];
     }
     this.batchEach(due, (hold) => this.release(hold, 0));
-    const expiresAt = this.hasOpenPoll(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
+    const expiresAt = this.#subscribers.has(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
     if (expiresAt > at) next = Math.min(next, expiresAt);
     else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
     if (this.has(interest)) this.#schedule(request, next, now);
@@ -291,16 +284,16 @@ export class PendingRequests {
   #releaseTimeOf({ issuedDeadline, isDraining }: LocalHold, { interest, lastPollAt }: PendingRequest): number {
     if (issuedDeadline === null && isDraining) return -Infinity;
     const drainedAt = isDraining ? Math.max(this.#drainUntil, issuedDeadline ?? 0) : Infinity;
-    if (this.hasOpenPoll(interest)) return drainedAt;
+    if (this.#subscribers.has(interest)) return drainedAt;
     // The client has not received the grant, so no work is running under it.
     if (issuedDeadline === null) return Math.min(drainedAt, lastPollAt + WAITER_TIMEOUT_MS);
     const unusedAt = Math.max(issuedDeadline, lastPollAt + this.#timeoutMs);
-    return Math.min(drainedAt, unusedAt, this.clients.expiresAt(interest.client, issuedDeadline) ?? Infinity);
+    return Math.min(drainedAt, unusedAt, this.#clients.expiresAt(interest.client, issuedDeadline) ?? Infinity);
   }
 
   /** Whether a disconnect will trigger a review of the request. A watch holds no locks, so it simply times out. */
   #followsConnection({ kind, client }: Interest): boolean {
-    return kind !== "watch" && this.clients.isConnected(client);
+    return kind !== "watch" && this.#clients.isConnected(client);
   }
 
   #delete(request: PendingRequest): void {
@@ -332,7 +325,7 @@ export class PendingRequests {
     this.#releasesInTurn = 0;
     this.batchEach(this.#takeDue(this.#reviews, now), (request) => this.#review(request, now));
     this.batchEach(this.#takeDue(this.#expiries, now), (name) => {
-      const [token, hold] = [this.#expiring.get(name), this.#driver?.holdOf(name) ?? null];
+      const [token, hold] = [this.#expiring.get(name), this.holdOf(name)];
       this.#expiring.delete(name);
       if (hold !== null && hold.token === token) this.expire(hold);
     });

@@ -12,25 +12,23 @@ export async function runCommand(node: TenureNode, command: OperatorCommand, fro
   if (command.kind === "revoke") return revoke(node, command.name, command.token, from);
   if (command.kind === "transfer") return transfer(node, command.token, command.to);
   const { source, prefix, after } = command;
-  const [requests, now] = [node.pod.lockRequests, node.options.clock.now()];
+  const [local, now] = [node.pod.locks, node.options.clock.now()];
   const isSelected = (name: string): boolean => name > after && name.startsWith(prefix);
   const locks =
-    source === "pod"
-      ? locksOfPod(requests, node.options.name, isSelected, now)
-      : locksOfTable(requests, isSelected, now);
+    source === "pod" ? locksOfPod(local, node.options.name, isSelected, now) : locksOfTable(local, isSelected, now);
   return { kind: "page", locks: locks.toSorted(byName).slice(0, LOCKS_PER_PAGE) };
 }
 
 function revoke(node: TenureNode, name: string, token: FencingToken, from: Member): OperatorResult {
-  const requests = node.pod.lockRequests;
-  const hold = requests.driver?.holdOf(name);
+  const { locks } = node.pod;
+  const hold = locks.holdOf(name);
   if (hold?.token !== token) return ENDED;
   if (hold.isDraining) {
     // The client has been notified. If that was for a drain, it no longer gets the rest of the drain timeout.
-    requests.expire(hold);
+    locks.expire(hold);
   } else {
     node.observe({ kind: "lockRevoked", name, token, requestedBy: from.name });
-    requests.revoke(name);
+    locks.revoke(name);
   }
   return PENDING;
 }

@@ -4,25 +4,25 @@
  */
 import type { Now } from "../../base/types.ts";
 import type { LockDetails } from "../../ports/operator.ts";
-import type { PendingRequests } from "../locks/requests.ts";
+import type { LocalLocks } from "../locks/local-locks.ts";
 
 const NO_HOLD = { pod: null, client: null, token: null, heldMs: null, draining: false } as const;
 const UNUSED = { ...NO_HOLD, keptMs: 0, waiters: 0, longestWaitMs: null } as const;
 
 /** The locks that this pod's processes hold or wait for, among those whose names are selected. */
 export function locksOfPod(
-  requests: PendingRequests,
+  local: LocalLocks,
   pod: string,
   isSelected: (name: string) => boolean,
   { monotonicMs }: Now,
 ): readonly LockDetails[] {
   const locks = new Map<string, LockDetails>();
-  for (const { name, client, token, since, isDraining } of requests.driver?.holds ?? []) {
+  for (const { name, client, token, since, isDraining } of local.holds) {
     if (!isSelected(name)) continue;
     const heldMs = Math.round(monotonicMs - since);
     locks.set(name, { name, ...UNUSED, pod, client: client || null, token, heldMs, draining: isDraining });
   }
-  for (const { name, since } of requests.waiters) {
+  for (const { name, since } of local.waiters) {
     if (isSelected(name))
       addLock(locks, { name, ...UNUSED, waiters: 1, longestWaitMs: Math.round(monotonicMs - since) });
   }
@@ -31,11 +31,11 @@ export function locksOfPod(
 
 /** The Raft leader's table, in which each waiting pod counts as one waiter. Empty on any other pod. */
 export function locksOfTable(
-  requests: PendingRequests,
+  local: LocalLocks,
   isSelected: (name: string) => boolean,
   now: Now,
 ): readonly LockDetails[] {
-  const table = requests.driver?.table(now) ?? [];
+  const table = local.table(now) ?? [];
   return table
     .filter(({ name }) => isSelected(name))
     .map(({ name, holder, keptMs, waiting: [first, ...others] }) => ({

@@ -17,7 +17,7 @@ import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
-import type { PendingRequests } from "../locks/requests.ts";
+import type { LocalLocks } from "../locks/local-locks.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
 
@@ -131,26 +131,26 @@ export class NodeOverview implements Overview {
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
       jobRecords: replica?.core.jobs.size ?? 0,
-      ...sampleNamedLocks(pod.lockRequests, now),
+      ...sampleNamedLocks(pod.locks, now),
     };
   }
 }
 
 /** An application that has only ever used named locks has no reason to send requests while it needs none. */
-function usesNamedLocks({ activity, lockRequests }: PodState, now: Now): boolean {
-  if (lockRequests.hasBeenUsed && !activity.hasSeenRequest) return true;
-  return lockRequests.size > 0 || lockRequests.clients.hasActiveClient(now.monotonicMs);
+function usesNamedLocks({ activity, locks }: PodState, now: Now): boolean {
+  if (locks.hasBeenUsed && !activity.hasSeenRequest) return true;
+  return locks.isInUse(now);
 }
 
 function sampleNamedLocks(
-  { driver, waiters }: PendingRequests,
+  locks: LocalLocks,
   now: Now,
 ): Pick<NodeSample, "locks" | "locksHeld" | "oldestHoldMs" | "longestWaitMs"> {
-  const holds = driver?.holds ?? [];
+  const { holds, waiters } = locks;
   const oldestMs = (items: readonly { readonly since: number }[]): number =>
     items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
   const local = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
-  const table = driver?.table(now) ?? null;
+  const table = locks.table(now);
   if (table === null) return { ...local, locks: null };
   const held = table.filter(({ holder }) => holder !== null).length;
   const kept = table.filter(({ holder, keptMs }) => holder === null && keptMs > 0).length;

@@ -1,45 +1,21 @@
 /** What a session needs from the node, and the state that a session shares with its lock queues and shares. */
 import type { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import type { LocalHold, LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
-import type { Interest } from "../../lock-protocol/interest.ts";
+import type { LocalHold } from "../../lock-protocol/effect.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { LockReason, ShareReason } from "../../ports/named-locks.ts";
-import type { NodeEvent } from "../../ports/observer.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "../../ports/session.ts";
-import { releaseWithKeep } from "../locks/keep-time.ts";
-import type { PodState } from "../pod-state.ts";
+import type { LocalLocks } from "../locks/local-locks.ts";
 
+/** What all sessions of a pod share. */
 export interface SessionHost {
-  readonly pod: PodState;
-  readonly podName: string;
+  readonly locks: LocalLocks;
   readonly clock: Clock;
   /** The most time that a grant can have left. */
   readonly leaseMs: number;
-  /** The longest time for which a crashed holder keeps a lock from the next one. */
-  readonly jobWaitMs: number;
-  /** By lock name: the jobs that were running when their connection closed, until their grants are resumed. */
-  readonly detachedJobs: Map<string, RunningJob>;
   /** The limit on the requests of all sessions together. */
   readonly maxRequests: number;
   /** The current number of those requests. The sessions maintain it. */
   requestCount: number;
-  /** Creates or repeats a request. Returns an error instead if the pod has reached its limit. */
-  register(interest: Interest): TenureError | null;
-  /** Keeps the request alive, and calls `onChange` after its status has changed, until the result is called. */
-  subscribe(interest: Interest, onChange: () => void): () => void;
-  /** Withdraws a request that the leader has refused, and returns the error for the client. */
-  refuse(interest: Interest): TenureError;
-  lockReasonOf(status: LockStatus | null, now: Now): LockReason;
-  shareReasonOf(status: ShareStatus | null, now: Now): ShareReason;
-  observe(event: NodeEvent): void;
-}
-
-/** A job that has been granted its lock. */
-export interface RunningJob {
-  readonly token: FencingToken;
-  /** Applies the `keepMs` of the client's release, and returns the time for which the pod must retain the lock. */
-  release(keepMs: number | undefined): number;
 }
 
 /** A lock that the client has been granted and has not released. */
@@ -62,7 +38,8 @@ export interface Waiter {
  * lock does not move before it. A renewal carries the earliest of the recorded deadlines.
  */
 export class SessionContext {
-  readonly host: SessionHost;
+  readonly locks: LocalLocks;
+  readonly clock: Clock;
   readonly client: string;
   readonly send: (event: SessionEvent) => void;
   /** The client's latest timestamp, and a time on this sidecar's clock that is not before it was taken. */
@@ -70,8 +47,9 @@ export class SessionContext {
   /** No grant that is being renewed has an earlier recorded deadline. Null if there has been none since the reset. */
   #earliestDeadline: MonotonicMs | null = null;
 
-  constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
-    this.host = host;
+  constructor({ locks, clock }: SessionHost, client: string, send: (event: SessionEvent) => void) {
+    this.locks = locks;
+    this.clock = clock;
     this.client = client;
     this.send = send;
   }
@@ -82,14 +60,19 @@ export class SessionContext {
 
   /** Returns the hold under which the grant was made, unless it has ended. */
   holdOf({ name, token }: Pick<Grant, "name" | "token">): LocalHold | null {
-    const hold = this.host.pod.lockRequests.driver?.holdOf(name) ?? null;
+    const hold = this.locks.holdOf(name);
     return hold?.client === this.client && hold.token === token ? hold : null;
+  }
+
+  /** False if the hold has ended or is draining. */
+  isRenewable(grant: Grant): boolean {
+    return this.holdOf(grant)?.isDraining === false;
   }
 
   /** Records a new deadline for the grant. Returns null if its hold has ended or is no longer being renewed. */
   extend(grant: Grant, now: Now): MonotonicMs | null {
     const { name, token } = grant;
-    const deadline = this.host.pod.lockRequests.driver?.issueDeadline(name, this.client, token, now) ?? null;
+    const deadline = this.locks.issueDeadline(name, this.client, token, now);
     if (deadline !== null && deadline < (this.#earliestDeadline ?? Infinity)) this.#earliestDeadline = deadline;
     return deadline;
   }
@@ -98,7 +81,6 @@ export class SessionContext {
   grant(grant: Grant, now: Now): boolean {
     const deadline = this.extend(grant, now);
     if (deadline === null) return false;
-    this.host.pod.lockRequests.cancelExpiry(grant.name);
     this.send({ event: "granted", ...grant, ...this.#echoed(deadline) });
     return true;
   }
@@ -118,32 +100,27 @@ export class SessionContext {
 
   /** Stops renewing the grant. Its lock is released at the last deadline. */
   abandon(grant: Grant): void {
-    if (this.holdOf(grant) !== null) this.host.pod.lockRequests.revoke(grant.name);
+    if (this.holdOf(grant) !== null) this.locks.revoke(grant.name);
     this.lose(grant, "abandoned");
   }
 
   release(grant: Grant, keepMs = 0): void {
     const hold = this.holdOf(grant);
-    if (hold !== null) releaseWithKeep(this.host.pod, this.host.clock, hold, keepMs);
-  }
-
-  releaseJob(grant: Grant, job: RunningJob, keepMs: number | undefined): void {
-    const [retainMs, hold] = [job.release(keepMs), this.holdOf(grant)];
-    if (hold !== null) this.host.pod.lockRequests.release(hold, retainMs);
+    if (hold !== null) this.locks.release(hold, keepMs);
   }
 
   /** The connection has closed, and the client may be working. It keeps the lock if it resumes it in time. */
   detach(grant: Grant): void {
     const hold = this.holdOf(grant);
-    if (hold !== null) this.host.pod.lockRequests.expire(hold);
+    if (hold !== null) this.locks.expire(hold);
   }
 
   /** Sends `waiting` unless the client already knows the obstacle. */
-  reportObstacle(waiter: Waiter, obstacle: Obstacle): void {
+  reportObstacle(waiter: Waiter, { holder, reason }: Obstacle): void {
     const { id, reported } = waiter;
-    if (reported?.holder === obstacle.holder && reported.reason === obstacle.reason) return;
-    waiter.reported = obstacle;
-    this.send({ event: "waiting", id, ...obstacle });
+    if (reported?.holder === holder && reported.reason === reason) return;
+    waiter.reported = { holder, reason };
+    this.send({ event: "waiting", id, holder, reason });
   }
 
   reject(id: number, { code, message }: TenureError): void {
@@ -158,6 +135,6 @@ export class SessionContext {
 
   #lossReasonOf(grant: Grant): LossReason {
     if (this.holdOf(grant)?.isDraining !== true) return "expired";
-    return this.host.pod.mayHold ? "revoked" : "draining";
+    return this.locks.isDraining ? "draining" : "revoked";
   }
 }

@@ -11,9 +11,8 @@ import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
 import type { LockInterest } from "../../lock-protocol/interest.ts";
 import type { AcquireMessage, Obstacle, ReleaseMessage } from "../../ports/session.ts";
-import { jobKeepOf } from "../locks/keep-time.ts";
-import type { Grant, RunningJob, SessionContext, Waiter } from "./context.ts";
-import { PendingJob } from "../locks/job-claim.ts";
+import type { Grant, SessionContext, Waiter } from "./context.ts";
+import type { PendingJob } from "../locks/job-claim.ts";
 import { type OnEnd, Target } from "./target.ts";
 
 interface QueuedRequest extends Waiter {
@@ -30,7 +29,7 @@ export class LockQueue extends Target {
   /** By request ID: the current grant, and lost ones that the client has not released. */
   readonly #grants = new Map<number, Grant>();
   /** By request ID: the jobs among those grants. */
-  readonly #runningJobs = new Map<number, RunningJob>();
+  readonly #runningJobs = new Map<number, PendingJob>();
 
   constructor(context: SessionContext, name: string, onEnd: OnEnd) {
     super(context, onEnd);
@@ -47,7 +46,7 @@ export class LockQueue extends Target {
     // The process is a single waiter, so one request for FIFO order covers the others in this queue.
     if (message.fifo === true) this.interest = { ...this.interest, isFifo: true };
     const onChange = (): void => this.#onJobChange(request);
-    const job = message.job && new PendingJob(this.context.host, this.interest.name, message.job, now, onChange);
+    const job = message.job && this.context.locks.claimJob(this.interest.name, message.job, now, onChange);
     const request: QueuedRequest = { id, isTry: message.try === true, job: job ?? null, reported: null };
     this.#waiting.set(id, request);
     if (this.#endIfRefused(request)) return;
@@ -56,7 +55,7 @@ export class LockQueue extends Target {
   }
 
   refresh(now: Now): void {
-    if (this.#current !== null && this.context.holdOf(this.#current)?.isDraining !== false) this.#lose();
+    if (this.#current !== null && !this.context.isRenewable(this.#current)) this.#lose();
     this.#evaluate(this.#waiting.values(), now);
   }
 
@@ -70,7 +69,7 @@ export class LockQueue extends Target {
     if (grant === this.#current) this.#current = null;
     const [runningJob, waitingJob] = [this.#runningJobs.get(id), this.#waiting.get(id)?.job ?? null];
     waitingJob?.cancel();
-    if (grant !== undefined && runningJob !== undefined) this.context.releaseJob(grant, runningJob, keepMs);
+    if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.holdOf(grant), keepMs);
     else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
     this.#end(id);
     // A waiting job may have had the lock for its claim.
@@ -78,12 +77,8 @@ export class LockQueue extends Target {
   }
 
   override close(): void {
-    const { detachedJobs, maxRequests } = this.context.host;
     for (const { job } of this.#waiting.values()) job?.detach();
-    const runningJob = this.#current === null ? undefined : this.#runningJobs.get(this.#current.id);
-    if (runningJob !== undefined) detachedJobs.set(this.interest.name, runningJob);
-    const [oldest = ""] = detachedJobs.keys();
-    if (detachedJobs.size > maxRequests) detachedJobs.delete(oldest);
+    if (this.#current !== null) this.#runningJobs.get(this.#current.id)?.park(this.#current.name, this.#current.token);
     super.close();
   }
 
@@ -104,9 +99,8 @@ export class LockQueue extends Target {
     // A second request with the same token must not be able to release the hold of the first.
     if (isDuplicate) this.#end(id);
     else this.#grants.set(id, grant);
-    const { detachedJobs } = this.context.host;
-    const job = detachedJobs.get(grant.name);
-    if (job?.token === token && detachedJobs.delete(grant.name)) this.#runningJobs.set(id, job);
+    const job = this.context.locks.resumeJob(grant.name, token);
+    if (job !== null) this.#runningJobs.set(id, job);
     if (!isResumable || !this.context.grant(grant, now)) return this.context.lose(grant);
     this.#lose();
     this.#current = grant;
@@ -126,34 +120,32 @@ export class LockQueue extends Target {
   #evaluate(requests: Iterable<QueuedRequest>, now: Now, reportsChanges = false): void {
     if (this.#waiting.size === 0) return this.#withdrawIfLost();
     const { context, interest } = this;
-    const error = this.#current === null ? context.host.register(interest) : null;
-    if (error !== null) return this.#rejectAll(error);
+    const refusal = this.#current === null ? context.locks.request(interest) : null;
+    if (refusal !== null) return this.#rejectAll(refusal.error);
     this.#grantIfHeld(now);
-    const status = this.#waiting.size === 0 ? null : this.#status(now);
-    if (status === null) return;
-    if (status === "refused") return this.#rejectAll(context.host.refuse(interest));
-    const { obstacle, isTaken } = status;
+    if (this.#waiting.size === 0) return;
+    const status = context.locks.waiterStatus(interest, now);
+    if (status.kind === "refused") return this.#rejectAll(status.error);
+    const { isTaken } = status;
     for (const request of requests) {
       if (!this.#waiting.has(request.id) || this.#endIfRefused(request)) continue;
       const { job, isTry, reported } = request;
-      const keepsWaiting = job?.keepsWaiting(isTaken ? obstacle : null, now) ?? !(isTaken && isTry);
-      if (!keepsWaiting) this.#refuse(request, obstacle);
-      else if (reportsChanges || (isTaken && reported === null && job === null))
-        context.reportObstacle(request, obstacle);
+      const isDenied = job === null ? isTaken && isTry : !job.keepsWaiting(isTaken ? status : null, now);
+      const isFirstReport = isTaken && reported === null && job === null;
+      if (isDenied) this.#refuse(request, status);
+      else if (reportsChanges || isFirstReport) context.reportObstacle(request, status);
     }
   }
 
   #onJobChange(request: QueuedRequest): void {
     // A paused queue must not request the lock again. It is refreshed when the client resumes.
-    if (this.isActive) this.#evaluate([request], this.context.host.clock.now());
+    if (this.isActive) this.#evaluate([request], this.context.clock.now());
   }
 
   /** Ends a job or a try that the job records rule out, whatever the state of the lock. */
   #endIfRefused(request: QueuedRequest): boolean {
-    const { pod, podName, clock } = this.context.host;
     const { job, isTry } = request;
-    const refusal =
-      job === null && isTry ? jobKeepOf(pod, podName, clock, this.interest.name) : (job?.refusal() ?? null);
+    const refusal = job === null && isTry ? this.context.locks.denialOf(this.interest.name) : (job?.refusal() ?? null);
     if (refusal !== null) this.#refuse(request, refusal);
     return refusal !== null;
   }
@@ -164,14 +156,14 @@ export class LockQueue extends Target {
       this.context.reject(id, refusal);
     } else {
       job?.deny(refusal);
-      this.context.send({ event: "denied", id, ...refusal });
+      this.context.send({ event: "denied", id, holder: refusal.holder, reason: refusal.reason });
     }
     this.#end(id);
   }
 
   #grantIfHeld(now: Now): void {
     const { name, client } = this.interest;
-    const hold = this.context.host.pod.lockRequests.driver?.holdOf(name) ?? null;
+    const hold = this.context.locks.holdOf(name);
     if (hold?.client !== client || hold.share !== null || hold.issuedDeadline !== null) return;
     const request = this.#firstEligible();
     if (request === undefined || request.job?.mayStart(hold.token) === false) return;
@@ -183,7 +175,7 @@ export class LockQueue extends Target {
     this.#waiting.delete(id);
     this.#grants.set(id, grant);
     job?.finish("started");
-    if (job !== null) this.#runningJobs.set(id, { token: grant.token, release: (keepMs) => job.release(keepMs) });
+    if (job !== null) this.#runningJobs.set(id, job);
     this.#current = grant;
   }
 
@@ -191,21 +183,6 @@ export class LockQueue extends Target {
   #firstEligible(): QueuedRequest | undefined {
     for (const request of this.#waiting.values()) if (!this.#endIfRefused(request)) return request;
     return undefined;
-  }
-
-  /** `isTaken` means that the lock is known to be unavailable, as opposed to free or in an unknown state. */
-  #status(now: Now): { readonly obstacle: Obstacle; readonly isTaken: boolean } | "refused" {
-    const { host, client } = this.context;
-    const { driver } = host.pod.lockRequests;
-    // The status of the holder itself includes a deadline, which a waiting request must not cause.
-    if (driver?.holdOf(this.interest.name)?.client === client) {
-      return { obstacle: { holder: host.podName, reason: "other-process" }, isTaken: true };
-    }
-    const status = driver?.issueStatus(this.interest, now) ?? null;
-    if (status?.reason === "too-many-locks") return "refused";
-    const holder = status?.holder ?? null;
-    const isTaken = status?.isAnswered === true && (holder !== null || status.reason === "kept");
-    return { obstacle: { holder, reason: host.lockReasonOf(status, now) }, isTaken };
   }
 
   #rejectAll(error: TenureError): void {
@@ -223,8 +200,8 @@ export class LockQueue extends Target {
   /** A queue without waiters lives on until its lost grants are released, but must not acquire the lock again. */
   #withdrawIfLost(): void {
     if (this.#current !== null || this.#grants.size === 0) return;
-    const requests = this.context.host.pod.lockRequests;
-    requests.cancel(this.interest);
-    for (const hold of requests.holdsOf(this.interest)) if (hold.issuedDeadline === null) requests.release(hold, 0);
+    const { locks } = this.context;
+    locks.cancel(this.interest);
+    for (const hold of locks.holdsOf(this.interest)) if (hold.issuedDeadline === null) locks.release(hold);
   }
 }

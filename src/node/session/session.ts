@@ -18,6 +18,7 @@ import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
 export class LockSession implements Session {
+  readonly #host: SessionHost;
   readonly #context: SessionContext;
   readonly #disconnect: () => void;
   readonly #timer: DeadlineTimer;
@@ -33,8 +34,9 @@ export class LockSession implements Session {
   #isPaused = false;
 
   constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
+    this.#host = host;
     this.#context = new SessionContext(host, client, send);
-    this.#disconnect = host.pod.lockRequests.trackConnection(client);
+    this.#disconnect = host.locks.trackConnection(client);
     this.#lastMessageAt = host.clock.monotonic();
     this.#timer = new DeadlineTimer(
       host.clock,
@@ -45,15 +47,15 @@ export class LockSession implements Session {
   }
 
   receive(messages: readonly ClientMessage[]): void {
-    const { host, client } = this.#context;
-    const now = host.clock.now();
+    const { locks, clock, client } = this.#context;
+    const now = clock.now();
     this.#lastMessageAt = now.monotonicMs;
     this.#timer.rearm(now);
-    host.pod.lockRequests.clients.touch(client);
+    locks.touch(client);
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     if (wasPaused) this.#forEachTarget((target) => target.activate());
-    host.pod.lockRequests.batchEach(messages, (message) => this.#handle(message, now));
+    locks.batchEach(messages, (message) => this.#handle(message, now));
     // After the messages, which may cancel requests that would otherwise be queued again.
     if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
@@ -62,7 +64,7 @@ export class LockSession implements Session {
   close(): void {
     this.#timer.stop();
     this.#forEachTarget((target) => target.close());
-    this.#context.host.requestCount -= this.#requests.size;
+    this.#host.requestCount -= this.#requests.size;
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
@@ -131,7 +133,7 @@ export class LockSession implements Session {
 
   /** Returns false after it has sent an error. */
   #admit(id: number, name: string, isValidName: boolean): boolean {
-    const { host } = this.#context;
+    const host = this.#host;
     if (this.#requests.has(id)) {
       // An error with this ID would make the client believe that the first request has ended.
       this.#context.send({ event: "error", code: "message_invalid", message: `request ID ${id} is already in use` });
@@ -148,11 +150,11 @@ export class LockSession implements Session {
 
   #addRequest(id: number, target: Target): void {
     this.#requests.set(id, target);
-    this.#context.host.requestCount += 1;
+    this.#host.requestCount += 1;
   }
 
   #removeRequest(id: number): void {
-    if (this.#requests.delete(id)) this.#context.host.requestCount -= 1;
+    if (this.#requests.delete(id)) this.#host.requestCount -= 1;
   }
 
   /** A renewal visits every grant, so one that closely follows another repeats the deadline of that one. */
@@ -171,12 +173,12 @@ export class LockSession implements Session {
 
   /** A lock that was granted to a frozen client would be idle until its deadline. */
   #pauseIfSilent(): void {
-    if (this.#isPaused || this.#context.host.clock.monotonic() < this.#silentAt) return;
+    if (this.#isPaused || this.#host.clock.monotonic() < this.#silentAt) return;
     this.#isPaused = true;
     this.#forEachTarget((target) => target.pause());
   }
 
   #forEachTarget(action: (target: Target) => void): void {
-    this.#context.host.pod.lockRequests.batchEach([...this.#queues.values(), ...this.#shares.values()], action);
+    this.#host.locks.batchEach([...this.#queues.values(), ...this.#shares.values()], action);
   }
 }

@@ -38,16 +38,12 @@ export class SessionShare extends Target {
 
   refresh(now: Now): void {
     const { context, interest } = this;
-    const requests = context.host.pod.lockRequests;
-    const error = context.host.register(interest);
-    if (error !== null) return this.#reject(error);
-    if (requests.driver?.shareStatus(interest)?.reason === "too-many-locks" && this.#partitions.size === 0) {
-      return this.#reject(context.host.refuse(interest));
-    }
+    const status = context.locks.request(interest) ?? context.locks.shareStatus(interest, now);
+    if (status.kind === "refused") return this.#reject(status.error);
     for (const partition of this.#renewed()) {
-      if (context.holdOf(partition.grant)?.isDraining !== false) this.#lose(partition);
+      if (!context.isRenewable(partition.grant)) this.#lose(partition);
     }
-    for (const { name, token, issuedDeadline, isWanted } of requests.holdsOf(interest)) {
+    for (const { name, token, issuedDeadline, isWanted } of context.locks.holdsOf(interest)) {
       if (issuedDeadline === null) this.#accept({ id: this.#request.id, name, token }, now);
       const partition = this.#partitions.get(name);
       if (partition?.isLost !== false || partition.isWanted === isWanted) continue;
@@ -60,8 +56,9 @@ export class SessionShare extends Target {
     const { context, interest } = this;
     for (const partition of this.#renewed()) if (context.extend(partition.grant, now) === null) this.#lose(partition);
     if (this.#partitions.size > 0) return;
-    const status = context.host.pod.lockRequests.driver?.shareStatus(interest) ?? null;
-    context.reportObstacle(this.#request, { holder: null, reason: context.host.shareReasonOf(status, now) });
+    const status = context.locks.shareStatus(interest, now);
+    if (status.kind === "refused") this.#reject(status.error);
+    else context.reportObstacle(this.#request, { holder: null, reason: status.reason });
   }
 
   release({ name, token }: ReleaseMessage): void {

@@ -20,21 +20,21 @@ export abstract class Target {
 
   /** Starts following the lock protocol, or resumes after `pause`. */
   activate(): void {
-    const { host } = this.context;
-    this.#unsubscribe ??= host.subscribe(this.interest, () => this.refresh(host.clock.now()));
+    const { locks, clock } = this.context;
+    this.#unsubscribe ??= locks.subscribe(this.interest, () => this.refresh(clock.now()));
   }
 
   /** The client is unresponsive, so it is passed over. Its locks are subject to the application timeout from now on. */
   pause(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = null;
-    this.context.host.pod.lockRequests.suspend(this.interest);
+    this.context.locks.suspend(this.interest);
   }
 
   /** Leaves the queue. Locks that have not been released stay held until their issued deadlines. */
   close(): void {
     this.pause();
-    this.context.host.pod.lockRequests.cancel(this.interest);
+    this.context.locks.cancel(this.interest);
     for (const grant of this.grants) this.context.detach(grant);
   }
 

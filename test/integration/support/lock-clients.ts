@@ -1,5 +1,4 @@
 /** Applications that poll a simulated pod for a named lock or a share. */
-import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../../src/ports/named-locks.ts";
 import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
@@ -13,7 +12,7 @@ export function withLease(leaseDurationMs: number): PodOptions {
 export const DEFAULTS = withLease(2_000);
 
 function locksOf(world: NodeWorld, pod: number): NodeLocks {
-  return new NodeLocks(world.node(pod), new NodeApplication(world.node(pod)));
+  return new NodeLocks(world.node(pod));
 }
 
 /** Returns a function that polls for one named lock. */

@@ -1,5 +1,4 @@
 /** A simulated group whose pods are driven through the application's side of named locks. */
-import { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeLocks } from "../../../src/node/services/named-locks.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeOptions } from "../../../src/node/options.ts";
@@ -41,7 +40,7 @@ export class LockPods {
 
   locks(pod: number): NodeLocks {
     const node = this.world.node(pod);
-    const locks = this.#locks.get(node) ?? new NodeLocks(node, new NodeApplication(node));
+    const locks = this.#locks.get(node) ?? new NodeLocks(node);
     this.#locks.set(node, locks);
     return locks;
   }

@@ -124,7 +124,7 @@ export class LockPod {
   /** Steps the named-lock state machine and carries out its effects. */
   stepLocks(input: LockInput): void {
     if (this.#sidecar === null) return;
-    const effects: LockEffects = this.#sidecar.locks.step(input, this.now);
+    const effects: LockEffects = this.#sidecar.locks.step(input, { ...this.now, wallMs: 0 });
     for (const { to, message } of effects.send) this.world.send(this.self, to, message);
     if (effects.reserve > 0) this.step({ kind: "reserve", entries: effects.reserve });
     if (effects.changed.length > 0) {

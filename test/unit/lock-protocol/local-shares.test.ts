@@ -114,9 +114,9 @@ describe("a share", () => {
     pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }], { shares: [SET] });
     pod.status(20);
     // After a suspend, the holder clock is ahead, but the deadline has not passed on CLOCK_MONOTONIC.
-    const asleep = { monotonicMs: monotonicMs(100), holderMs: holderMs(USABLE_TTL + 100) };
+    const asleep = { monotonicMs: monotonicMs(100), holderMs: holderMs(USABLE_TTL + 100), wallMs: 0 };
     expect(shareRowsOf(pod.fixture.locks.step({ kind: "tick" }, asleep).send)).toMatchObject([{ waitedMs: null }]);
-    const awake = { monotonicMs: monotonicMs(USABLE_TTL + 20), holderMs: holderMs(2 * USABLE_TTL + 20) };
+    const awake = { monotonicMs: monotonicMs(USABLE_TTL + 20), holderMs: holderMs(2 * USABLE_TTL + 20), wallMs: 0 };
     expect(shareRowsOf(pod.fixture.locks.step({ kind: "tick" }, awake).send)).toMatchObject([
       { waitedMs: USABLE_TTL + 20 },
     ]);

@@ -55,10 +55,10 @@ describe("a hold", () => {
     fixture.step(2, { kind: "request", interest: lockOf("b") });
     fixture.holds(5);
     // After a suspend, the holder clock is ahead, but the deadline of "a" has not passed on CLOCK_MONOTONIC.
-    const asleep = { monotonicMs: fixture.now(100).monotonicMs, holderMs: holderMs(USABLE_TTL + 100) };
+    const asleep = { ...fixture.now(100), holderMs: holderMs(USABLE_TTL + 100) };
     const reports = reportsOf(fixture.locks.step({ kind: "tick" }, asleep).send);
     expect(reports[0]?.rows).toMatchObject([{ held: false, token: TOKEN, waitedMs: null }]);
-    const awake = { monotonicMs: fixture.now(USABLE_TTL + 1).monotonicMs, holderMs: holderMs(2 * USABLE_TTL + 1) };
+    const awake = { ...fixture.now(USABLE_TTL + 1), holderMs: holderMs(2 * USABLE_TTL + 1) };
     expect(reportsOf(fixture.locks.step({ kind: "tick" }, awake).send)[0]?.rows).toMatchObject([
       { waitedMs: USABLE_TTL - 1 },
     ]);

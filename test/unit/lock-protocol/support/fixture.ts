@@ -1,14 +1,7 @@
 /** The named-lock state machine of one node, beside a fake Raft core whose state the test sets. */
-import {
-  fencingToken,
-  holderMs,
-  logIndex,
-  type Member,
-  monotonicMs,
-  type Now,
-  term,
-} from "../../../../src/base/types.ts";
-import type { LockEffects, LockInput, LockOutgoing } from "../../../../src/lock-protocol/effect.ts";
+import { fencingToken, holderMs, logIndex, type Member, monotonicMs, term } from "../../../../src/base/types.ts";
+import { JobTable } from "../../../../src/job-records/table.ts";
+import type { LockEffects, LockInput, LockTime, LockOutgoing } from "../../../../src/lock-protocol/effect.ts";
 import type { LockInterest } from "../../../../src/lock-protocol/interest.ts";
 import { LockStateMachine } from "../../../../src/lock-protocol/state-machine.ts";
 import type {
@@ -54,6 +47,7 @@ const LEADING: LeadingView = {
 
 export class LockFixture {
   readonly locks: LockStateMachine;
+  readonly jobs = new JobTable();
   #view: LeadershipView = {
     term: term(3),
     round: 5,
@@ -69,7 +63,11 @@ export class LockFixture {
   /** By default, the node follows member 1. */
   constructor(changes: Changes = {}, startedAtMs = -3_600_000) {
     this.setView(changes);
-    const core = { leadershipView: () => this.#view, tokenOf: (index: number) => fencingToken(1_000 + index) };
+    const core = {
+      leadershipView: () => this.#view,
+      tokenOf: (index: number) => fencingToken(1_000 + index),
+      jobs: this.jobs,
+    };
     this.locks = new LockStateMachine({ core, self: SELF, timing: TIMING, startedAt: nowOf(startedAtMs) });
   }
 
@@ -80,8 +78,8 @@ export class LockFixture {
     this.#view = { ...this.#view, ...(leading === null ? {} : { leader: SELF }), ...changes, leading };
   }
 
-  now(atMs: number): Now {
-    return nowOf(atMs);
+  now(atMs: number): LockTime {
+    return { ...nowOf(atMs), wallMs: atMs };
   }
 
   step(atMs: number, input: LockInput = { kind: "tick" }): LockEffects {

@@ -61,7 +61,15 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
   };
   const replica = new Replica({
     node,
-    pod: new PodState(clock, 0, 1_000, capacityLimits(node)),
+    pod: new PodState({
+      clock,
+      timing: node.timing,
+      podName: node.name,
+      applicationTimeoutMs: 0,
+      limits: capacityLimits(node),
+      group: { explainUnknown: () => "waiting" },
+      observe: () => undefined,
+    }),
     snapshots: { prepare: (_to, message) => message },
     supportsJobs: () => true,
     self: memberOf(0),

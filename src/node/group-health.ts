@@ -1,0 +1,43 @@
+/** Derives from the state of the node why the Raft leader has not reported the status of a named lock. */
+import type { Member, Now } from "../base/types.ts";
+import { majoritySize } from "../lease/majority.ts";
+import type { Reason } from "../ports/application.ts";
+import { MIN_REVISION_LOCKS } from "../ports/transport.ts";
+import type { GroupHealth } from "./locks/status.ts";
+import type { Peers } from "./peers.ts";
+import type { Replica } from "./replica.ts";
+
+interface NodeState {
+  readonly replica: Replica | null;
+  readonly self: Member | null;
+  readonly peers: Peers;
+  readonly isOutsideGroup: boolean;
+}
+
+export class NodeGroupHealth implements GroupHealth {
+  readonly #node: NodeState;
+
+  constructor(node: NodeState) {
+    this.#node = node;
+  }
+
+  explainUnknown(revision: number, now: Now): Reason | "old-version" {
+    const { replica, isOutsideGroup } = this.#node;
+    if (replica === null) return isOutsideGroup ? "joining" : "starting";
+    const { reason } = replica.lock.status(now);
+    const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
+    if (!isGroupHealthy) return reason;
+    return this.#isUnsupported(replica, revision, now) ? "old-version" : "waiting";
+  }
+
+  /** Whether the leader lacks the revision, or fewer than a quorum of the voters support named locks. */
+  #isUnsupported({ core }: Replica, revision: number, now: Now): boolean {
+    const { self, peers } = this.#node;
+    const { voters } = core.configuration;
+    const { leader } = core.lockView(now);
+    const votersBelow = (minimum: number): readonly Member[] =>
+      voters.filter((voter) => voter.id !== self?.id && !peers.supportsRevision(minimum, voter));
+    const withLocks = voters.length - votersBelow(MIN_REVISION_LOCKS).length;
+    return withLocks < majoritySize(voters.length) || votersBelow(revision).some(({ id }) => id === leader);
+  }
+}

@@ -1,0 +1,335 @@
+/**
+ * The pod's side of named locks, and its only entry point. Sessions, HTTP polling and the operator commands use this
+ * class, and nothing else in this directory except its types.
+ *
+ * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
+ */
+import { TenureError } from "../../base/errors.ts";
+import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import type { LocalHold, LockFootprint, LockListing, LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
+import type { Interest, LockInterest, ShareInterest, Topic } from "../../lock-protocol/interest.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { LockNotification, LockReason } from "../../ports/named-locks.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
+import type { JobRun } from "../../ports/session.ts";
+import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
+import type { LeaseTiming } from "../../lease/timing.ts";
+import { ClientSessions } from "../client-liveness.ts";
+import type { JobOperations } from "../jobs/operations.ts";
+import type { CapacityLimits } from "../options.ts";
+import type { NamedLockDriver } from "./driver.ts";
+import { JobClaims, type PendingJob } from "./job-claim.ts";
+import { KeepTimes } from "./keep-time.ts";
+import { type Listener, Notifications, type TopicEvent } from "./notifications.ts";
+import { PendingRequests, type WaitingRequest } from "./requests.ts";
+import type { Assigned, Denied, DrainCause, GroupHealth, Held, Refused, Waiting } from "./status.ts";
+
+/** These states outlast any request, so a client does not wait for a response from the leader. */
+const LASTING_REASONS: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
+
+const UNKNOWN_LOCK = { holder: null, client: null, reason: "unknown", isAnswered: false } as const;
+const UNKNOWN_SHARE: ShareStatus = { locks: [], remainingMs: 0, deadline: null, reason: "unknown", isAnswered: false };
+
+export interface LocalLocksOptions {
+  readonly clock: Clock;
+  readonly podName: string;
+  readonly timing: LeaseTiming;
+  readonly applicationTimeoutMs: number;
+  readonly limits: CapacityLimits;
+  readonly jobs: JobOperations;
+  readonly group: GroupHealth;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+export class LocalLocks {
+  readonly #options: LocalLocksOptions;
+  /** Named locks have their own clients, which do not count as demand for the default lock. */
+  readonly #clients: ClientSessions;
+  readonly #notifications = new Notifications((interest, event) => this.#classify(interest, event));
+  readonly #requests: PendingRequests;
+  readonly #keepTimes: KeepTimes;
+  readonly #jobClaims: JobClaims;
+  readonly #changeListeners: ((topics: readonly Topic[]) => void)[] = [];
+  /** The reason that was last computed for locks whose status is unknown. */
+  #unknownReason: LockReason = "starting";
+
+  constructor(options: LocalLocksOptions) {
+    const { clock, timing, applicationTimeoutMs: timeoutMs, limits } = options;
+    this.#options = options;
+    this.#clients = new ClientSessions(clock, timeoutMs, timing.leaseDurationMs);
+    const { maxReleasesPerTurn } = limits;
+    this.#requests = new PendingRequests({ clock, timeoutMs, maxReleasesPerTurn }, this.#clients, this.#notifications);
+    this.#keepTimes = new KeepTimes(options, this.#requests);
+    this.#jobClaims = new JobClaims(options, this.#requests);
+  }
+
+  // The group
+
+  /** Submits the requests to the driver of a new group. */
+  attach(driver: NamedLockDriver): void {
+    driver.listen((topics, event) => this.#notify(topics, event));
+    this.#notify(this.#requests.attach(driver), "change");
+  }
+
+  /** Has no effect if another driver has been attached since. */
+  detach(driver: NamedLockDriver): void {
+    if (this.#requests.driver === driver) this.#notify(this.#requests.attach(null), "change");
+  }
+
+  /** A change in the group can change the reason in the status of any request. */
+  onGroupChange(now?: Now): void {
+    if (this.#notifications.isEmpty) return;
+    const { group, clock } = this.#options;
+    const reason = group.explainUnknown(MIN_REVISION_LOCKS, now ?? clock.now());
+    if (reason === this.#unknownReason) return;
+    this.#unknownReason = reason;
+    this.#notify(this.#notifications.topics, "change");
+  }
+
+  /** See `PendingRequests.drain`. */
+  drain(cause: DrainCause, timeoutMs: number): void {
+    this.#requests.drain(cause, timeoutMs);
+  }
+
+  endDrain(): void {
+    this.#requests.endDrain();
+  }
+
+  get isDraining(): boolean {
+    return this.#requests.drainCause !== null;
+  }
+
+  // Clients
+
+  /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
+  trackConnection(client: string): () => void {
+    return this.#requests.trackConnection(client);
+  }
+
+  /** Records a sign of life. The clients without an ID are not tracked. */
+  touch(client: string): void {
+    if (client !== "") this.#clients.touch(client);
+  }
+
+  /** The client counts as alive until the returned function is called, which must happen once. */
+  trackWait(client: string): () => void {
+    return this.#clients.trackWait(client);
+  }
+
+  // Requests
+
+  /** Runs the action for each item, and reports all changes in one batch. Use it for every loop that changes locks. */
+  batchEach<Item>(items: Iterable<Item>, action: (item: Item) => void): void {
+    this.#requests.batchEach(items, action);
+  }
+
+  /**
+   * Creates or repeats a request, unless the pod has reached its limit.
+   *
+   * @param now must not precede an earlier change, or the leader would discard the report as overtaken (N7).
+   */
+  request(interest: Interest, now = this.#options.clock.now()): Refused | null {
+    const { maxLockRequests } = this.#options.limits;
+    if (this.#requests.size >= maxLockRequests && !this.#requests.has(interest)) return podIsFull(maxLockRequests);
+    this.touch(interest.client);
+    this.#requests.add(interest, now);
+    return null;
+  }
+
+  /** Keeps the request alive, and notifies the listener of changes, until the result is called once. */
+  subscribe(interest: Interest, listener: Listener): () => void {
+    const remove = this.#notifications.add(interest, listener);
+    return () => {
+      remove();
+      this.#requests.onUnsubscribed(interest);
+    };
+  }
+
+  /** The listener is called synchronously with all locks and shares whose status has changed. */
+  onChange(listener: (topics: readonly Topic[]) => void): void {
+    this.#changeListeners.push(listener);
+  }
+
+  /** The client keeps its place but is passed over. Has no effect while the request has a subscriber. */
+  suspend(interest: Interest): void {
+    this.#requests.suspend(interest);
+  }
+
+  /** Like `suspend`, but the client also loses its place. */
+  withdraw(interest: Interest): void {
+    if (this.#notifications.has(interest)) return;
+    this.#requests.suspend(interest);
+    this.#requests.cancel(interest);
+  }
+
+  /** The client leaves the queue, even if the request has a subscriber. It keeps the locks that it holds. */
+  cancel(interest: Interest): void {
+    this.#requests.cancel(interest);
+  }
+
+  /** Returns the reason why a try for this lock fails without a request, if there is one. */
+  denialOf(name: string): Denied | null {
+    return this.#keepTimes.denialOf(name);
+  }
+
+  /** Returns the status of a request, with a new deadline if the client holds the lock. */
+  issueStatus(interest: LockInterest, now: Now): Held | Waiting | Refused {
+    const status = this.#requests.driver?.state.issueStatus(interest, now);
+    if (status === undefined) return this.#explain(interest, UNKNOWN_LOCK, now);
+    const { token, deadline, remainingMs } = status;
+    if (token === null || deadline === null) return this.#explain(interest, status, now);
+    return { kind: "held", token, deadline, remainingMs };
+  }
+
+  /** Returns the status of a waiter, which issues no deadline even if the lock is held by the waiter's own client. */
+  waiterStatus(interest: LockInterest, now: Now): Waiting | Refused {
+    const { name, client } = interest;
+    if (this.holdOf(name)?.client !== client) {
+      return this.#explain(interest, this.#requests.driver?.state.issueStatus(interest, now) ?? UNKNOWN_LOCK, now);
+    }
+    const holder = this.#options.podName;
+    return { kind: "waiting", holder, client, reason: "other-process", isAnswered: true, isTaken: true };
+  }
+
+  /** Returns the partitions of a share, with a new deadline for all of them. */
+  issueShareStatus(share: ShareInterest, now: Now): Assigned | Refused {
+    return this.#explainShare(share, this.#requests.driver?.state.issueShareStatus(share, now) ?? UNKNOWN_SHARE, now);
+  }
+
+  /** Returns the status of the request itself, which lists no partitions and issues no deadline. */
+  shareStatus(share: ShareInterest, now: Now): Assigned | Refused {
+    return this.#explainShare(share, this.#requests.driver?.state.shareStatus(share) ?? UNKNOWN_SHARE, now);
+  }
+
+  /** See `PendingJob`. */
+  claimJob(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
+    return this.#jobClaims.open(lock, run, now, onChange);
+  }
+
+  /** Returns the job that was running under this token when its client's connection closed, if any. */
+  resumeJob(lock: string, token: FencingToken): PendingJob | null {
+    return this.#jobClaims.resume(lock, token);
+  }
+
+  // Holds
+
+  holdOf(name: string): LocalHold | null {
+    return this.#requests.holdOf(name);
+  }
+
+  holdsOf(interest: Interest): readonly LocalHold[] {
+    return this.#requests.holdsOf(interest);
+  }
+
+  /** Records and returns a new deadline. Null if the hold has ended or is draining. */
+  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
+    const deadline = this.#requests.driver?.state.issueDeadline(name, client, token, now) ?? null;
+    if (deadline !== null) this.#requests.cancelExpiry(name);
+    return deadline;
+  }
+
+  /** Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. */
+  release(hold: LocalHold, keepMs = 0): void {
+    this.#keepTimes.release(hold, keepMs);
+  }
+
+  /** Releases the hold once its issued deadline has passed, unless `issueDeadline` is called for it before. */
+  expire(hold: LocalHold): void {
+    this.#requests.expire(hold);
+  }
+
+  /** See `PendingRequests.revoke`. */
+  revoke(name: string): void {
+    this.#requests.revoke(name);
+  }
+
+  // Diagnostics
+
+  get holds(): readonly LocalHold[] {
+    return this.#requests.driver?.state.holds ?? [];
+  }
+
+  /** The requests that want a lock and have none. */
+  get waiting(): readonly WaitingRequest[] {
+    return this.#requests.waiting;
+  }
+
+  /** Those of them that request a lock by name and are not suspended. */
+  get waiters(): readonly { readonly name: string; readonly since: MonotonicMs }[] {
+    return this.waiting.flatMap(({ interest, since, isSuspended }) =>
+      interest.kind === "lock" && !isSuspended ? { name: interest.name, since } : [],
+    );
+  }
+
+  /** The locks of the whole group, or null unless this pod is the Raft leader. */
+  table(now: Now): readonly LockListing[] | null {
+    return this.#requests.driver?.table(now) ?? null;
+  }
+
+  /** Whether any client has used named locks since the sidecar started. */
+  get hasBeenUsed(): boolean {
+    return this.#requests.hasSeenRequest || this.#clients.hasSeenClient;
+  }
+
+  isInUse(now: Now): boolean {
+    return this.#requests.size > 0 || this.#clients.hasActiveClient(now.monotonicMs);
+  }
+
+  get footprint(): LockFootprint & { readonly requests: number } {
+    return { requests: this.#requests.size, ...(this.#requests.driver?.state.footprint ?? { member: 0, leader: 0 }) };
+  }
+
+  #explain(interest: LockInterest, status: Pick<LockStatus, keyof typeof UNKNOWN_LOCK>, now: Now): Waiting | Refused {
+    if (status.reason === "too-many-locks") return this.#refuse(interest);
+    const { holder, client } = status;
+    const isOwnKeep = status.reason === "follower" && this.#keepTimes.isOwnKeep(interest.name, holder);
+    const reason = isOwnKeep ? "kept" : this.#reasonOf(status.reason, MIN_REVISION_LOCKS, now);
+    const isTaken = status.isAnswered && (holder !== null || reason === "kept");
+    const isAnswered = status.isAnswered || LASTING_REASONS.has(reason);
+    return { kind: "waiting", holder, client, reason, isAnswered, isTaken };
+  }
+
+  /** A share that holds partitions is never refused. */
+  #explainShare(share: ShareInterest, status: ShareStatus, now: Now): Assigned | Refused {
+    if (status.reason === "too-many-locks" && this.holdsOf(share).length === 0) return this.#refuse(share);
+    const known = status.reason === "too-many-locks" ? "unknown" : status.reason;
+    const reason = this.#reasonOf(known, MIN_REVISION_SHARES, now);
+    return { ...status, kind: "assigned", reason, isAnswered: status.isAnswered || LASTING_REASONS.has(reason) };
+  }
+
+  /** Completes a reason of the lock protocol, which knows neither the state of the group nor the cause of a drain. */
+  #reasonOf<Known extends string>(
+    reason: Known | "unknown",
+    revision: number,
+    now: Now,
+  ): Known | ReturnType<GroupHealth["explainUnknown"]> {
+    if (reason === "unknown") return this.#options.group.explainUnknown(revision, now);
+    return reason === "ineligible" ? (this.#requests.drainCause ?? reason) : reason;
+  }
+
+  #refuse(interest: Interest): Refused {
+    this.#requests.cancel(interest);
+    return groupIsFull(this.#options.limits.maxLocks);
+  }
+
+  #notify(topics: readonly Topic[], event: TopicEvent): void {
+    if (event === "change") for (const listener of this.#changeListeners) listener(topics);
+    for (const topic of topics) this.#notifications.schedule(topic, event);
+  }
+
+  #classify(interest: Interest, event: TopicEvent): LockNotification {
+    if (interest.kind === "share") return event;
+    if (interest.kind === "lock" && this.holdOf(interest.name)?.client === interest.client) return "grant";
+    return this.#requests.driver?.state.isRefused(interest.name) === true ? "refusal" : event;
+  }
+}
+
+function groupIsFull(maxLocks: number): Refused {
+  const message = `the request would exceed the limit of ${maxLocks} locks per group; retry after locks are released`;
+  return { kind: "refused", error: new TenureError("too_many_locks", message) };
+}
+
+function podIsFull(maxLockRequests: number): Refused {
+  const message = `the clients of this pod already hold or wait for ${maxLockRequests} locks, the limit per pod`;
+  return { kind: "refused", error: new TenureError("too_many_locks", `${message}; retry after locks are released`) };
+}
