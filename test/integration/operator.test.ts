@@ -1,5 +1,5 @@
 /** Operator commands from any pod, and the diagnostics for named locks, in simulated time. */
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { PendingRequests } from "../../src/node/locks/requests.ts";
 import { present } from "../../src/base/assert.ts";
 import { runCommand } from "../../src/node/operator/commands.ts";
@@ -114,7 +114,8 @@ describe("revoke", () => {
   it("times out and frees its slot if the hold never ends", async () => {
     const { pods, world, at, finish, first, second } = await start();
     await pods.holdAll(first, ["report"]);
-    vi.spyOn(PendingRequests.prototype, "release").mockReturnValue();
+    const release = vi.spyOn(PendingRequests.prototype, "release").mockReturnValue();
+    onTestFinished(() => release.mockRestore());
     const outcome = at(second)
       .revoke("report", null)
       .catch((error: unknown) => error);
