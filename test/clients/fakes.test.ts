@@ -24,7 +24,6 @@ const PENDING = new Set([
   "python",
   "python asyncio",
   // The list goes away with its last entry.
-  "java",
 ]);
 const FAKE_COMMANDS = new Set(["denies", "grants", "revokes"]);
 

@@ -1,20 +1,30 @@
-/** Compiles the Java sources with all lint warnings as errors, and runs their JUnit tests. */
-import { execFile } from "node:child_process";
+/** Compiles the Java sources with all lint warnings as errors, and runs their JUnit tests and a Spring Boot server. */
+import { execFile, spawn } from "node:child_process";
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
+import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { retryTimeouts } from "../support/safety.ts";
+import { waitFor } from "../support/timeout.ts";
+
+retryTimeouts();
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const TIMEOUT_MS = 240_000;
 const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 const DEPENDENCIES = [
-  ["net.javacrumbs.shedlock", "shedlock-core", "7.9.0"],
-  ["org.springframework", "spring-context", "7.0.8"],
+  ["net.javacrumbs.shedlock", "shedlock-spring", "7.9.0"],
+  ["org.springframework.boot", "spring-boot-starter-webmvc", "4.0.7"],
   ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
 ] as const;
+const JUNIT_TESTS = ["FakeSidecarTest", "InterruptTest", "TenureLockTest", "ShedLockTest", "SpringTest"];
+const MODES = ["PROXY_METHOD", "PROXY_SCHEDULER"];
+/** These programs run for only a few seconds, so the options minimize the startup time. */
+const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 /** These files predate the lint check. */
 const exempt = readFileSync(join(import.meta.dirname, "java-exempt.txt"), "utf8")
@@ -28,6 +38,57 @@ async function execute(program: string, args: readonly string[]): Promise<{ ok: 
   const result = await promisify(execFile)(program, args, { cwd: ROOT }).catch((error: unknown) => error);
   const { stdout, stderr } = result as { stdout: string; stderr: string };
   return { ok: !(result instanceof Error), output: stdout + stderr };
+}
+
+interface BootApp {
+  readonly lines: readonly string[];
+  /** Waits for a line that consists of the event and a number, and returns the number. */
+  readonly seen: (event: string) => Promise<number>;
+  readonly post: (path: string) => Promise<string>;
+  readonly stop: () => void;
+}
+
+function startBootApp(classPath: string, mode: string, url: string): BootApp {
+  const settings = [`--spring.profiles.active=${mode}`, "--server.address=127.0.0.1", "--server.port=0"];
+  const child = spawn("java", [...JVM_OPTIONS, "-cp", classPath, "BootApp", ...settings], {
+    env: { ...process.env, TENURE_URL: url },
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const lines: string[] = [];
+  createInterface({ input: child.stdout }).on("line", (line) => lines.push(line));
+  onTestFinished(() => void child.kill("SIGKILL"));
+  onTestFailed(() => console.error(lines.join("\n")));
+  const seen = (event: string): Promise<number> =>
+    waitFor(() => {
+      const line = lines.find((each) => each.startsWith(`${event} `));
+      if (line === undefined) throw new Error(`the application in ${mode} mode has not printed "${event}"`);
+      return Number(line.slice(event.length));
+    }, TIMEOUT_MS / 2);
+  const post = async (path: string): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${await seen("listening")}${path}`, { method: "POST" })).text();
+  return { lines, seen, post, stop: () => void child.kill("SIGTERM") };
+}
+
+async function expectBootAppsToWork(start: (mode: string) => BootApp): Promise<void> {
+  const first = start("PROXY_METHOD");
+  const firstTerm = await first.seen("elected");
+  const second = start("PROXY_SCHEDULER");
+  await Promise.all([first.seen("reported"), second.seen("reported"), second.seen("listening")]);
+
+  const held = first.post("/hold");
+  const token = await first.seen("holding");
+  expect(await second.post("/try")).toContain('timed out waiting for the lock "orders/7"');
+  await first.post("/release");
+  expect(await held).toBe("released");
+  await second.post("/release");
+  expect(await second.post("/hold")).toBe("released");
+  expect(await second.seen("holding")).toBeGreaterThan(token);
+
+  expect(second.lines.filter((line) => line.startsWith("elected"))).toEqual([]);
+  first.stop();
+  expect(await second.seen("elected")).toBeGreaterThan(firstTerm);
+  await waitFor(() => expect(first.lines).toContain("revoked"), TIMEOUT_MS / 2);
+  expect([...first.lines, ...second.lines]).not.toContain("unlocked");
 }
 
 describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (needs javac and mvn)", () => {
@@ -64,11 +125,24 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     expect(await compile(["-Xlint:all", "-Werror"], checked)).toEqual({ ok: true, output: "" });
   });
 
-  it.for(["FakeSidecarTest", "ShedLockTest"])("pass %s", { timeout: TIMEOUT_MS }, async (testClass, context) => {
+  it.for(JUNIT_TESTS)("pass %s", { timeout: TIMEOUT_MS }, async (testClass, context) => {
     context.skip(!hasDependencies, "Maven could not download the dependencies");
-    const launcher = ["-XX:TieredStopAtLevel=1", "-cp", classPath, "org.junit.platform.console.ConsoleLauncher"];
+    const launcher = [...JVM_OPTIONS, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher"];
     const options = ["--select-class", testClass, "--fail-if-no-tests", "--disable-ansi-colors", "--disable-banner"];
     const { ok, output } = await execute("java", [...launcher, "execute", ...options]);
     expect(ok, output).toBe(true);
+  });
+
+  it("work in Spring Boot, in both ShedLock modes", { timeout: TIMEOUT_MS }, async (context) => {
+    context.skip(!hasDependencies, "Maven could not download the dependencies");
+    // Starting two JVMs can stall a small machine, and the test must not lose its leader because of that.
+    const group = await startGroup({ size: 1, leaseDuration: "10s", heartbeatInterval: "500ms" });
+    const sidecar = await group.untilFormed();
+    await expectBootAppsToWork((mode) => startBootApp(classPath, mode, `http://127.0.0.1:${sidecar.ports.api}`));
+    const { text } = await sidecar.request("GET", "/jobs");
+    const records = MODES.map((mode): unknown =>
+      expect.objectContaining({ name: `report/${mode}`, dueAt: expect.any(Number) as unknown }),
+    );
+    expect(JSON.parse(text)).toMatchObject({ jobs: expect.arrayContaining(records) as unknown });
   });
 });

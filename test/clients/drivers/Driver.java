@@ -22,6 +22,7 @@ import tenure.LockTimeoutException;
 import tenure.LockUnknownException;
 import tenure.Step;
 import tenure.TenureLock;
+import tenure.testing.FakeSidecar;
 
 /** Plays the user's program of a scenario with the Java client: clients/scenarios/README.md. */
 public final class Driver {
@@ -32,12 +33,13 @@ public final class Driver {
     private static final Semaphore CONTINUES = new Semaphore(0);
     /** Further calls of run, which must end before the driver exits. */
     private static final Queue<Thread> RUNS = new ConcurrentLinkedQueue<>();
+    private static final FakeSidecar FAKE = "1".equals(System.getenv("DRIVER_FAKE")) ? FakeSidecar.install() : null;
     private static Election election;
 
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         String first = input.readLine();
-        if (wordOf(first, "program").matches("locks|elects")) {
+        if (wordOf(first, "program").matches("locks|elects|schedules|denies|grants|revokes")) {
             dispatch(first);
             readOn(input);
         }
@@ -63,7 +65,12 @@ public final class Driver {
 
     private static void dispatch(String order) {
         String call = wordOf(order, "call") == null ? "a" : wordOf(order, "call");
+        String fakeLock = wordOf(order, "lock") == null ? FakeSidecar.DEFAULT_LOCK : wordOf(order, "lock");
         switch (wordOf(order, "program")) {
+            case "denies" -> FAKE.deny(fakeLock);
+            case "grants" -> FAKE.grant(fakeLock);
+            case "revokes" -> FAKE.revoke(fakeLock);
+            case "schedules" -> CALLS.put(call, spawn(() -> scheduleJob(order, call)));
             case "runs" -> RUNS.add(spawn(() -> start(order)));
             case "locks" -> CALLS.put(call, spawn(() -> callMutex(order, call)));
             case "cancels" -> CALLS.get(call).interrupt();
@@ -91,14 +98,30 @@ public final class Driver {
         Duration timeout = durationOf(order, "timeoutMs");
         String result = "returned";
         try (Hold hold = timeout == null ? lock.acquire() : lock.acquire(timeout)) {
-            say("held", label + ",\"token\":" + hold.token() + about(hold));
-            hold.onLost(() -> say("lost", label));
-            if (wordOf(takeUninterruptibly(call), "program").equals("fails")) throw new IOException("the body failed");
+            runBody(hold, call);
         } catch (IOException | InterruptedException | RuntimeException e) {
             System.err.println(e.getMessage());
             result = resultOf(e);
         }
         say(result, label);
+    }
+
+    private static void scheduleJob(String order, String call) {
+        String result;
+        try {
+            result = lockOf(order).tryRun(hold -> runBody(hold, call)) ? "ran" : "skipped";
+        } catch (IOException | RuntimeException e) {
+            System.err.println(e.getMessage());
+            result = resultOf(e);
+        }
+        say(result, ",\"call\":" + quote(call));
+    }
+
+    private static void runBody(Hold hold, String call) throws IOException {
+        String label = ",\"call\":" + quote(call);
+        say("held", label + ",\"token\":" + hold.token() + about(hold));
+        hold.onLost(() -> say("lost", label));
+        if (wordOf(takeUninterruptibly(call), "program").equals("fails")) throw new IOException("the body failed");
     }
 
     private static String resultOf(Exception error) {
@@ -133,7 +156,7 @@ public final class Driver {
         return ORDERS.computeIfAbsent(String.valueOf(lock), name -> new LinkedBlockingQueue<>());
     }
 
-    private static void start(String order) {
+    private static TenureLock lockOf(String order) {
         String name = wordOf(order, "lock");
         String set = wordOf(order, "share");
         TenureLock lock = name == null ? new TenureLock() : new TenureLock(name);
@@ -145,6 +168,11 @@ public final class Driver {
         if (keepMs != null) lock.keep(Duration.ofMillis(Long.parseLong(keepMs)));
         lock.maxHold(durationOf(order, "maxHoldMs")).period(durationOf(order, "periodMs"));
         if (wordOf(order, "dueAt") != null) lock.due(Instant.ofEpochMilli(Long.parseLong(wordOf(order, "dueAt"))));
+        return lock.retryFailed("true".equals(wordOf(order, "retryFailed")));
+    }
+
+    private static void start(String order) {
+        TenureLock lock = lockOf(order);
         try {
             if (wordOf(order, "program").equals("tries")) {
                 say(lock.tryRun(Driver::work) ? "ran" : "skipped", "");

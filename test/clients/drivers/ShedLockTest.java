@@ -71,6 +71,13 @@ final class ShedLockTest {
     }
 
     @Test
+    void anExtensionFollowsAFrozenClock() {
+        lock("job", MIDNIGHT, Duration.ZERO).orElseThrow().extend(DAY, Duration.ofHours(2)).orElseThrow().unlock();
+        assertFalse(runs("job", MIDNIGHT.plus(Duration.ofHours(1)), Duration.ZERO));
+        assertTrue(runs("job", MIDNIGHT.plus(Duration.ofHours(3)), Duration.ZERO));
+    }
+
+    @Test
     void invalidNamesAreShortenedDeterministically() {
         String name = "report\t" + "x".repeat(200);
         lock(name, MIDNIGHT, Duration.ZERO).orElseThrow();

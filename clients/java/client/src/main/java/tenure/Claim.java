@@ -32,7 +32,7 @@ final class Claim implements Transport.Listener {
     private final Map<String, Long> rejectedAt = new HashMap<>();
 
     private volatile boolean hasConnected;
-    private volatile boolean isDenied;
+    private volatile Transport.Denial denial;
     private volatile boolean isUnknown;
     private volatile boolean isStopped;
     private volatile String outage;
@@ -57,7 +57,7 @@ final class Claim implements Transport.Listener {
         try {
             while (!isStopped && grants.isEmpty()) {
                 if (fatalMessage != null) throw fatalError();
-                if (isDenied || isUnknown || !awaitChange(until)) return null;
+                if (isDenied() || isUnknown || !awaitChange(until)) return null;
             }
             return isStopped ? null : grants.remove();
         } finally {
@@ -108,7 +108,12 @@ final class Claim implements Transport.Listener {
     }
 
     boolean isDenied() {
-        return isDenied;
+        return denial != null;
+    }
+
+    /** Returns null unless the request has been denied. */
+    Transport.Denial denial() {
+        return denial;
     }
 
     boolean hasConnected() {
@@ -154,9 +159,9 @@ final class Claim implements Transport.Listener {
     }
 
     @Override
-    public void onDenied(String holder, String reason) {
-        onWaiting(holder, reason, null);
-        isDenied = true;
+    public void onDenied(Transport.Denial newDenial) {
+        onWaiting(newDenial.holder(), newDenial.reason(), null);
+        denial = newDenial;
         signal();
     }
 

@@ -4,10 +4,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import tenure.internal.Clock;
+import tenure.internal.JobResult;
+import tenure.internal.JobResult.Outcome;
 import tenure.internal.Lease;
 import tenure.internal.Transport.Request;
 
@@ -25,17 +28,22 @@ final class HoldState {
     private static final long PAUSE_GRACE = Clock.SECOND;
     private static final AtomicLong SEQUENCE = new AtomicLong();
     /** The open holds of each thread, in order of acquisition. Any thread may close them, in any order. */
-    private static final ThreadLocal<ConcurrentNavigableMap<Long, Hold>> OPEN_HOLDS =
+    private static final ThreadLocal<ConcurrentNavigableMap<Long, HoldState>> OPEN_HOLDS =
             ThreadLocal.withInitial(ConcurrentSkipListMap::new);
+    /** The latest open hold of each lock in this process. */
+    private static final Map<LockKey, HoldState> HOLDERS = new ConcurrentHashMap<>();
 
     final Lease lease;
     final Hold hold = new Hold(this);
 
     private final Kind kind;
+    private final LockKey key;
+    private final boolean interruptsOnLoss;
     private final Runnable onOverrun;
     private final long abandonAt;
     private final Thread owner = Thread.currentThread();
-    private final Map<Long, Hold> ownerHolds = OPEN_HOLDS.get();
+    private final Interrupt interrupt = new Interrupt();
+    private final ConcurrentNavigableMap<Long, HoldState> ownerHolds = OPEN_HOLDS.get();
     private final long sequence = SEQUENCE.incrementAndGet();
     private final List<Step> steps = new ArrayList<>();
     private final List<Runnable> lossCallbacks = new ArrayList<>();
@@ -46,32 +54,37 @@ final class HoldState {
     private volatile long extendedKeepUntil = -1;
     /** When the keep time of the job's request ends. */
     private volatile long recordedKeepUntil;
+    /** The result of a job, or null for any other hold. */
+    private volatile JobResult result;
+    /** Whether the loss was signaled before the hold ended. */
+    private volatile boolean wasStopped;
     /** Whether the loss has been signaled or observed. A later renewal does not undo that. */
     private volatile boolean isLost;
     private volatile boolean isFinished;
-    private boolean hasInterruptedOwner;
     private boolean isAbandoned;
     private boolean hasOverrun;
     private long graceEnd;
     private long graceDeadline = -1;
     private Timers.Timer timer;
 
-    private HoldState(Lease lease, Kind kind, Duration maxHold, Runnable onOverrun) {
+    private HoldState(Lease lease, Kind kind, Options options, Runnable onOverrun) {
         this.lease = lease;
         this.kind = kind;
         this.onOverrun = onOverrun;
-        abandonAt = Clock.after(Clock.now(), maxHold);
+        key = new LockKey(options.transport(), lease.name());
+        interruptsOnLoss = options.interruptsOnLoss();
+        abandonAt = Clock.after(Clock.now(), options.maxHold());
     }
 
     /**
      * Starts a hold that belongs to the current thread.
      *
-     * @param maxHold the maximum hold time, or null
      * @param onOverrun called if the work is still running at the last deadline, or null
      */
-    static HoldState begin(Lease lease, Kind kind, Duration maxHold, Runnable onOverrun) {
-        HoldState state = new HoldState(lease, kind, maxHold, onOverrun);
-        state.ownerHolds.put(state.sequence, state.hold);
+    static HoldState begin(Lease lease, Kind kind, Options options, Runnable onOverrun) {
+        HoldState state = new HoldState(lease, kind, options, onOverrun);
+        state.ownerHolds.put(state.sequence, state);
+        HOLDERS.put(state.key, state);
         lease.observe(state::handleLeaseChange);
         synchronized (state) {
             state.checkAt(state.stopAt());
@@ -81,8 +94,18 @@ final class HoldState {
     }
 
     static Hold current() {
-        Map.Entry<Long, Hold> latest = OPEN_HOLDS.get().lastEntry();
-        return latest == null ? null : latest.getValue();
+        Map.Entry<Long, HoldState> latest = OPEN_HOLDS.get().lastEntry();
+        return latest == null ? null : latest.getValue().hold;
+    }
+
+    /** Returns the open hold of this process on the lock, or null. */
+    static HoldState holderOf(LockKey key) {
+        return HOLDERS.get(key);
+    }
+
+    /** Whether the current thread acquired this hold for work of its own, as opposed to asynchronous work. */
+    boolean belongsToCurrentThread() {
+        return owner == Thread.currentThread() && (interruptsOnLoss || kind == Kind.MANAGED);
     }
 
     /** Compares the clock without making a loss permanent. */
@@ -127,6 +150,8 @@ final class HoldState {
     /** Tells the work to stop. */
     synchronized void signalLoss() {
         if (isLost) return;
+        if (!lease.isLost() && Clock.now() >= lease.stopAt()) lease.markExpiring();
+        wasStopped = true;
         isLost = true;
         notifyAll();
         interruptOwner();
@@ -152,14 +177,15 @@ final class HoldState {
 
     synchronized void endStep(Step step) {
         steps.remove(step);
-        if (step.isTimeUp()) Thread.interrupted();
+        step.interrupt.withdraw();
         if (!isLost) return;
         interruptOwner();
         notifyAll();
         if (Clock.now() >= releaseAt) checkAt(releaseAt);
     }
 
-    synchronized void setJobTimes(long keepUntil, long releaseTime) {
+    synchronized void beginJob(long keepUntil, long releaseTime) {
+        result = JobResult.begin();
         recordedKeepUntil = keepUntil;
         releaseAt = releaseTime;
         checkAt(releaseAt);
@@ -211,8 +237,10 @@ final class HoldState {
         }
         Timers.cancel(timer);
         ownerHolds.remove(sequence);
-        // The interrupt was meant for the work under this hold, not for the code that follows it.
-        if (hasInterruptedOwner && owner == Thread.currentThread()) Thread.interrupted();
+        HOLDERS.remove(key, this);
+        // The function has returned, so the interrupts of holds that it left open would only end the loop.
+        if (kind == Kind.MANAGED) ownerHolds.tailMap(sequence).values().forEach(inner -> inner.interrupt.withdraw());
+        interrupt.withdraw();
         return true;
     }
 
@@ -233,7 +261,7 @@ final class HoldState {
         boolean replacesKeep = extendedKeepUntil >= 0 && Math.max(extendedKeepUntil, recordedKeepUntil) > now;
         // A keep time of 0 would mean that the job never started.
         long keepMs = replacesKeep ? Math.max(1, (extendedKeepUntil - now) / Clock.MS) : Request.KEEP_UNCHANGED;
-        lease.request().close(keepMs);
+        lease.request().close(keepMs, result == null ? null : wasStopped ? Outcome.INTERRUPTED : result.outcome());
     }
 
     private boolean hasStepIn(Thread thread) {
@@ -245,9 +273,7 @@ final class HoldState {
 
     /** A step is allowed to finish first, and a job continues undisturbed after its {@code atMost} time. */
     private void interruptOwner() {
-        if (hasInterruptedOwner || isFinished || hasStepIn(owner) || Clock.now() >= releaseAt) return;
-        hasInterruptedOwner = true;
-        owner.interrupt();
+        if (interruptsOnLoss && !isFinished && !hasStepIn(owner) && Clock.now() < releaseAt) interrupt.raise();
     }
 
     private synchronized void handleLeaseChange() {

@@ -1,7 +1,7 @@
 package tenure;
 
+import java.lang.System.Logger.Level;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Optional;
 import tenure.internal.Clock;
 import tenure.internal.Lease;
@@ -25,11 +25,13 @@ final class JobLock {
         }
     }
 
-    /** Describes a run that is requested now. Each argument may be null. */
-    static Transport.Job describe(Duration keep, Instant due, Duration period, Instant calledAt) {
-        long calledAtMs = calledAt == null ? System.currentTimeMillis() : calledAt.toEpochMilli();
+    /** Describes a run that is requested now. */
+    static Transport.Job describe(Settings settings) {
+        Duration period = settings.period;
+        long calledAtMs = settings.calledAt == null ? System.currentTimeMillis() : settings.calledAt.toEpochMilli();
         long keepMs = DEFAULT_KEEP_MS;
         Long dueAt = null;
+        Long roundedTo = null;
         if (period != null) {
             long periodMs = period.toMillis();
             if (periodMs < 1) {
@@ -37,10 +39,12 @@ final class JobLock {
             }
             dueAt = Math.floorDiv(calledAtMs + Math.min(periodMs / 10, MAX_EARLY_MS), periodMs) * periodMs;
             keepMs = Math.min(keepMs, periodMs / 2);
+            if (settings.due == null) roundedTo = periodMs;
         }
-        if (due != null) dueAt = due.toEpochMilli();
-        if (keep != null) keepMs = Math.max(0, keep.toMillis());
-        return new Transport.Job(Names.randomHex(), calledAtMs, dueAt, keepMs, Clock.now());
+        if (settings.due != null) dueAt = settings.due.toEpochMilli();
+        if (settings.keep != null) keepMs = Math.max(0, settings.keep.toMillis());
+        return new Transport.Job(Names.randomHex(), calledAtMs, dueAt, roundedTo, keepMs, settings.retriesFailed,
+                Clock.now());
     }
 
     static Optional<Hold> tryHold(Options options, Transport.Job job, Duration atMost) {
@@ -52,8 +56,12 @@ final class JobLock {
             throw unknown(options, "the thread was interrupted");
         }
         if (lease == null) return Optional.empty();
-        HoldState state = HoldState.begin(lease, HoldState.Kind.JOB, options.maxHold(), options.onOverrunOrWarn());
-        state.setJobTimes(job.requestedAt() + job.keepMs() * Clock.MS, Clock.after(job.requestedAt(), atMost));
+        if (job.retryFailed() && !lease.recordsOutcome()) {
+            Log.warnOnce("retryFailed", "job " + Json.quote(options.name())
+                    + " cannot be retried if it fails: retrying needs tenure 0.7.0 in every sidecar");
+        }
+        HoldState state = HoldState.begin(lease, HoldState.Kind.JOB, options, options.onOverrunOrWarn());
+        state.beginJob(job.requestedAt() + job.keepMs() * Clock.MS, Clock.after(job.requestedAt(), atMost));
         return Optional.of(state.hold);
     }
 
@@ -61,7 +69,7 @@ final class JobLock {
     private static Lease acquire(Options options, Transport.Job job) throws InterruptedException {
         if (Thread.interrupted()) throw new InterruptedException();
         long until = job.requestedAt() + RESULT_TIMEOUT;
-        Transport.Spec spec = new Transport.Spec(options.name(), 0, true, false, job, options.stopTime());
+        Transport.Spec spec = new Transport.Spec(options.name(), 0, 0, true, false, job, options.stopTime());
         while (true) {
             Claim claim = new Claim(Claim.Kind.JOB, options.address());
             long connectBy = Math.min(until, Clock.now() + CONNECT_TIMEOUT);
@@ -70,15 +78,31 @@ final class JobLock {
             try {
                 Lease lease = claim.awaitGrant(connectBy);
                 if (lease == null && claim.hasConnected()) lease = claim.awaitGrant(until);
-                if (claim.isDenied()) return null;
+                if (claim.isDenied()) {
+                    logSkip(options.name(), job, claim);
+                    return null;
+                }
                 starts = lease != null && claim.awaitStartable(lease, until);
                 if (starts) return lease;
                 if (lease == null || Clock.now() >= until) throw unknown(options, claim.explain());
             } finally {
-                if (!starts) request.close(0);
+                if (!starts) request.close();
                 if (!starts && !claim.isDenied()) request.confirm();
             }
         }
+    }
+
+    private static void logSkip(String name, Transport.Job job, Claim claim) {
+        Transport.Denial denial = claim.denial();
+        boolean hasRun = Transport.Denial.ALREADY_RAN.equals(denial.reason());
+        boolean isRoutine = denial.isRoutine() != null ? denial.isRoutine()
+                : hasRun && job.dueAt() != null && !job.retryFailed();
+        String cause = denial.message();
+        if (cause == null) {
+            String place = denial.holder() == null ? "" : " in " + denial.holder();
+            cause = hasRun ? "it has already run" + place + " (reason: " + denial.reason() + ")" : claim.explain();
+        }
+        Log.inCaller(isRoutine ? Level.INFO : Level.WARNING, "skipped job " + Json.quote(name) + ": " + cause);
     }
 
     private static LockUnknownException unknown(Options options, String cause) {

@@ -55,6 +55,11 @@ final class Json {
         return fields.get(name) instanceof Json value ? value : EMPTY;
     }
 
+    /** Whether the field is an array that contains the string. */
+    boolean contains(String name, String value) {
+        return fields.get(name) instanceof List<?> values && values.contains(value);
+    }
+
     List<Json> objects(String name) {
         List<Json> objects = new ArrayList<>();
         if (fields.get(name) instanceof List<?> values) {

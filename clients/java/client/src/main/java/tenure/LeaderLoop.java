@@ -14,6 +14,8 @@ import tenure.internal.Transport;
 final class LeaderLoop {
     /** The active calls of {@code run}, each identified by its transport, its name and whether it is a share. */
     private static final Set<List<Object>> ACTIVE_RUNS = ConcurrentHashMap.newKeySet();
+    /** The number of elections and calls of {@code run} in this process that compete for each single lock. */
+    private static final Map<LockKey, Integer> CANDIDATES = new ConcurrentHashMap<>();
 
     /** The work under one hold. Returns true to end the loop, or false to wait for another grant. */
     interface Term<E extends Exception> {
@@ -33,8 +35,13 @@ final class LeaderLoop {
         this.onOverrun = onOverrun;
         isShare = partitions > 0;
         claim = new Claim(Claim.Kind.LOOP, options.address());
-        Transport.Spec spec = new Transport.Spec(options.name(), partitions, false, false, null, options.stopTime());
+        Transport.Spec spec = new Transport.Spec(options.name(), partitions, 0, false, false, null, options.stopTime());
         request = options.transport().open(spec, claim);
+        if (!isShare && CANDIDATES.merge(key(), 1, Integer::sum) > 1) {
+            Log.warnOnce("candidates", "this process already takes part in the election for "
+                    + Names.describe(options.name()) + ", and only one of its calls can lead at a time. Start all "
+                    + "components from one election, or give each election its own lock name");
+        }
     }
 
     /** Implements {@link TenureLock#run}. */
@@ -80,8 +87,13 @@ final class LeaderLoop {
 
     /** Releases everything. All functions must have returned. */
     void close() {
-        request.close(0);
+        if (!isShare) CANDIDATES.compute(key(), (key, count) -> count == 1 ? null : count - 1);
+        request.close();
         request.confirm();
+    }
+
+    private LockKey key() {
+        return new LockKey(options.transport(), options.name());
     }
 
     private <E extends Exception> void runUntilShutdown(Term<E> term) throws E {
@@ -109,7 +121,7 @@ final class LeaderLoop {
 
     private <E extends Exception> boolean serve(Lease lease, Term<E> term) throws E, InterruptedException {
         if (!claim.awaitStartable(lease, Clock.NEVER)) return false;
-        HoldState state = HoldState.begin(lease, HoldState.Kind.MANAGED, options.maxHold(), onOverrun);
+        HoldState state = HoldState.begin(lease, HoldState.Kind.MANAGED, options, onOverrun);
         holds.add(state);
         try {
             // A concurrent stop either finds the hold in the set, or is visible here.

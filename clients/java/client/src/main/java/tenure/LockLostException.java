@@ -1,7 +1,7 @@
 package tenure;
 
 /** This process has lost the lock, or is about to. So nothing new begins. */
-public final class LockLostException extends RuntimeException {
+public final class LockLostException extends TenureException {
     private static final long serialVersionUID = 1;
 
     LockLostException() {

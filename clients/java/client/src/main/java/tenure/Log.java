@@ -1,17 +1,27 @@
 package tenure;
 
 import java.lang.System.Logger.Level;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** Writes to the logger named "tenure" from a separate thread, so that a slow handler cannot delay a renewal. */
+/**
+ * Writes to the logger named "tenure". The client's own threads do so through a separate thread, so that a slow handler
+ * cannot delay a renewal.
+ */
 final class Log {
     private static final int MAX_PENDING = 1_000;
     private static final Executor WRITER = new ThreadPoolExecutor(0, 1, 10, TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(MAX_PENDING), task -> Threads.newDaemon("tenure-log", task),
             new ThreadPoolExecutor.DiscardPolicy());
+    /** Limits the warnings about one mistake in the application, which can repeat it with any number of lock names. */
+    private static final int MAX_WARNINGS_PER_KIND = 16;
+    private static final Map<String, Set<String>> WARNED = new HashMap<>();
 
     private Log() {}
 
@@ -25,6 +35,20 @@ final class Log {
 
     static void error(String message, Throwable cause) {
         write(Level.ERROR, message, cause);
+    }
+
+    /** Logs in an application's thread, so that the message is not lost if the process exits right afterwards. */
+    static void inCaller(Level level, String message) {
+        System.getLogger("tenure").log(level, "tenure: " + message);
+    }
+
+    /** Logs a warning {@link #inCaller}, unless it has been logged before. */
+    static void warnOnce(String kind, String message) {
+        synchronized (WARNED) {
+            Set<String> messages = WARNED.computeIfAbsent(kind, key -> new HashSet<>());
+            if (messages.size() >= MAX_WARNINGS_PER_KIND || !messages.add(message)) return;
+        }
+        inCaller(Level.WARNING, message);
     }
 
     private static void write(Level level, String message, Throwable cause) {

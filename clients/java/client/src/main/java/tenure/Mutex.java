@@ -3,6 +3,7 @@ package tenure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import tenure.internal.Clock;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
@@ -12,6 +13,7 @@ final class Mutex {
     private static final int MAX_PERMITS = 64;
     /** How long a try waits for the state of the lock to be known. */
     private static final long TRY_TIMEOUT = 2 * Clock.SECOND;
+    private static final String NOT_REENTRANT = "this thread already holds it, and locks are not reentrant";
 
     private final Options options;
     private final boolean isTry;
@@ -30,9 +32,14 @@ final class Mutex {
         List<String> slots = slotsOf(options.name(), permits);
         if (Thread.interrupted()) throw new InterruptedException();
         Mutex mutex = new Mutex(options, timeout);
-        Lease lease = mutex.isTry ? mutex.tryEach(slots) : mutex.acquireAny(slots);
-        if (lease == null) throw new LockTimeoutException(options.name(), mutex.claim.explain());
-        return HoldState.begin(lease, HoldState.Kind.MUTEX, options.maxHold(), options.onOverrun()).hold;
+        if (timeout == null && mutex.holdsAll(slots, HoldState::belongsToCurrentThread)) {
+            // This is not an error, because another thread may close the first hold.
+            Log.warnOnce("reentry", "waiting without a timeout for " + Names.describe(options.name())
+                    + ", which may never end: " + NOT_REENTRANT);
+        }
+        Lease lease = mutex.acquireSlot(slots);
+        if (lease == null) throw new LockTimeoutException(options.name(), mutex.explainTimeout(slots));
+        return HoldState.begin(lease, HoldState.Kind.MUTEX, options, options.onOverrun()).hold;
     }
 
     private static List<String> slotsOf(String name, int permits) {
@@ -46,36 +53,60 @@ final class Mutex {
         return slots;
     }
 
-    private Lease tryEach(List<String> slots) throws InterruptedException {
+    private String explainTimeout(List<String> slots) {
+        if (holdsAll(slots, HoldState::belongsToCurrentThread)) return NOT_REENTRANT;
+        return holdsAll(slots, holder -> true) ? "it is held by another call in this process" : claim.explain();
+    }
+
+    /** Whether this process holds every slot, with a hold that satisfies the condition. */
+    private boolean holdsAll(List<String> slots, Predicate<HoldState> condition) {
         for (String slot : slots) {
-            Lease lease = acquireAny(List.of(slot));
+            HoldState holder = HoldState.holderOf(new LockKey(options.transport(), slot));
+            if (holder == null || !holder.isValid() || !condition.test(holder)) return false;
+        }
+        return true;
+    }
+
+    /** A semaphore needs one request, unless a sidecar older than 0.7.0 requires one for each slot. */
+    private Lease acquireSlot(List<String> slots) throws InterruptedException {
+        if (slots.size() > 1) {
+            Lease lease = acquireAny(List.of(specOf(options.name(), slots.size())));
+            if (!claim.isDenied() || !Transport.Denial.OLD_VERSION.equals(claim.denial().reason())) return lease;
+        }
+        List<Transport.Spec> specs = slots.stream().map(slot -> specOf(slot, 0)).toList();
+        return isTry ? tryEach(specs) : acquireAny(specs);
+    }
+
+    private Transport.Spec specOf(String name, int permits) {
+        return new Transport.Spec(name, 0, permits, isTry, !isTry, null, options.stopTime());
+    }
+
+    private Lease tryEach(List<Transport.Spec> specs) throws InterruptedException {
+        for (Transport.Spec spec : specs) {
+            Lease lease = acquireAny(List.of(spec));
             if (lease != null || !claim.isDenied()) return lease;
         }
         return null;
     }
 
-    /** Requests all slots and keeps the first grant. Starts over if that grant is lost before it can be used. */
-    private Lease acquireAny(List<String> slots) throws InterruptedException {
+    /** Sends all requests and keeps the first grant. Starts over if that grant is lost before it can be used. */
+    private Lease acquireAny(List<Transport.Spec> specs) throws InterruptedException {
         do {
             claim = new Claim(Claim.Kind.MUTEX, options.address());
             List<Transport.Request> requests = new ArrayList<>();
             try {
-                for (String slot : slots) {
-                    Transport.Spec spec = new Transport.Spec(slot, 0, isTry, !isTry, null, options.stopTime());
-                    requests.add(options.transport().open(spec, claim));
-                }
+                for (Transport.Spec spec : specs) requests.add(options.transport().open(spec, claim));
                 Lease lease = claim.awaitGrant(until);
                 if (lease == null) return null;
-                Transport.Request winner = requests.get(slots.indexOf(lease.name()));
-                for (Transport.Request request : requests) {
-                    if (request != winner) request.close(0);
+                for (int index = 0; specs.size() > 1 && index < specs.size(); index++) {
+                    if (!specs.get(index).name().equals(lease.name())) requests.get(index).close();
                 }
                 if (claim.awaitStartable(lease, until)) {
                     requests.clear();
                     return lease;
                 }
             } finally {
-                for (Transport.Request request : requests) request.close(0);
+                for (Transport.Request request : requests) request.close();
                 for (Transport.Request request : requests) request.flush();
             }
         } while (Clock.now() < until);

@@ -12,17 +12,18 @@ import tenure.internal.Transport;
  * @param onOverrun the application's overrun handler, or null
  */
 record Options(Address address, Transport transport, String name, Duration stopTime, Duration maxHold,
-        Runnable onOverrun) {
+        Runnable onOverrun, boolean interruptsOnLoss) {
     /** Validates the settings, and selects the test fake if one is installed and the address is the default. */
-    static Options of(String url, boolean isDefaultUrl, String name, Duration stopTime, Duration maxHold,
-            Runnable onOverrun) {
-        Address address = Address.of(url);
+    static Options of(String name, Settings settings) {
+        Address address = Address.of(settings.url);
         if (name != null) Names.validate(name);
+        Duration maxHold = settings.maxHold;
         if (maxHold != null && (maxHold.isNegative() || maxHold.isZero())) {
             throw new IllegalArgumentException("tenure: maxHold must be positive, but is " + maxHold);
         }
-        Transport fake = isDefaultUrl ? Transport.OVERRIDE.get() : null;
-        return new Options(address, fake != null ? fake : Session.of(address), name, stopTime, maxHold, onOverrun);
+        Transport fake = settings.isDefaultUrl ? Transport.OVERRIDE.get() : null;
+        return new Options(address, fake != null ? fake : Session.of(address), name, settings.stopTime, maxHold,
+                settings.onOverrun, settings.interruptsOnLoss);
     }
 
     /** Returns the application's overrun handler, or one that logs a warning. */

@@ -10,6 +10,7 @@ import java.util.StringJoiner;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import tenure.internal.Clock;
+import tenure.internal.JobResult;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
 
@@ -28,6 +29,8 @@ final class Poller implements Transport.Request {
     private static final long MIN_HOLDER_POLL = 100 * Clock.MS;
     /** The sidecar rounds the remaining time to milliseconds. */
     private static final long ROUNDING = 1_500_000;
+    /** Declares that this client accepts a stretched lease, and keeps polling whatever the application is doing. */
+    private static final String DEFAULT_LOCK_QUERY = "&stretch=true&continuous=true";
 
     private final Address address;
     private final Transport.Spec spec;
@@ -43,6 +46,8 @@ final class Poller implements Transport.Request {
     /** The index of the previous response, or -1 if the next request must not wait. */
     private long index = -1;
     private long respondedAt;
+    /** The configured usable lease in the latest response, or 0. Only the default lock reports it, since 0.7.0. */
+    private long leaseLength;
     private boolean isTrying;
     /** Whether the sidecar may have granted a lock in a response that was not read. */
     private boolean mayHoldUnreadGrant;
@@ -129,7 +134,7 @@ final class Poller implements Transport.Request {
     }
 
     @Override
-    public synchronized void close(long requestedKeepMs) {
+    public synchronized void close(long requestedKeepMs, JobResult.Outcome outcome) {
         if (isClosed) return;
         if (spec.job() != null) {
             long remainingMs = spec.job().keepMs() - (Clock.now() - requestedAt) / Clock.MS;
@@ -220,6 +225,7 @@ final class Poller implements Transport.Request {
         long time = WAITER_POLL;
         for (Grant grant : grants.values()) {
             if (!grant.needsRelease) continue;
+            if (leaseLength > 0) return Math.max(Clock.MS, Math.min(MAX_HOLDER_POLL, leaseLength / 8));
             time = Math.min(time, Math.min(MAX_HOLDER_POLL, (grant.lease.deadline() - Clock.now()) / 4));
         }
         return Math.max(MIN_HOLDER_POLL, time);
@@ -228,7 +234,8 @@ final class Poller implements Transport.Request {
     private Json fetch(HttpConnection via, String query, boolean more, long wait) throws IOException {
         String path = spec.isShare() ? "/shares/" + Names.percentEncode(spec.name()) : pathOf(spec.name()) + "/leader";
         String body = spec.isShare() ? "{\"of\":" + spec.partitions() + ",\"more\":" + more + "}" : "";
-        HttpResponse response = via.send(spec.name() == null ? "GET" : "PUT", path + clientQuery + query, body, wait);
+        String target = path + clientQuery + query + (spec.name() == null ? DEFAULT_LOCK_QUERY : "");
+        HttpResponse response = via.send(spec.name() == null ? "GET" : "PUT", target, body, wait);
         Json status = response.json();
         if (status.string("reason") == null || !status.has("index")) throw response.unexpected();
         return status;
@@ -239,6 +246,7 @@ final class Poller implements Transport.Request {
         if (via != connection) return List.of(); // the response crossed an abandonment
         index = status.integer("index");
         respondedAt = Clock.now();
+        leaseLength = spec.name() == null ? Math.max(0, status.integer("leaseMs")) * Clock.MS : 0;
         outage.end();
         listener.onConnected();
         Map<String, Json> listed = listedLocks(status);
@@ -277,7 +285,7 @@ final class Poller implements Transport.Request {
         if (isTrying && (holder != null || reason.equals("kept"))) {
             mayHoldUnreadGrant = false;
             stopPolling();
-            listener.onDenied(holder, reason);
+            listener.onDenied(new Transport.Denial(holder, reason));
         } else {
             listener.onWaiting(holder, reason, status.string("client"));
         }
@@ -292,6 +300,7 @@ final class Poller implements Transport.Request {
             grants.put(name, grant);
         }
         long ttl = status.integer("remainingMs") * Clock.MS;
+        grant.lease.setConfiguredLength(leaseLength);
         grant.lease.setWanted(lock.isTrue("wanted"));
         grant.lease.extend(sentAt, ttl, deadlineOf(status, sentAt, ttl));
         if (isNew) listener.onGranted(grant.lease);
@@ -337,7 +346,7 @@ final class Poller implements Transport.Request {
     private void releaseSpent(Grant grant) {
         boolean isDelivered = true;
         try {
-            sendRelease(grant.lease.name(), grant.lease.token(), 0);
+            sendRelease(grant.lease, 0);
         } catch (IOException e) {
             isDelivered = false;
         }
@@ -353,16 +362,16 @@ final class Poller implements Transport.Request {
             if (!mayHoldUnreadGrant) return;
             try (HttpConnection fresh = new HttpConnection(address)) {
                 for (Json lock : listedLocks(fetch(fresh, "&index=0&wait=0ms", false, 0)).values()) {
-                    sendRelease(lock.string("name"), lock.integer("token"), 0);
+                    sendRelease(lock.string("name"), lock.integer("token"), 0, clientQuery);
                 }
             }
             return;
         }
         Grant grant = grants.get(spec.name());
-        if (grant != null && grant.needsRelease && sendRelease(spec.name(), grant.lease.token(), keepMs)) return;
+        if (grant != null && grant.needsRelease && sendRelease(grant.lease, keepMs)) return;
         if (!mayHoldUnreadGrant) return;
         if (!spec.isTry()) leaveQueue();
-        sendRelease(spec.name(), 0, keepMs);
+        sendRelease(spec.name(), 0, keepMs, clientQuery);
     }
 
     /**
@@ -375,12 +384,17 @@ final class Poller implements Transport.Request {
         }
     }
 
+    private boolean sendRelease(Lease lease, long keepForMs) throws IOException {
+        String query = lease.name() != null ? clientQuery : lease.isExpiring() ? "?expiring=true" : "";
+        return sendRelease(lease.name(), lease.token(), keepForMs, query);
+    }
+
     /** With token 0, the client ID selects the hold. Returns false if this client has no such hold. */
-    private boolean sendRelease(String name, long token, long keepForMs) throws IOException {
+    private boolean sendRelease(String name, long token, long keepForMs, String query) throws IOException {
         StringJoiner body = new StringJoiner(",", "{", "}");
         if (token != 0) body.add("\"token\":" + token);
         if (keepForMs > 0) body.add("\"keepMs\":" + keepForMs);
-        String path = pathOf(name) + "/resign" + (name == null ? "" : clientQuery);
+        String path = pathOf(name) + "/resign" + query;
         try (HttpConnection fresh = new HttpConnection(address)) {
             return fresh.send("POST", path, body.toString(), 0).status() == 200;
         }

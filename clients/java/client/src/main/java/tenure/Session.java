@@ -3,18 +3,19 @@ package tenure;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import tenure.internal.Clock;
+import tenure.internal.JobResult.Outcome;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
 
@@ -36,16 +37,19 @@ final class Session implements Transport {
     private final Outage outage;
     /** The active requests by ID, in the order in which they must be sent again after a reconnect. */
     private final Map<Long, Entry> entries = new LinkedHashMap<>();
+    /** The grants that renewals extend: those that were granted, and not lost, on the current connection. */
+    private final Set<Lease> renewable = new HashSet<>();
     /** Requests that were rejected temporarily, and are repeated with the next renewal. */
     private final List<Entry> retries = new ArrayList<>();
     /** Threads that wait for a renewal, by the timestamp of their request. */
     private final TreeMap<Long, CountDownLatch> barriers = new TreeMap<>();
 
     private SessionConnection connection;
+    /** The greeting of the current connection, or null until it has arrived. */
+    private Json hello;
     private boolean isRunning;
     private long lastId;
     private long lastTimestampMicros;
-    private long leaseLength;
     private long pollUntil;
     private long usedAt;
     private long renewSentAt;
@@ -73,6 +77,10 @@ final class Session implements Transport {
     private void submit(Entry entry) {
         if (entry.isClosed) return;
         usedAt = Clock.now();
+        if (usedAt < pollUntil && entry.spec.isSemaphore()) {
+            entry.deny(new Denial(null, Denial.OLD_VERSION));
+            return;
+        }
         if (usedAt < pollUntil) {
             entry.poller = Poller.start(address, entry.spec, entry.listener);
             if (!entry.acceptsMore) entry.poller.declineMore();
@@ -125,7 +133,8 @@ final class Session implements Transport {
     private synchronized void detach() {
         connection = null;
         unansweredSince = Clock.NEVER;
-        for (Entry entry : entries.values()) entry.renewable.clear();
+        hello = null;
+        renewable.clear();
         barriers.values().forEach(CountDownLatch::countDown);
         barriers.clear();
     }
@@ -214,17 +223,22 @@ final class Session implements Transport {
                 for (Entry entry : entries.values()) entry.listener.onConnected();
             }
             Entry entry = entries.get(message.integer("id"));
-            if (event.equals("hello")) leaseLength = nanos(message, "leaseMs");
+            if (event.equals("hello")) handleHello(message);
             else if (event.equals("renewed")) handleRenewed(message);
             // Otherwise an unknown ID means that the event crossed the release, which also covers an unread grant.
             else if (entry != null) entry.handle(event, message);
         }
     }
 
-    private void handleRenewed(Json message) {
-        for (Entry entry : entries.values()) {
-            for (Lease lease : entry.renewable) extend(lease, message);
+    private void handleHello(Json message) {
+        hello = message;
+        for (Entry entry : List.copyOf(entries.values())) {
+            if (entry.awaitsHello) entry.sendRequest();
         }
+    }
+
+    private void handleRenewed(Json message) {
+        for (Lease lease : renewable) extend(lease, message);
         Map<Long, CountDownLatch> passed = barriers.headMap(timestampMicros(message), true);
         passed.values().forEach(CountDownLatch::countDown);
         passed.clear();
@@ -248,11 +262,13 @@ final class Session implements Transport {
         final Listener listener;
         /** The unreleased grants, by lock name. */
         final Map<String, Lease> leases = new HashMap<>();
-        /** The grants that renewals extend: those that were granted, and not lost, on the current connection. */
-        final Set<Lease> renewable = new HashSet<>();
         /** The latest token of each partition of a share. */
         final Map<String, Long> tokens = new HashMap<>();
         long id;
+        /** The name of a single lock. For a semaphore, it is that of the slot once one has been granted. */
+        String lockName;
+        /** Whether the request has not been sent, because it depends on the sidecar's features. */
+        boolean awaitsHello;
         boolean acceptsMore = true;
         boolean isClosed;
         /** Takes over the request if the sidecar does not support sessions. */
@@ -261,6 +277,7 @@ final class Session implements Transport {
         Entry(Spec spec, Listener listener) {
             this.spec = spec;
             this.listener = listener;
+            lockName = spec.name();
         }
 
         @Override
@@ -271,7 +288,7 @@ final class Session implements Transport {
                 if (spec.isShare()) {
                     sendOp("release", ",\"name\":" + Json.quote(lease.name()) + ",\"token\":" + lease.token());
                 } else {
-                    sendRelease(KEEP_UNCHANGED);
+                    sendRelease(KEEP_UNCHANGED, null);
                     submit(this);
                 }
             }
@@ -293,16 +310,16 @@ final class Session implements Transport {
                 if (!acceptsMore) return;
                 acceptsMore = false;
                 if (poller != null) poller.declineMore();
-                else if (entries.containsKey(id)) sendAcquisition("share", shareFields());
+                else if (entries.containsKey(id)) sendShare(List.of());
             }
         }
 
         @Override
-        public void close(long keepMs) {
+        public void close(long keepMs, Outcome outcome) {
             synchronized (Session.this) {
                 isClosed = true;
-                if (poller != null) poller.close(keepMs);
-                else sendRelease(keepMs);
+                if (poller != null) poller.close(keepMs, outcome);
+                else sendRelease(keepMs, outcome);
             }
         }
 
@@ -328,23 +345,31 @@ final class Session implements Transport {
 
         /** Sends the request for the first time, or resumes it on a new connection. */
         void sendRequest() {
-            Lease held = leases.get(spec.name());
-            if (spec.isShare()) sendAcquisition("share", shareFields() + heldField());
-            else if (held == null) sendAcquisition("acquire", modeField());
-            else if (!held.isLost()) sendAcquisition("acquire", ",\"token\":" + held.token());
+            Lease held = leases.get(lockName);
+            awaitsHello = spec.isSemaphore() && held == null && hello == null;
+            if (awaitsHello) return;
+            if (spec.isShare()) {
+                sendShare(leases.values());
+            } else if (held != null) {
+                if (!held.isLost()) sendAcquisition("acquire", lockName, ",\"token\":" + held.token());
+            } else if (spec.isSemaphore() && !hello.contains("features", "permits")) {
+                // Such a sidecar would ignore the field, and grant the lock that has the semaphore's own name.
+                deny(new Denial(null, Denial.OLD_VERSION));
+            } else {
+                sendAcquisition("acquire", spec.name(), SessionFields.ofAcquire(spec));
+            }
         }
 
         void handle(String event, Json message) {
-            String name = spec.isShare() ? message.string("name") : spec.name();
+            if (spec.isSemaphore() && event.equals("granted") && leases.isEmpty()) lockName = message.string("name");
+            String name = spec.isShare() ? message.string("name") : lockName;
             Lease lease = leases.get(name);
             switch (event) {
                 case "granted" -> handleGranted(name, lease, message);
                 case "waiting" -> listener.onWaiting(
                         message.string("holder"), message.string("reason"), message.string("client"));
-                case "denied" -> {
-                    end();
-                    listener.onDenied(message.string("holder"), message.string("reason"));
-                }
+                case "denied" -> deny(new Denial(message.string("holder"), message.string("reason"),
+                        message.string("message"), message.has("routine") ? message.isTrue("routine") : null));
                 case "wanted" -> {
                     if (lease != null) lease.setWanted(message.isTrue("wanted"));
                 }
@@ -354,6 +379,11 @@ final class Session implements Transport {
                     // Newer sidecars may send other events.
                 }
             }
+        }
+
+        void deny(Denial denial) {
+            end();
+            listener.onDenied(denial);
         }
 
         void reject(String code, String message) {
@@ -368,7 +398,7 @@ final class Session implements Transport {
          */
         boolean end() {
             entries.remove(id);
-            renewable.clear();
+            leases.values().forEach(renewable::remove);
             leases.values().forEach(Lease::lose);
             if (spec.isShare()) leases.clear();
             return leases.isEmpty();
@@ -389,7 +419,8 @@ final class Session implements Transport {
                 handleLost(current, current.token());
                 if (!spec.isShare()) return;
             }
-            Lease lease = new Lease(this, name, token, spec.stopTime(), leaseLength);
+            Lease lease = new Lease(this, name, token, spec.stopTime(), hello == null ? 0 : nanos(hello, "leaseMs"));
+            lease.setRecordsOutcome(message.isTrue("recordsOutcome"));
             leases.put(name, lease);
             renewable.add(lease);
             extend(lease, message);
@@ -400,7 +431,7 @@ final class Session implements Transport {
         private void handleLost(Lease lease, long token) {
             if (lease == null && !spec.isShare()) {
                 // The lock was lost before its grant was delivered, and this ID is never granted again.
-                sendRelease(0);
+                sendRelease(0, null);
                 submit(this);
             } else if (lease != null && (!spec.isShare() || lease.token() == token)) {
                 renewable.remove(lease);
@@ -408,37 +439,22 @@ final class Session implements Transport {
             }
         }
 
-        private void sendRelease(long keepMs) {
-            if (entries.remove(id) == null) return;
-            sendOp("release", spec.job() == null || keepMs == KEEP_UNCHANGED ? "" : ",\"keepMs\":" + keepMs);
+        private void sendRelease(long keepMs, Outcome outcome) {
+            leases.values().forEach(renewable::remove);
+            if (entries.remove(id) == null || awaitsHello) return;
+            sendOp("release", spec.job() == null ? "" : SessionFields.ofJobRelease(keepMs, outcome));
         }
 
-        private void sendAcquisition(String op, String fields) {
-            sendOp(op, ",\"name\":" + Json.quote(spec.name()) + ",\"at\":" + nextTimestamp() + fields);
+        private void sendShare(Collection<Lease> resumed) {
+            sendAcquisition("share", spec.name(), SessionFields.ofShare(spec, acceptsMore, resumed));
+        }
+
+        private void sendAcquisition(String op, String name, String fields) {
+            sendOp(op, ",\"name\":" + Json.quote(name) + ",\"at\":" + nextTimestamp() + fields);
         }
 
         private void sendOp(String op, String fields) {
             send("{\"op\":\"" + op + "\",\"id\":" + id + fields + "}");
-        }
-
-        private String modeField() {
-            if (spec.isFifo()) return ",\"fifo\":true";
-            Job job = spec.job();
-            if (job == null) return spec.isTry() ? ",\"try\":true" : "";
-            return ",\"job\":{\"run\":\"" + job.run() + "\",\"calledAt\":" + job.calledAt() + ",\"keepMs\":"
-                    + job.keepMs() + (job.dueAt() == null ? "" : ",\"dueAt\":" + job.dueAt()) + "}";
-        }
-
-        private String shareFields() {
-            return ",\"of\":" + spec.partitions() + (acceptsMore ? "" : ",\"more\":false");
-        }
-
-        private String heldField() {
-            StringJoiner held = new StringJoiner(",", ",\"held\":{", "}").setEmptyValue("");
-            for (Lease lease : leases.values()) {
-                if (!lease.isLost()) held.add(Json.quote(lease.name()) + ":" + lease.token());
-            }
-            return held.toString();
         }
     }
 }

@@ -7,6 +7,7 @@ import tenure.internal.Clock;
 public final class Step {
     final Thread thread = Thread.currentThread();
     final long end;
+    final Interrupt interrupt = new Interrupt();
     private final long token;
     private volatile boolean isTimeUp;
 
@@ -33,7 +34,7 @@ public final class Step {
     void timeIsUp() {
         if (isTimeUp) return;
         isTimeUp = true; // first: the thread looks at it when it is interrupted
-        thread.interrupt();
+        interrupt.raise();
     }
 
     /**

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import tenure.internal.JobResult;
 
 /**
  * A lock of this pod's group, with settings. Choose them before you use it.
@@ -12,22 +13,15 @@ import java.util.function.Consumer;
  * <pre>{@code
  * new TenureLock("mails").stopTime(Duration.ofSeconds(2)).run(work);
  * }</pre>
+ *
+ * <p>Threads can share an instance. Each option changes the instance for all later calls, but a call always uses the
+ * options that its own thread has set since its previous call, as in {@code lock.due(time).tryRun(work)}.
  */
 public final class TenureLock {
-    private String name;
+    private volatile String name;
     /** Into how many locks the set of this name is shared out. 0: it is no set. */
-    private int of;
-    private String url = System.getenv("TENURE_URL");
-    private boolean isDefaultUrl = true;
-    private int permits = 1;
-    private Duration maxHold;
-    private Instant due;
-    private Duration period;
-    private Instant calledAt;
-    private Duration keep;
-    private Duration atMost;
-    private Duration stopTime;
-    private Runnable onOverrun;
+    private volatile int of;
+    private final Settings.Store store = new Settings.Store();
 
     /** The one without a name, which is another one than all with a name. */
     public TenureLock() {
@@ -46,21 +40,22 @@ public final class TenureLock {
      *
      * @param of into how many locks the set is shared out, the same in all pods
      */
-    public TenureLock share(String set, int of) {
+    public synchronized TenureLock share(String set, int of) {
         if (name != null || set == null || of < 1) {
             throw new IllegalArgumentException(
                     "tenure: a share needs a name, a size and no lock name: new TenureLock().share(\"orders\", 64)");
         }
-        name = set;
         this.of = of;
+        name = set;
         return this;
     }
 
     /** Where the sidecar listens. By default TENURE_URL, or http://127.0.0.1:4040. Only host and port count. */
     public TenureLock url(String url) {
-        this.url = url;
-        isDefaultUrl = url == null || url.isBlank();
-        return this;
+        return set("url", settings -> {
+            settings.url = url;
+            settings.isDefaultUrl = url == null || url.isBlank();
+        });
     }
 
     /**
@@ -68,8 +63,7 @@ public final class TenureLock {
      * so on. All processes must use the same number. With one permit, the default, the lock is {@code NAME} itself.
      */
     public TenureLock permits(int permits) {
-        this.permits = permits;
-        return this;
+        return set("permits", settings -> settings.permits = permits);
     }
 
     /**
@@ -77,14 +71,20 @@ public final class TenureLock {
      * moves on at its last deadline even if the work is deadlocked. By default there is no limit.
      */
     public TenureLock maxHold(Duration maxHold) {
-        this.maxHold = maxHold;
-        return this;
+        return set("maxHold", settings -> settings.maxHold = maxHold);
+    }
+
+    /**
+     * Sets whether a loss interrupts the thread that acquired the lock, which it does by default. Turn this off if that
+     * thread moves on to other work while the lock is held, and cancel the work in {@link Hold#onLost} instead.
+     */
+    public TenureLock interruptOnLoss(boolean interrupts) {
+        return set("interruptOnLoss", settings -> settings.interruptsOnLoss = interrupts);
     }
 
     /** Sets the time at which this occurrence of a job was due. The group starts each occurrence only once. */
     public TenureLock due(Instant due) {
-        this.due = due;
-        return this;
+        return set("due", settings -> settings.due = due);
     }
 
     /**
@@ -92,20 +92,17 @@ public final class TenureLock {
      * A call that is early by up to a tenth of the period, and at most 5 s, counts for the next period.
      */
     public TenureLock period(Duration period) {
-        this.period = period;
-        return this;
+        return set("period", settings -> settings.period = period);
     }
 
     /** Sets the time at which the scheduler called a job, from which its keep time counts. The default is now. */
     public TenureLock calledAt(Instant calledAt) {
-        this.calledAt = calledAt;
-        return this;
+        return set("calledAt", settings -> settings.calledAt = calledAt);
     }
 
     /** What your function needs to end: it is told so long before the deadline. By default a quarter of the lease. */
     public TenureLock stopTime(Duration stopTime) {
-        this.stopTime = stopTime;
-        return this;
+        return set("stopTime", settings -> settings.stopTime = stopTime);
     }
 
     /**
@@ -113,8 +110,7 @@ public final class TenureLock {
      * {@link #run} ends the process then, and a job of {@link #tryRun} is logged.
      */
     public TenureLock onOverrun(Runnable onOverrun) {
-        this.onOverrun = onOverrun;
-        return this;
+        return set("onOverrun", settings -> settings.onOverrun = onOverrun);
     }
 
     /**
@@ -124,19 +120,25 @@ public final class TenureLock {
      */
     public TenureLock keep(Duration keep) {
         JobLock.validateKeep(keep);
-        this.keep = keep;
-        return this;
+        return set("keep", settings -> settings.keep = keep);
+    }
+
+    /**
+     * Runs a job again if its occurrence is recorded as failed, because the function of {@link #tryRun} threw an
+     * exception in any pod. Each call makes at most one attempt. By default, an occurrence starts at most once.
+     */
+    public TenureLock retryFailed(boolean retries) {
+        return set("retryFailed", settings -> settings.retriesFailed = retries);
     }
 
     /** After so long, the lock of a job is given back, and the job goes on. By default never. */
     public TenureLock atMost(Duration atMost) {
-        this.atMost = atMost;
-        return this;
+        return set("atMost", settings -> settings.atMost = atMost);
     }
 
     /** Like {@link #acquire(Duration)}, but waits indefinitely. */
     public Hold acquire() throws InterruptedException {
-        return Mutex.acquire(mutexOptions(), permits, null);
+        return acquireMutex(null);
     }
 
     /**
@@ -149,7 +151,7 @@ public final class TenureLock {
      * @throws InterruptedException if the thread is interrupted while it waits. It has then left the queue
      */
     public Hold acquire(Duration timeout) throws InterruptedException {
-        return Mutex.acquire(mutexOptions(), permits, Objects.requireNonNull(timeout, "timeout"));
+        return acquireMutex(Objects.requireNonNull(timeout, "timeout"));
     }
 
     /**
@@ -161,7 +163,7 @@ public final class TenureLock {
      */
     public Election elect(Consumer<Hold> onElected, Runnable onRevoked) {
         if (of > 0) throw new IllegalStateException("tenure: elect requires a single lock. Use run for a share");
-        return Election.start(exclusiveOptions(), onElected, onRevoked);
+        return Election.start(exclusiveOptions(takeOutsideJob("elect")), onElected, onRevoked);
     }
 
     /**
@@ -176,7 +178,7 @@ public final class TenureLock {
      * @throws IllegalStateException if a function runs already for this lock in this process
      */
     public <E extends Exception> void run(Work<E> work) throws E {
-        LeaderLoop.run(exclusiveOptions(), of, work);
+        LeaderLoop.run(exclusiveOptions(takeOutsideJob("run")), of, work);
     }
 
     /**
@@ -190,35 +192,54 @@ public final class TenureLock {
     public <E extends Exception> boolean tryRun(Work<E> work) throws E {
         Optional<Hold> taken = tryHold();
         if (taken.isEmpty()) return false;
-        try (Hold hold = taken.get()) {
-            work.run(hold);
+        JobResult result = JobResult.take();
+        try {
+            work.run(taken.get());
+            result.end(null);
+        } catch (Throwable e) {
+            result.end(e);
+            throw e;
+        } finally {
+            taken.get().close();
         }
         return true;
     }
 
     /**
      * As {@link #tryRun}, without a function: it is yours to close the hold. Each one is for itself, also in the same
-     * thread.
+     * thread. The group does not learn whether the work succeeded, so it records the outcome as unknown.
      *
      * @return empty if somebody else has the lock
      * @throws LockUnknownException as in {@link #tryRun}, or if the thread is interrupted
      */
     public Optional<Hold> tryHold() {
         if (name == null || of > 0) throw new IllegalStateException("tenure: a job requires a single named lock");
-        return JobLock.tryHold(exclusiveOptions(), JobLock.describe(keep, due, period, calledAt), atMost);
+        Settings settings = store.take();
+        return JobLock.tryHold(exclusiveOptions(settings), JobLock.describe(settings), settings.atMost);
     }
 
-    private Options mutexOptions() {
+    private TenureLock set(String option, Consumer<Settings> change) {
+        store.set(option, change);
+        return this;
+    }
+
+    private Hold acquireMutex(Duration timeout) throws InterruptedException {
         if (name == null || of > 0) throw new IllegalStateException("tenure: acquire requires a single named lock");
-        return options();
+        Settings settings = takeOutsideJob("acquire");
+        return Mutex.acquire(Options.of(name, settings), settings.permits, timeout);
     }
 
-    private Options exclusiveOptions() {
-        if (permits != 1) throw new IllegalStateException("tenure: permits applies only to acquire");
-        return options();
+    private Settings takeOutsideJob(String call) {
+        Settings settings = store.take();
+        for (String option : settings.jobOptions()) {
+            Log.warnOnce(call + " " + option, call + " ignores the option " + option + " for " + Names.describe(name)
+                    + ", because it applies only to jobs. To run the work in only one pod, use tryRun or tryHold");
+        }
+        return settings;
     }
 
-    private Options options() {
-        return Options.of(url, isDefaultUrl, name, stopTime, maxHold, onOverrun);
+    private Options exclusiveOptions(Settings settings) {
+        if (settings.permits != 1) throw new IllegalStateException("tenure: permits applies only to acquire");
+        return Options.of(name, settings);
     }
 }

@@ -12,6 +12,10 @@ public final class Lease {
 
     private volatile long deadline;
     private volatile long longestTtl;
+    /** The usable lease that the sidecar is configured with, or 0 if it is unknown. A stretched lease exceeds it. */
+    private volatile long configuredLength;
+    private volatile boolean isExpiring;
+    private volatile boolean recordsOutcome;
     private volatile boolean hasOutlivedFirstDeadline;
     private volatile boolean isLost;
     private volatile boolean isWanted;
@@ -54,7 +58,8 @@ public final class Lease {
     }
 
     public long stopTime() {
-        return configuredStopTime >= 0 ? configuredStopTime : Math.max(announcedLength, longestTtl) / 4;
+        if (configuredStopTime >= 0) return configuredStopTime;
+        return (configuredLength > 0 ? configuredLength : Math.max(announcedLength, longestTtl)) / 4;
     }
 
     /** Returns the time at which the work must be told to stop. */
@@ -65,6 +70,24 @@ public final class Lease {
     /** Whether the sidecar has stopped renewing the lease. The last deadline remains valid. */
     public boolean isLost() {
         return isLost;
+    }
+
+    /** Whether the work was stopped because the lease had not been renewed in time. */
+    public boolean isExpiring() {
+        return isExpiring;
+    }
+
+    public void markExpiring() {
+        isExpiring = true;
+    }
+
+    /** Whether the group will record the outcome of the job that received this grant. */
+    public boolean recordsOutcome() {
+        return recordsOutcome;
+    }
+
+    public void setRecordsOutcome(boolean recordsOutcome) {
+        this.recordsOutcome = recordsOutcome;
     }
 
     public boolean isWanted() {
@@ -89,7 +112,7 @@ public final class Lease {
     /** Throws if no renewal can leave this much time before {@link #stopAt}. */
     public void checkLength(long workTime) {
         // Until a lease has been renewed past its first deadline, the observed length may be only the end of a lease.
-        long length = hasOutlivedFirstDeadline ? longestTtl : announcedLength;
+        long length = configuredLength > 0 ? configuredLength : hasOutlivedFirstDeadline ? longestTtl : announcedLength;
         if (length == 0 || length - stopTime() > workTime) return;
         throw new IllegalArgumentException("tenure: the lease is too short: it lasts " + length / Clock.MS
                 + " ms, but the work needs " + workTime / Clock.MS + " ms plus a stop time of "
@@ -115,6 +138,10 @@ public final class Lease {
         deadline = Math.max(deadline, newDeadline);
         if (sentAt > firstDeadline) hasOutlivedFirstDeadline = true;
         notifyObserver();
+    }
+
+    public void setConfiguredLength(long length) {
+        configuredLength = length;
     }
 
     public void setWanted(boolean isWanted) {

@@ -21,13 +21,19 @@ public interface Transport {
      *
      * @param name the name of the lock or set, or null for the default lock
      * @param partitions the size of the set for a share, otherwise 0
+     * @param permits the number of slots for a semaphore, of which one is granted, otherwise 0. If the sidecar or its
+     *     group does not support semaphores, the request is denied with {@link Denial#OLD_VERSION}
      * @param isTry whether the request is denied instead of queued
      * @param isFifo whether a queued request is exempt from balancing, so that no later request passes it; only a
      *     session supports this
      * @param job the run to record, or null
      * @param stopTime the time that the work needs to stop, or null for a quarter of the lease
      */
-    record Spec(String name, int partitions, boolean isTry, boolean isFifo, Job job, Duration stopTime) {
+    record Spec(String name, int partitions, int permits, boolean isTry, boolean isFifo, Job job, Duration stopTime) {
+        public boolean isSemaphore() {
+            return permits > 0;
+        }
+
         public boolean isShare() {
             return partitions > 0;
         }
@@ -39,10 +45,30 @@ public interface Transport {
      * @param run the random ID of this call
      * @param calledAt when the scheduler called, in milliseconds since the Unix epoch
      * @param dueAt when the occurrence was due, in milliseconds since the Unix epoch, or null
+     * @param periodMs the period, if the due time was derived from it, or null
      * @param keepMs the keep time
+     * @param retryFailed whether a failed run is repeated
      * @param requestedAt when the call began, on the {@link Clock}
      */
-    record Job(String run, long calledAt, Long dueAt, long keepMs, long requestedAt) {}
+    record Job(String run, long calledAt, Long dueAt, Long periodMs, long keepMs, boolean retryFailed,
+            long requestedAt) {}
+
+    /**
+     * The reason why a request has ended without a grant.
+     *
+     * @param holder the pod that holds the lock or has run the job, or null
+     * @param reason the sidecar's code for the reason
+     * @param message for a job, the sidecar's explanation; null before 0.7.0
+     * @param isRoutine for a job, whether another process has simply run the same occurrence; null before 0.7.0
+     */
+    record Denial(String holder, String reason, String message, Boolean isRoutine) {
+        public static final String ALREADY_RAN = "already-ran";
+        public static final String OLD_VERSION = "old-version";
+
+        public Denial(String holder, String reason) {
+            this(holder, reason, null, null);
+        }
+    }
 
     /** Receives the progress of a request. Renewals and losses are reported through the {@link Lease}. */
     interface Listener {
@@ -55,8 +81,8 @@ public interface Transport {
 
         void onGranted(Lease lease);
 
-        /** A try has ended because the lock is unavailable. */
-        void onDenied(String holder, String reason);
+        /** A try has ended because the lock is unavailable, or a semaphore's request is not supported. */
+        void onDenied(Denial denial);
 
         /** A try has ended without learning the state of the lock. */
         void onUnknown();
@@ -83,8 +109,14 @@ public interface Transport {
          * Ends the request and releases all its grants. Does not block, and only the first call has an effect.
          *
          * @param keepMs for a job: the rest of the keep time, 0 if the job never started, or {@link #KEEP_UNCHANGED}
+         * @param outcome for a job that started, its outcome if that is known; otherwise null
          */
-        void close(long keepMs);
+        void close(long keepMs, JobResult.Outcome outcome);
+
+        /** Ends a request that has not started a job. */
+        default void close() {
+            close(0, null);
+        }
 
         /** After {@link #close}, waits for a limited time until the release has been sent. */
         default void flush() {}

@@ -3,16 +3,21 @@ package tenure.testing;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import tenure.internal.Clock;
+import tenure.internal.JobResult.Outcome;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
+import tenure.internal.Transport.Denial;
 
 /**
  * An in-memory sidecar for unit tests. While it is installed, it serves every call that does not set a URL. It grants
@@ -25,33 +30,34 @@ import tenure.internal.Transport;
  * }
  * }</pre>
  *
+ * <p>In {@link #deny}, {@link #grant} and {@link #revoke}, a name selects that lock and its numbered locks, which are
+ * the slots of a semaphore or the partitions of a set.
+ *
  * <p>One fake serves the whole JVM, so tests that install one cannot run in parallel.
  */
 public final class FakeSidecar implements AutoCloseable {
     /** The name that stands for the default lock in the methods of this class. */
     public static final String DEFAULT_LOCK = "";
 
+    static final String THIS_POD = "test-pod";
+
     /** Leases are never renewed, but outlast any test or debugging session. */
     private static final long LEASE = 7 * 24 * 3_600 * Clock.SECOND;
-    private static final String THIS_POD = "test-pod";
+    /** As with a real sidecar, an occurrence of a job waits this long for the previous one to end. */
+    private static final Executor AFTER_OVERLAP_TIMEOUT =
+            CompletableFuture.delayedExecutor(7, TimeUnit.SECONDS, Runnable::run);
+    private static final Pattern NUMBER_SUFFIX = Pattern.compile("(?<=.)/\\d+$");
     private static final String OTHER_POD = "other-pod";
 
     private final Transport transport = this::open;
     /** The open requests, in order of arrival. */
     private final Set<FakeRequest> requests = new LinkedHashSet<>();
     private final Map<String, Lease> held = new HashMap<>();
-    private final Set<String> denied = new HashSet<>();
-    private final Map<String, List<Run>> runs = new HashMap<>();
+    /** The latest calls of deny (true) and grant (false), by name. */
+    private final Map<String, Boolean> denials = new HashMap<>();
+    private final Map<String, JobRecord> jobs = new HashMap<>();
     private long lastToken;
     private boolean isClosed;
-
-    /** A run of a job. Times are in milliseconds since the Unix epoch. */
-    private record Run(Transport.Job job, long keepUntil) {
-        boolean excludes(Transport.Job other) {
-            if (job.dueAt() != null && other.dueAt() != null) return job.dueAt().equals(other.dueAt());
-            return keepUntil > job.calledAt() && other.calledAt() < keepUntil;
-        }
-    }
 
     private FakeSidecar() {}
 
@@ -68,30 +74,32 @@ public final class FakeSidecar implements AutoCloseable {
         return sidecar;
     }
 
-    /** Undoes {@link #deny}, and grants the lock to the first waiter. */
+    /** Undoes {@link #deny} for the selected locks, and grants them to the first waiters. */
     public synchronized void grant(String name) {
-        denied.remove(name);
+        setDenied(name, false);
         assignLocks();
     }
 
     /**
-     * Behaves as if another pod held the lock until {@link #grant} is called: callers wait, and jobs are skipped. A
-     * current hold is not affected. The name of a set or a semaphore denies all of its numbered locks.
+     * Behaves as if another pod held the selected locks until {@link #grant} is called: callers wait, and jobs are
+     * skipped. A current hold is not affected.
      */
     public synchronized void deny(String name) {
-        denied.add(Objects.requireNonNull(name, "name"));
+        setDenied(name, true);
     }
 
     /**
-     * Makes the current hold lose the lock as if its last deadline had passed, but never exits the process. The next
-     * caller acquires the lock unless it is denied.
+     * Makes the current holds of the selected locks lose them as if their last deadlines had passed, but never exits
+     * the process. The next caller acquires a lock unless it is denied.
      *
-     * @throws IllegalStateException if the lock is not held
+     * @throws IllegalStateException if none of the locks is held
      */
     public synchronized void revoke(String name) {
-        Lease lease = held.remove(name);
-        if (lease == null) throw new IllegalStateException("tenure: cannot revoke \"" + name + "\": it is not held");
-        lease.simulateExpiry();
+        List<String> selected = held.keySet().stream().filter(lock -> selects(name, lock)).toList();
+        if (selected.isEmpty()) {
+            throw new IllegalStateException("tenure: cannot revoke \"" + name + "\": it is not held");
+        }
+        for (String lock : selected) held.remove(lock).simulateExpiry();
         assignLocks();
     }
 
@@ -119,35 +127,30 @@ public final class FakeSidecar implements AutoCloseable {
     private synchronized Transport.Request open(Transport.Spec spec, Transport.Listener listener) {
         FakeRequest request = new FakeRequest(spec, listener);
         listener.onConnected();
-        String name = request.names.get(0);
-        String holder = held.containsKey(name) ? THIS_POD : isDenied(name) ? OTHER_POD : null;
-        String reason = held.containsKey(name) ? "other-process" : "follower";
         if (isClosed) {
             request.rejectAsClosed();
-        } else if (spec.isTry() && holder != null) {
-            listener.onDenied(holder, reason);
-        } else if (spec.job() != null && !recordRun(name, spec.job())) {
-            listener.onDenied(THIS_POD, "already-ran");
-        } else {
-            if (holder != null) listener.onWaiting(holder, reason, null);
-            requests.add(request);
-            assignLocks();
+            return request;
         }
+        requests.add(request);
+        assignLocks();
+        if (request.leases.isEmpty() && requests.contains(request)) request.waitOrDeny();
         return request;
     }
 
-    private boolean recordRun(String name, Transport.Job job) {
-        List<Run> previous = runs.computeIfAbsent(name, key -> new ArrayList<>());
-        if (previous.stream().anyMatch(run -> run.excludes(job))) return false;
-        return previous.add(new Run(job, job.calledAt() + job.keepMs()));
+    private void setDenied(String name, boolean isDenied) {
+        Objects.requireNonNull(name, "name");
+        denials.keySet().removeIf(lock -> selects(name, lock));
+        denials.put(name, isDenied);
     }
 
-    private boolean isDenied(String name) {
-        return denied.contains(name) || denied.contains(name.replaceFirst("(?<=.)/\\d+$", ""));
+    /** An entry for the lock itself is more recent than one for its set, which would have removed it. */
+    private boolean isDenied(String lock) {
+        return denials.getOrDefault(lock, denials.getOrDefault(setOf(lock), false));
     }
 
     private void assignLocks() {
-        for (FakeRequest request : requests) {
+        for (FakeRequest request : List.copyOf(requests)) {
+            if (request.endIfRecorded()) continue;
             for (String name : request.names) {
                 if (!held.containsKey(name) && request.isWaitingFor(name) && !isDenied(name)) request.grant(name);
             }
@@ -160,23 +163,61 @@ public final class FakeSidecar implements AutoCloseable {
         final List<String> names = new ArrayList<>();
         /** The unreleased grants by name, including revoked ones. */
         final Map<String, Lease> leases = new HashMap<>();
+        /** The job's record, or null for any other request. */
+        final JobRecord record;
+        JobRecord.Run run;
         boolean acceptsMore = true;
 
         FakeRequest(Transport.Spec spec, Transport.Listener listener) {
             this.spec = spec;
             this.listener = listener;
-            for (int index = 0; index < spec.partitions(); index++) names.add(spec.name() + "/" + index);
-            if (!spec.isShare()) names.add(keyOf(spec.name()));
+            int size = Math.max(spec.partitions(), spec.permits());
+            for (int index = 0; index < size; index++) names.add(spec.name() + "/" + index);
+            if (size == 0) names.add(keyOf(spec.name()));
+            record = spec.job() == null ? null : jobs.computeIfAbsent(spec.name(), name -> new JobRecord());
         }
 
         boolean isWaitingFor(String name) {
+            if (spec.isSemaphore()) return leases.isEmpty() && (names.contains(name) || name.equals(spec.name()));
             return acceptsMore && !leases.containsKey(name) && names.contains(name);
+        }
+
+        /** Ends the request of a job that has not started, if its record rules out the run. */
+        boolean endIfRecorded() {
+            if (record == null || run != null) return false;
+            Denial duplicate = record.findDuplicate(spec.job());
+            if (duplicate == null && !record.hasForgotten(spec.job())) return false;
+            requests.remove(this);
+            if (duplicate != null) listener.onDenied(duplicate);
+            else listener.onRejected("job_unrecorded", "cannot determine whether this old occurrence has run");
+            return true;
+        }
+
+        void waitOrDeny() {
+            boolean isHeld = held.containsKey(names.get(0));
+            String holder = isHeld ? THIS_POD : OTHER_POD;
+            String reason = isHeld ? "other-process" : "follower";
+            Denial denial = new Denial(holder, reason, "its lock is held by " + holder, false);
+            listener.onWaiting(holder, reason, null);
+            if (record != null && spec.job().dueAt() != null && isHeld && !isDenied(spec.name())) {
+                AFTER_OVERLAP_TIMEOUT.execute(() -> denyIfWaiting(denial));
+            } else if (spec.isTry()) {
+                denyIfWaiting(denial);
+            }
+        }
+
+        void denyIfWaiting(Denial denial) {
+            synchronized (FakeSidecar.this) {
+                if (leases.isEmpty() && requests.remove(this)) listener.onDenied(denial);
+            }
         }
 
         void grant(String name) {
             Lease lease = new Lease(this, spec.name() == null ? null : name, ++lastToken, spec.stopTime(), LEASE);
             long now = Clock.now();
             lease.extend(now, LEASE, now + LEASE);
+            lease.setRecordsOutcome(record != null);
+            if (record != null) run = record.start(spec.job());
             leases.put(name, lease);
             held.put(name, lease);
             listener.onGranted(lease);
@@ -199,7 +240,8 @@ public final class FakeSidecar implements AutoCloseable {
         @Override
         public void abandon(Lease lease) {
             synchronized (FakeSidecar.this) {
-                if (held.get(keyOf(lease.name())) == lease) revoke(keyOf(lease.name()));
+                if (held.remove(keyOf(lease.name()), lease)) lease.simulateExpiry();
+                assignLocks();
             }
         }
 
@@ -211,18 +253,22 @@ public final class FakeSidecar implements AutoCloseable {
         }
 
         @Override
-        public void close(long keepMs) {
+        public void close(long keepMs, Outcome outcome) {
             synchronized (FakeSidecar.this) {
                 if (!requests.remove(this)) return;
                 leases.forEach(held::remove);
-                if (spec.job() != null && keepMs != KEEP_UNCHANGED) {
-                    List<Run> recorded = runs.get(spec.name());
-                    recorded.removeIf(run -> run.job() == spec.job());
-                    if (keepMs > 0) recorded.add(new Run(spec.job(), System.currentTimeMillis() + keepMs));
-                }
+                if (run != null) run.end(keepMs, outcome);
                 assignLocks();
             }
         }
+    }
+
+    private static boolean selects(String name, String lock) {
+        return lock.equals(name) || setOf(lock).equals(name);
+    }
+
+    private static String setOf(String lock) {
+        return NUMBER_SUFFIX.matcher(lock).replaceFirst("");
     }
 
     private static String keyOf(String name) {

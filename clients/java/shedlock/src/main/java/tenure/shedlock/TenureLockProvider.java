@@ -10,6 +10,7 @@ import net.javacrumbs.shedlock.support.LockException;
 import tenure.Hold;
 import tenure.LockUnknownException;
 import tenure.TenureLock;
+import tenure.shedlock.internal.Timing;
 
 /**
  * Locks for ShedLock from the tenure sidecar of this pod, at TENURE_URL. No database is needed.
@@ -24,9 +25,9 @@ public final class TenureLockProvider implements ExtensibleLockProvider {
         Instant createdAt = configuration.getLockAtLeastUntil().minus(configuration.getLockAtLeastFor());
         TenureLock lock = new TenureLock(JobNames.toLockName(configuration.getName()))
                 .calledAt(createdAt)
-                .due(Occurrence.takeDueTime(configuration.getLockAtLeastFor()))
                 .keep(configuration.getLockAtLeastFor())
                 .atMost(configuration.getLockAtMostFor());
+        Timing.applyCurrent(lock, configuration.getLockAtLeastFor());
         try {
             return lock.tryHold().map(hold -> new HeldLock(configuration, hold));
         } catch (LockUnknownException e) {

@@ -1,0 +1,30 @@
+package tenure.shedlock.internal;
+
+import java.time.Duration;
+import tenure.TenureLock;
+
+/** Identifies the occurrence that the current thread is running to the provider, which ShedLock itself does not do. */
+@FunctionalInterface
+public interface Timing {
+    ThreadLocal<Timing> CURRENT = new ThreadLocal<>();
+
+    /** Sets the lock's due time or period, unless {@code lockAtLeastFor} is meant to space out the runs. */
+    void applyTo(TenureLock lock, Duration lockAtLeastFor);
+
+    /** Runs a task with this timing, which applies only to the first lock that the task requests. */
+    default void run(Runnable task) {
+        CURRENT.set(this);
+        try {
+            task.run();
+        } finally {
+            CURRENT.remove();
+        }
+    }
+
+    /** Applies the timing of the current task, if there is one and it has not been applied yet. */
+    static void applyCurrent(TenureLock lock, Duration lockAtLeastFor) {
+        Timing timing = CURRENT.get();
+        CURRENT.remove();
+        if (timing != null) timing.applyTo(lock, lockAtLeastFor);
+    }
+}
