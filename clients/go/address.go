@@ -2,7 +2,6 @@ package tenure
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -19,7 +18,7 @@ const (
 )
 
 // ErrAddress says that no sidecar can ever answer at the address that Run was given.
-var ErrAddress = errors.New("expected an address such as " + defaultAddress)
+var ErrAddress = newKind("expected an address such as " + defaultAddress)
 
 // address is where the sidecar listens. Only host and port count: "127.0.0.1", "localhost:4040" and
 // "http://127.0.0.1:4040/" are fine. A URL without a port means 80, as everywhere.

@@ -37,7 +37,7 @@ func Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
 }
 
 // Elect campaigns for the lock in the background until ctx is done or the election is closed. It returns immediately,
-// and never exits the process.
+// and never exits the process. Two elections of one process for the same lock compete with each other.
 func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
 	_, source, err := l.prepare()
 	if err != nil {
@@ -49,8 +49,11 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 	lock := *l
 	e := &Election{done: make(chan struct{})}
 	e.ctx, e.cancel = context.WithCancel(ctx)
+	l.warnOfJobOptions(source, "Elect")
+	endCampaign := startCampaign(e.ctx, lockKey{source, l.Name}, "Elect")
 	go func() {
 		defer close(e.done)
+		defer endCampaign()
 		for e.ctx.Err() == nil {
 			e.err = lock.runLock(e.ctx, source, lock.holdOptions(lock.logOverrun), e.lead(callbacks))
 			if e.err != nil {

@@ -1,11 +1,17 @@
 package tenure
 
 import (
-	"errors"
 	"fmt"
 
 	"example.com/tenure/clients/go/internal/backend"
 )
+
+// Error is implemented by every error that originates in this package. Use [errors.As] to tell these errors from those
+// of a context or of the work, which are returned unchanged, and [errors.Is] to find the kind.
+type Error interface {
+	error
+	isTenureError()
+}
 
 // ErrLost matches the cause of a hold's cancelled context, the error of a step that did not start, and the error of a
 // [Hold.Release] after the deadline.
@@ -14,21 +20,24 @@ const ErrLost = lossError("this process has lost the lock")
 var (
 	// ErrTimeout means that the lock was not acquired in time. The error names the holder or the reason. It also
 	// matches [context.DeadlineExceeded] if the context expired.
-	ErrTimeout = errors.New("tenure: timed out waiting for the lock")
+	ErrTimeout = newKind("tenure: timed out waiting for the lock")
 	// ErrUnknown means that the lock's state could not be determined, or that the sidecar rejected the request, for
 	// example because it has reached a limit.
-	ErrUnknown = errors.New("tenure: the state of the lock is unknown")
+	ErrUnknown = newKind("tenure: the state of the lock is unknown")
 	// ErrInvalid means that a lock name or an option is invalid.
-	ErrInvalid = errors.New("tenure: invalid lock name or option")
+	ErrInvalid = newKind("tenure: invalid lock name or option")
 	// ErrRunning means that Run is already active for this lock in this process.
-	ErrRunning = errors.New("tenure: Run is already active for this lock")
+	ErrRunning = newKind("tenure: Run is already active for this lock")
 )
+
+func newKind(message string) error { return &detailedError{message: message} }
 
 // lossError describes why a hold ended. Every lossError matches ErrLost.
 type lossError string
 
 func (e lossError) Error() string        { return string(e) }
 func (e lossError) Is(target error) bool { return target == ErrLost }
+func (e lossError) isTenureError()       {}
 
 // detailedError matches its kinds without repeating their text.
 type detailedError struct {
@@ -38,6 +47,7 @@ type detailedError struct {
 
 func (e *detailedError) Error() string   { return e.message }
 func (e *detailedError) Unwrap() []error { return e.kinds }
+func (e *detailedError) isTenureError()  {}
 
 func errorOf(kind error, format string, values ...any) *detailedError {
 	return &detailedError{"tenure: " + fmt.Sprintf(format, values...), []error{kind}}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/tenure/clients/go/internal/backend"
@@ -20,15 +21,17 @@ const (
 	rounding = time.Millisecond
 
 	errNotRenewed = lossError("the lock was not renewed in time")
-	errMaxHold    = lossError("the maximum hold time has elapsed")
+	errMaxHold    = lossError(backend.MaxHoldElapsed)
 	errStopping   = lossError("this process is stopping")
 	errReleased   = lossError("the lock was released")
 )
 
 // Hold is one acquisition of a lock. Its methods are safe for concurrent use.
 type Hold struct {
+	source             backend.Backend
 	grant              backend.Grant
 	configuredStopTime time.Duration
+	recordsOutcome     bool
 
 	// These fields are set before the application receives the hold.
 	ticket backend.Ticket
@@ -37,12 +40,14 @@ type Hold struct {
 	// release is nil unless the hold belongs to a mutex.
 	release func() error
 
-	// steps is locked for reading by each step, and for writing, permanently, when the work has ended.
-	steps sync.RWMutex
+	// steps counts the running steps. A wait for a mutex instead would stop the clock of testing/synctest.
+	steps sync.WaitGroup
+	// wasAwaited is true once a wait of this process for its own hold has been logged.
+	wasAwaited atomic.Bool
 
 	mu       sync.Mutex
 	deadline time.Time
-	// lease is the most time that a grant can have left, if the backend knows it.
+	// lease is the configured usable lease, if the backend knows it.
 	lease time.Duration
 	// longest is the most time that this grant has had left. It represents a whole lease only once the grant has been
 	// renewed past firstDeadline, because a grant can start near the end of a lease.
@@ -116,14 +121,11 @@ func (h *Hold) Release() error {
 // Once the lock is lost, Step returns [ErrLost] without calling work. If less than atLeast is left, Step waits for a
 // renewal, and fails if the lease is too short to ever provide that much time.
 func (h *Hold) Step(ctx context.Context, atLeast time.Duration, work func(context.Context, int64) error) error {
-	if !h.steps.TryRLock() {
-		return ErrLost
-	}
-	defer h.steps.RUnlock()
-	limit, err := h.awaitTime(ctx, atLeast)
+	limit, err := h.beginStep(ctx, atLeast)
 	if err != nil {
 		return err
 	}
+	defer h.steps.Done()
 	if ctx == h.ctx {
 		step, cancel := context.WithCancel(limit)
 		defer cancel()
@@ -146,10 +148,15 @@ func (h *Hold) Step(ctx context.Context, atLeast time.Duration, work func(contex
 	return work(step, h.grant.Token)
 }
 
-// awaitTime waits until more than needed is left for work, and returns a context that expires when that time is up.
-func (h *Hold) awaitTime(ctx context.Context, needed time.Duration) (context.Context, error) {
+// beginStep waits until more than needed is left for work, counts the step, and returns a context that expires when
+// that time is up.
+func (h *Hold) beginStep(ctx context.Context, needed time.Duration) (context.Context, error) {
 	for {
 		h.mu.Lock()
+		if h.timer == nil {
+			h.mu.Unlock()
+			return nil, ErrLost
+		}
 		if err := cmp.Or(context.Cause(h.ctx), context.Cause(ctx), h.checkLease(needed)); err != nil {
 			h.mu.Unlock()
 			return nil, err
@@ -159,6 +166,7 @@ func (h *Hold) awaitTime(ctx context.Context, needed time.Duration) (context.Con
 				h.stepCtx, h.cancelSteps = context.WithDeadline(context.WithoutCancel(h.ctx), h.stopAt())
 			}
 			limit := h.stepCtx
+			h.steps.Add(1)
 			h.mu.Unlock()
 			return limit, nil
 		}
@@ -192,7 +200,8 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 		return false, nil
 	}
 	h.ticket, h.onOverrun = ticket, options.onOverrun
-	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(parent))
+	h.ctx, h.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(parent), holdMarker{h}, true))
+	localHolds.Store(lockKey{h.source, h.grant.Name}, h)
 	h.timer = time.AfterFunc(time.Until(h.stopAt()), h.onTimer)
 	if options.maxHold > 0 {
 		h.maxHoldTimer = time.AfterFunc(options.maxHold, func() {
@@ -219,17 +228,31 @@ func (h *Hold) run(ctx context.Context, work Work) (wasLost bool, err error) {
 	defer context.AfterFunc(ctx, func() { h.lose(errStopping) })()
 	defer func() {
 		h.finish()
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		wasLost = h.loss != nil || ctx.Err() != nil || !time.Now().Before(h.stopAt())
+		wasLost = h.isLost() || ctx.Err() != nil
 	}()
 	return false, work(h.ctx, h)
 }
 
+func (h *Hold) isLost() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.loss != nil || !time.Now().Before(h.stopAt())
+}
+
+// wasNotRenewed reports whether the hold ended because no renewal arrived by its stop time.
+func (h *Hold) wasNotRenewed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.loss == errNotRenewed || h.loss == nil && !time.Now().Before(h.stopAt())
+}
+
 // finish prevents new steps, waits for the running ones, and stops the timers.
 func (h *Hold) finish() {
+	h.mu.Lock()
 	h.cancel(errReleased)
-	h.steps.Lock()
+	h.mu.Unlock()
+	h.steps.Wait()
+	localHolds.CompareAndDelete(lockKey{h.source, h.grant.Name}, h)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.timer.Stop()
@@ -371,17 +394,18 @@ func (h *Hold) stopAt() time.Time { return h.deadline.Add(-h.stopTime()) }
 // checkLease returns an error if it is known that no renewal will leave more than needed for work.
 func (h *Hold) checkLease(needed time.Duration) error {
 	most := h.lease
-	if h.hasWholeLease && (most == 0 || h.longest < most) {
+	// The renewals of the default lock stretch and shrink, so only its announced lease counts.
+	if h.hasWholeLease && (most == 0 || h.longest < most && h.grant.Name != "") {
 		most = h.longest
 	}
 	if available := most - h.stopTime(); most > 0 && available <= needed {
 		const format = "tenure: the lease is too short: it leaves %v for work, but %v is required"
-		return fmt.Errorf(format, available, needed)
+		return &detailedError{message: fmt.Sprintf(format, available, needed)}
 	}
 	return nil
 }
 
 func (h *Hold) stopTimeError() error {
 	const format = "tenure: the lease is too short: it lasts %v, but must exceed twice the stop time of %v"
-	return fmt.Errorf(format, cmp.Or(h.lease, h.longest), h.stopTime())
+	return &detailedError{message: fmt.Sprintf(format, cmp.Or(h.lease, h.longest), h.stopTime())}
 }

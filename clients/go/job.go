@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
 	"time"
 
 	"example.com/tenure/clients/go/internal/backend"
@@ -11,8 +14,7 @@ import (
 )
 
 const (
-	defaultKeep = 20 * time.Second
-	maxKeep     = 31 * 24 * time.Hour
+	maxKeep = 31 * 24 * time.Hour
 	// maxEarlyStart bounds how early a scheduler may call for an occurrence that is derived from a period.
 	maxEarlyStart = 5 * time.Second
 
@@ -21,6 +23,9 @@ const (
 	unreachableTimeout = 10 * time.Second
 	jobCheckInterval   = 100 * time.Millisecond
 )
+
+// unretriableJobs contains the lockKey of each job for which the lack of outcome records has been logged.
+var unretriableJobs sync.Map
 
 // DueTime returns the occurrence to which a call at the given time belongs: the latest multiple of period since the
 // Unix epoch. A call that is early by up to a tenth of the period, or at most 5 s, belongs to the coming occurrence.
@@ -32,17 +37,20 @@ func DueTime(calledAt time.Time, period time.Duration) time.Time {
 
 // TryRun guards a job that a scheduler starts in every pod. It calls work and returns true and the result of work,
 // unless the job has already run or another process is running it; then it returns false and no error. Set [Lock.Due]
-// or [Lock.Period] to identify the occurrence. Without them, runs are told apart by [Lock.Keep].
+// or [Lock.Period] to identify the occurrence. Without them, runs are told apart by [Lock.Keep]. Every skip is logged.
+//
+// The group records the run as interrupted if the context of work was cancelled, as failed if work returned an error or
+// panicked, and otherwise as succeeded.
 //
 // While the lock's state is unknown, for example during a failover, TryRun waits up to 30 s, or 10 s if the sidecar is
-// unreachable, and then returns [ErrUnknown]. If the lock is lost, the context of work is cancelled, and the process
-// continues.
+// unreachable, and then returns [ErrUnknown]. It returns the same error for an occurrence that is too old for the group
+// to remember. If the lock is lost, the context of work is cancelled, and the process continues.
 func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 	_, source, err := l.prepare()
 	if err != nil {
 		return false, err
 	}
-	job, err := l.newJob()
+	job, err := l.newJob(ctx)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return false, err
 	}
@@ -54,21 +62,75 @@ func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 	r := l.submit(source, backend.Request{
 		Name: l.Name, Job: job, TryUntil: job.CalledAt.Add(pollingTimeout), RetryOn: []string{backend.TooManyWaiters},
 	}, nil)
-	var hold *Hold
-	defer func() { r.ticket.Close(hold != nil, backend.Confirmed) }()
+	outcome := backend.NotStarted
+	defer func() { r.ticket.Close(outcome, backend.Confirmed) }()
 
-	hold, err = l.awaitJob(ctx, r, job.CalledAt, pollingTimeout)
+	hold, err := l.awaitJob(ctx, r, job.CalledAt, pollingTimeout)
 	if errors.Is(err, errDenied) {
+		l.logSkip(ctx, source, r, job)
 		return false, nil
 	}
 	if err != nil {
 		return false, r.publicError(err)
 	}
-	_, err = hold.run(ctx, work)
+	outcome = backend.JobFailed // This remains if work panics.
+	defer func() {
+		if hold.isLost() || ctx.Err() != nil {
+			outcome = backend.Interrupted
+		}
+	}()
+	_, err = hold.run(ctx, func(ctx context.Context, hold *Hold) error {
+		l.warnIfUnretriable(source, hold)
+		return work(ctx, hold)
+	})
+	outcome = outcomeOf(err)
 	return true, err
 }
 
-func (l *Lock) newJob() (*backend.Job, error) {
+func outcomeOf(err error) backend.Outcome {
+	if outcome, isReported := err.(backend.Outcome); isReported {
+		return outcome
+	}
+	if err != nil {
+		return backend.JobFailed
+	}
+	return backend.Succeeded
+}
+
+func (l *Lock) warnIfUnretriable(source backend.Backend, hold *Hold) {
+	if !l.RetryFailed || hold.recordsOutcome {
+		return
+	}
+	if _, wasLogged := unretriableJobs.LoadOrStore(lockKey{source, l.Name}, true); !wasLogged {
+		const format = `tenure: job "%s" cannot be retried if it fails: retrying needs tenure 0.7.0 in every sidecar`
+		slog.Warn(fmt.Sprintf(format, l.Name))
+	}
+}
+
+// logSkip logs a warning, unless another process has simply run the same occurrence.
+func (l *Lock) logSkip(ctx context.Context, source backend.Backend, r *request, job *backend.Job) {
+	denial := r.lastStatus()
+	isDuplicate := denial.Reason == backend.AlreadyRan
+	isRoutine := isDuplicate && !job.DueAt.IsZero() && !job.RetryFailed
+	if denial.IsRoutine != nil {
+		isRoutine = *denial.IsRoutine
+	}
+	message := denial.Message
+	switch local := describeLocalHolder(ctx, lockKey{source, l.Name}); {
+	case message != "":
+	case isDuplicate || denial.Reason == "kept":
+		message = fmt.Sprintf("it has already run in %s (reason: %s)", cmp.Or(denial.Holder, "a pod"), denial.Reason)
+	default:
+		message = "its lock is unavailable: " + cmp.Or(local, r.explain())
+	}
+	level := slog.LevelWarn
+	if isRoutine {
+		level = slog.LevelInfo
+	}
+	slog.Log(ctx, level, `tenure: skipped job "`+l.Name+`": `+message)
+}
+
+func (l *Lock) newJob(ctx context.Context) (*backend.Job, error) {
 	switch {
 	case l.Name == "":
 		return nil, errorOf(ErrInvalid, "TryRun requires a lock with a Name")
@@ -79,11 +141,15 @@ func (l *Lock) newJob() (*backend.Job, error) {
 	case !l.Due.IsZero() && l.Due.Unix() < 0:
 		return nil, errorOf(ErrInvalid, "the due time must not precede the Unix epoch, but is %v", l.Due)
 	}
-	job := &backend.Job{Run: sidecar.RandomID(), CalledAt: time.Now(), DueAt: l.Due, Keep: defaultKeep}
+	job := &backend.Job{Run: sidecar.RandomID(), CalledAt: time.Now(), DueAt: l.Due, Keep: backend.DefaultKeep}
+	job.RetryFailed = l.RetryFailed
 	if l.Period > 0 {
-		job.Keep = min(defaultKeep, l.Period/2)
+		job.Keep = min(backend.DefaultKeep, l.Period/2)
 		if l.Due.IsZero() {
 			job.DueAt = DueTime(job.CalledAt, l.Period)
+		}
+		if l.Due.IsZero() || ctx.Value(backend.RoundedDue{}) == true {
+			job.Period = l.Period
 		}
 	}
 	job.Keep = max(0, cmp.Or(l.Keep, job.Keep))

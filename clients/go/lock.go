@@ -23,7 +23,8 @@ import (
 type Work = func(ctx context.Context, hold *Hold) error
 
 // Lock describes a lock and its options. The zero value is the default lock, whose holder is the leader. A Lock has no
-// state, so concurrent calls can share one.
+// state, so concurrent calls can share one. Due, Period, Keep and RetryFailed apply only to [Lock.TryRun]; the other
+// calls ignore them and log a warning.
 type Lock struct {
 	// Name selects a named lock: 1 to 128 bytes of UTF-8 without control characters.
 	Name string
@@ -56,6 +57,9 @@ type Lock struct {
 	Due time.Time
 	// Period is the interval of a job. If Due is zero, TryRun derives it from the current time: see [DueTime].
 	Period time.Duration
+	// RetryFailed lets TryRun run an occurrence again if its last run returned an error or panicked. A run that
+	// succeeded or was interrupted is never repeated. TryRun does not retry by itself.
+	RetryFailed bool
 }
 
 // prepare validates the options that all calls share, and returns the sidecar's address and its backend.
@@ -96,11 +100,16 @@ func (l *Lock) requireSingleLock(call string) error {
 	return nil
 }
 
-// LeaseDuration returns the lease duration of the sidecar's group. It retries until ctx is done.
+// LeaseDuration returns the lease duration of the sidecar's group. It retries until ctx is done, and then returns
+// [ErrUnknown].
 func (l *Lock) LeaseDuration(ctx context.Context) (time.Duration, error) {
 	_, source, err := l.prepare()
 	if err != nil {
 		return 0, err
 	}
-	return source.LeaseDuration(ctx)
+	lease, err := source.LeaseDuration(ctx)
+	if err != nil {
+		return 0, &detailedError{err.Error(), []error{ErrUnknown, err}}
+	}
+	return lease, nil
 }

@@ -1,8 +1,10 @@
 package tenure
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -17,6 +19,9 @@ const (
 	// withdrawTimeout is how long a caller that gives up waits for its releases to be sent.
 	withdrawTimeout = 250 * time.Millisecond
 )
+
+// errNoSemaphores means that the sidecar or the Raft leader is older than 0.7.0, so that each slot needs a request.
+var errNoSemaphores = errors.New("the group does not support semaphores")
 
 // Acquire is [Lock.Acquire] for a named lock with default options.
 func Acquire(ctx context.Context, name string) (*Hold, error) {
@@ -34,89 +39,102 @@ func Acquire(ctx context.Context, name string) (*Hold, error) {
 // The context limits only the wait. If it expires, the error matches [ErrTimeout] and the context's error. Callers of
 // one process acquire the lock in order. The lock is not reentrant.
 func (l *Lock) Acquire(ctx context.Context) (*Hold, error) {
-	source, names, err := l.prepareMutex()
-	if err != nil {
-		return nil, err
-	}
-	return l.acquireAny(ctx, source, names, time.Time{})
+	return l.acquire(ctx, "Acquire", time.Time{})
 }
 
 // TryAcquire is [Lock.Acquire] without queueing. It returns [ErrTimeout] if the lock is held, or if its state is still
 // unknown after 2 s.
 func (l *Lock) TryAcquire(ctx context.Context) (*Hold, error) {
-	source, names, err := l.prepareMutex()
-	if err != nil {
-		return nil, err
-	}
 	tryUntil := time.Now().Add(tryTimeout)
 	ctx, cancel := context.WithDeadline(ctx, tryUntil)
 	defer cancel()
-	var hold *Hold
-	for _, name := range names {
-		hold, err = l.acquireAny(ctx, source, []string{name}, tryUntil)
-		if !errors.Is(err, errDenied) {
+	return l.acquire(ctx, "TryAcquire", tryUntil)
+}
+
+// acquire queues if tryUntil is zero.
+func (l *Lock) acquire(ctx context.Context, call string, tryUntil time.Time) (*Hold, error) {
+	source, err := l.prepareMutex()
+	if err != nil {
+		return nil, err
+	}
+	l.warnOfJobOptions(source, call)
+	spec := backend.Request{Name: l.Name, TryUntil: tryUntil, IsFIFO: tryUntil.IsZero()}
+	if l.Permits > 1 {
+		spec.Permits = l.Permits
+	} else if !spec.IsTry() {
+		defer watchSelfWait(ctx, lockKey{source, l.Name})()
+	}
+	hold, err := l.acquireAny(ctx, source, spec)
+	if err != errNoSemaphores {
+		return hold, err
+	}
+
+	slots := make([]backend.Request, l.Permits)
+	for i := range slots {
+		slots[i] = spec
+		slots[i].Name, slots[i].Permits = backend.SlotName(l.Name, i), 0
+	}
+	if !spec.IsTry() {
+		return l.acquireAny(ctx, source, slots...)
+	}
+	for _, slot := range slots {
+		if hold, err = l.acquireAny(ctx, source, slot); !errors.Is(err, errDenied) {
 			break
 		}
 	}
 	return hold, err
 }
 
-// prepareMutex returns the names of the locks of which the caller needs one.
-func (l *Lock) prepareMutex() (backend.Backend, []string, error) {
+func (l *Lock) prepareMutex() (backend.Backend, error) {
 	_, source, err := l.prepare()
 	switch {
 	case err != nil:
-		return nil, nil, err
+		return nil, err
 	case l.Name == "" || l.Set != "" || l.Of != 0:
-		return nil, nil, errorOf(ErrInvalid, "a mutex requires a Name, and does not accept Set or Of")
+		return nil, errorOf(ErrInvalid, "a mutex requires a Name, and does not accept Set or Of")
 	case l.Permits < 0 || l.Permits > maxPermits:
-		return nil, nil, errorOf(ErrInvalid, "Permits must be between 1 and %d, not %d", maxPermits, l.Permits)
-	case l.Permits <= 1:
-		return source, []string{l.Name}, nil
+		return nil, errorOf(ErrInvalid, "Permits must be between 1 and %d, not %d", maxPermits, l.Permits)
+	case l.Permits > 1:
+		return source, validateName(backend.SlotName(l.Name, l.Permits-1))
 	}
-	slots := make([]string, l.Permits)
-	for i := range slots {
-		slots[i] = l.Name + "/" + strconv.Itoa(i)
-	}
-	return source, slots, validateName(slots[len(slots)-1])
+	return source, nil
 }
 
-// acquireAny requests all the locks, keeps the first grant and releases the others.
-func (l *Lock) acquireAny(
-	ctx context.Context, source backend.Backend, names []string, tryUntil time.Time,
-) (*Hold, error) {
+// acquireAny submits all the requests, keeps the first grant and releases the others.
+func (l *Lock) acquireAny(ctx context.Context, source backend.Backend, specs ...backend.Request) (*Hold, error) {
 	if ctx.Err() != nil {
 		return nil, l.waitError(ctx.Err(), "the context was already done")
 	}
 	wake := make(chan struct{}, 1)
-	requests := make([]*request, len(names))
-	for i, name := range names {
-		requests[i] = l.submit(source, backend.Request{Name: name, TryUntil: tryUntil, IsFIFO: tryUntil.IsZero()}, wake)
+	requests := make([]*request, len(specs))
+	for i, spec := range specs {
+		requests[i] = l.submit(source, spec, wake)
 	}
-	var winner *request
-	defer func() {
-		if winner == nil {
-			withdraw(requests)
-			return
+	defer func() { withdraw(requests) }()
+	explain := func(r *request) string {
+		switch {
+		case l.Permits > 1:
+			return "none of its " + strconv.Itoa(l.Permits) + " permits was granted: " + r.explain()
+		case r.ticket.Status().Err != nil:
+			return r.explain()
 		}
-		for _, r := range requests {
-			if r != winner {
-				r.ticket.Close(false, backend.Queued)
-			}
-		}
-	}()
+		return cmp.Or(describeLocalHolder(ctx, lockKey{source, l.Name}), r.explain())
+	}
 
 	for ctx.Err() == nil {
-		for _, r := range requests {
+		for i, r := range requests {
 			hold, err := r.poll(ctx, holdOptions{l.MaxHold, l.OnOverrun})
-			if failed, ok := err.(failure); err == errDenied || ok && backend.CodeOf(failed.cause) == "" {
-				return nil, l.waitError(err, r.explain())
-			}
-			if err != nil {
+			failed, hasFailed := err.(failure)
+			switch {
+			case err == errDenied && specs[i].Permits > 0 && r.lastStatus().Reason == backend.OldVersion:
+				return nil, errNoSemaphores
+			case err == errDenied, hasFailed && backend.CodeOf(failed.cause) == "":
+				return nil, l.waitError(err, explain(r))
+			case err != nil:
 				return nil, r.publicError(err)
-			}
-			if hold != nil {
-				winner, hold.release = r, sync.OnceValue(func() error { return releaseMutex(hold) })
+			case hold != nil:
+				hold.release = sync.OnceValue(func() error { return releaseMutex(hold) })
+				requests = slices.Delete(requests, i, i+1)
 				return hold, nil
 			}
 		}
@@ -125,16 +143,19 @@ func (l *Lock) acquireAny(
 		case <-ctx.Done():
 		}
 	}
-	return nil, l.waitError(ctx.Err(), requests[0].explain())
+	return nil, l.waitError(ctx.Err(), explain(requests[0]))
 }
 
-// withdraw ends the requests of a failed wait. It waits briefly for the releases, because the process may be about to
-// exit, but an unresponsive sidecar must not extend the caller's timeout by much.
+// withdraw ends the requests that the caller does not use. It waits briefly for the releases, because the process may
+// be about to exit, but an unresponsive sidecar must not extend the caller's timeout by much.
 func withdraw(requests []*request) {
+	if len(requests) == 0 {
+		return
+	}
 	closed := make(chan struct{}, len(requests))
 	for _, r := range requests {
 		go func() {
-			r.ticket.Close(false, backend.Written)
+			r.ticket.Close(backend.NotStarted, backend.Written)
 			closed <- struct{}{}
 		}()
 	}
@@ -162,7 +183,7 @@ func (l *Lock) waitError(cause error, explanation string) error {
 func releaseMutex(hold *Hold) error {
 	hold.finish()
 	isOverdue := !time.Now().Before(hold.Deadline())
-	hold.ticket.Close(true, backend.Written)
+	hold.ticket.Close(backend.Unknown, backend.Written)
 	if isOverdue {
 		return errorOf(ErrLost, "%s was lost before the work finished", describeLock(hold.Name()))
 	}

@@ -14,7 +14,7 @@ import (
 type request struct {
 	name   string
 	ticket backend.Ticket
-	// wake is signalled when poll may have a new result. The requests of a semaphore share it.
+	// wake is signalled when poll may have a new result. The requests for a semaphore's slots share it.
 	wake chan struct{}
 
 	mu    sync.Mutex
@@ -47,7 +47,8 @@ func (l *Lock) submit(source backend.Backend, spec backend.Request, wake chan st
 		defer r.mu.Unlock()
 		switch event.Kind {
 		case backend.Granted:
-			hold := &Hold{grant: event.Grant, configuredStopTime: stopTime}
+			hold := &Hold{source: source, grant: event.Grant, configuredStopTime: stopTime}
+			hold.recordsOutcome = event.RecordsOutcome
 			r.holds[event.Grant], r.pending = hold, append(r.pending, hold)
 		case backend.Waiting:
 			r.status = event
@@ -145,7 +146,7 @@ func (r *request) removePending(hold *Hold) {
 
 // release releases a hold whose work has stopped or never started. The request continues.
 func (r *request) release(hold *Hold) {
-	r.ticket.Release(hold.grant)
+	r.ticket.Release(hold.grant, hold.wasNotRenewed())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.holds, hold.grant)
@@ -171,6 +172,13 @@ func (r *request) explain() string {
 	default:
 		return "the sidecar has not reported its holder yet"
 	}
+}
+
+// lastStatus returns the latest Waiting or Denied event.
+func (r *request) lastStatus() backend.Event {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.status
 }
 
 // publicError converts an error of poll or next.

@@ -48,10 +48,12 @@ func (l *Lock) Run(ctx context.Context, work Work) error {
 		return ErrRunning
 	}
 	defer activeRuns.Delete(key)
+	l.warnOfJobOptions(source, "Run")
 	options := l.holdOptions(exitOnOverrun)
 	if isShare {
 		return l.runShare(ctx, source, options, work)
 	}
+	defer startCampaign(ctx, lockKey{source, l.Name}, "Run")()
 	return l.runLock(ctx, source, options, work)
 }
 
@@ -82,7 +84,7 @@ func (l *Lock) logOverrun() {
 
 func (l *Lock) runLock(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
 	r := l.submit(source, backend.Request{Name: l.Name, RetryOn: capacityErrors}, nil)
-	defer r.ticket.Close(true, backend.Confirmed)
+	defer r.ticket.Close(backend.Unknown, backend.Confirmed)
 	for {
 		wasLost := false
 		hold, err := r.next(ctx, options)
@@ -103,7 +105,7 @@ func (l *Lock) runLock(ctx context.Context, source backend.Backend, options hold
 // the caller once they have ended.
 func (l *Lock) runShare(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
 	r := l.submit(source, backend.Request{Name: l.Set, Of: l.Of, RetryOn: capacityErrors}, nil)
-	defer r.ticket.Close(true, backend.Confirmed)
+	defer r.ticket.Close(backend.Unknown, backend.Confirmed)
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	// Declining precedes every release during a shutdown, or the sidecar could assign the partition again.

@@ -19,7 +19,6 @@ import { headerOf, type Line, readFakeScenarios, repetitionsOf } from "./scenari
 retryTimeouts();
 
 const PENDING = new Set([
-  "go",
   // One entry for each author to delete.
   "python",
   "python asyncio",

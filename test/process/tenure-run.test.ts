@@ -160,9 +160,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await run(job).exited).toBe(3);
       const late = run(job);
       expect(await late.exited).toBe(0);
-      expect(late.output).toBe(
-        'tenure-run: skipping /usr/bin/sh because the job "nightly report" is running or has already run\n',
-      );
+      expect(late.output).toMatch(/^tenure-run: warning: skipped job "nightly report": .+\n$/u);
       expect(await run(["--keep", "0s", "--lock", "other", "--try", "true"]).exited).toBe(0);
       expect(await run(["--lock", "other", "--try", "sh", "-c", "exit 4"]).exited).toBe(4);
     });
@@ -171,13 +169,13 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       const start = (...options: readonly string[]): Singleton["exited"] =>
         run([...options, "--try", "sh", "-c", "exit 3"]).exited;
       const due = Math.floor(Date.now() / 1000) - 600;
-      const rfc3339 = new Date(due * 1000).toISOString();
+      const rfc3339 = new Date(due * 1000).toISOString().replace("T", " ").replace(".000Z", "+00:00");
       expect(await start("--lock", "due", "--keep", "0s", "--due", String(due))).toBe(3);
       expect(await start("--lock", "due", "--keep", "0s", "--due", rfc3339)).toBe(0);
       expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 60))).toBe(3);
       expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 120))).toBe(3);
 
-      const everyThirtyDays = ["--lock", "period", "--keep", "0s", "--period", "720h"];
+      const everyThirtyDays = ["--lock", "period", "--keep", "0s", "--period", "30d"];
       expect(await start(...everyThirtyDays)).toBe(3);
       expect(await start(...everyThirtyDays)).toBe(0);
     });
@@ -187,6 +185,22 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await singleton.exited).toBe(143);
       expect(singleton.output).toContain("because the maximum hold time has elapsed");
       expect(await run(["--lock", "slow", "sh", "-c", "exit 4"]).exited).toBe(4);
+    });
+
+    it.each([[["--try"]], [["--then", "exit"]]])(
+      "exits with 124 if --max-hold cuts off a clean exit with %j",
+      async (mode) => {
+        const program = ["sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
+        const singleton = run(["--lock", `cut off ${mode[0]}`, ...mode, "--max-hold", "2", ...program]);
+        expect(await singleton.exited).toBe(124);
+        expect(singleton.output).toContain("was stopped before it had finished");
+      },
+    );
+
+    it("warns of options that have no effect, and still runs the program", async () => {
+      const singleton = run(["--lock", "", "--keep", "1d", "--period", "0", "sh", "-c", "exit 4"]);
+      expect(await singleton.exited).toBe(4);
+      expect(singleton.output.match(/(?<=warning: )--\w+/gu)).toEqual(["--lock", "--keep", "--period"]);
     });
 
     it("does not start a program whose stop time is too long for the lease", async () => {
@@ -214,7 +228,9 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     [["--lock", "x".repeat(129), "true"], 125, "a lock name must have 1 to 128 bytes, not 129"],
     [["--lock", "a\tb", "--stop-time", "1s", "true"], 125, "without control characters"],
     [["--lock", "a", "--try", "--due", "yesterday", "true"], 125, "expected an RFC 3339 time"],
-    [["--lock", "a", "--try", "--due", "1772330400000", "true"], 125, "or Unix seconds"],
+    [["--lock", "a", "--try", "--period", "1mo", "true"], 125, "--period: months and years have no fixed length"],
+    [["--lock", "a", "--retry-failed", "true"], 125, "--retry-failed requires --try"],
+    [["--peroid", "1h", "true"], 125, "not defined: --peroid. See tenure-run --help"],
     [["--lock", "a", "--try", "--period", "-1h", "true"], 125, "the period must be at least 1ms"],
     [["--lock", "a", "--period", "1h", "true"], 125, "--due and --period require --try"],
     [["--max-hold", "-1s", "true"], 125, "--max-hold must not be negative"],

@@ -7,8 +7,7 @@ require (
 	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/google/uuid v1.6.0
 	github.com/jonboulle/clockwork v0.5.0
+	github.com/robfig/cron/v3 v3.0.1
 )
-
-require github.com/robfig/cron/v3 v3.0.1 // indirect
 
 replace example.com/tenure/clients/go => ../

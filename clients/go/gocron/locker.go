@@ -7,9 +7,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/internal/backend"
 	"github.com/go-co-op/gocron/v2"
 )
 
@@ -22,45 +24,61 @@ type Locker struct {
 	// that runs more often needs less.
 	Keep time.Duration
 	// Period is the interval of the jobs. Each job then runs once per period, even if the pods start it at different
-	// times. A scheduler from [Locker.NewScheduler] uses it only for runs whose due time is unknown.
+	// times. A scheduler from [Locker.NewScheduler] uses it only for scheduled runs whose due time is unknown.
 	Period time.Duration
 	// MaxHold limits how long the lock of a running job is renewed. The default is no limit.
 	MaxHold time.Duration
+	// RetryFailed lets a pod that reaches an occurrence later run it again if it has failed. Only a scheduler from
+	// [Locker.NewScheduler] can report that a job has returned an error.
+	RetryFailed bool
 }
 
 var _ gocron.Locker = Locker{}
 
-// Lock takes the lock of this job if nobody has it. An error means that the job is skipped here. It is logged unless
-// another process has the lock, because gocron logs none.
+// Lock takes the lock of this job if nobody has it. An error means that the job is skipped here. The skip is logged,
+// because gocron logs none.
 func (l Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	return l.lock(ctx, job, occurrence{})
+	return l.lock(ctx, job, occurrence{}, new(outcomeMonitor))
 }
 
-func (l Locker) lock(ctx context.Context, job string, current occurrence) (gocron.Lock, error) {
+func (l Locker) lock(
+	ctx context.Context, job string, current occurrence, monitor *outcomeMonitor,
+) (gocron.Lock, error) {
 	lock := tenure.Lock{
 		Name: lockName(job), Keep: l.Keep, MaxHold: l.MaxHold, Due: current.due, Period: cmp.Or(current.period, l.Period),
 	}
-	held, done, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	lock.RetryFailed = l.RetryFailed
+	if current.isExtra && l.Period > 0 {
+		lock.Period, lock.Keep = 0, cmp.Or(l.Keep, min(backend.DefaultKeep, l.Period/2))
+	}
+	ctx = context.WithValue(ctx, backend.RoundedDue{}, current.isRounded)
+	held, done, ended := make(chan struct{}), make(chan backend.Outcome, 1), make(chan error, 1)
 	go func() {
 		_, err := lock.TryRun(ctx, func(context.Context, *tenure.Hold) error {
 			close(held)
-			<-done
-			return nil
+			return <-done
 		})
 		ended <- err
 	}()
 	select {
 	case <-held:
-		return unlock(func() { close(done); <-ended }), nil
+		monitor.outcomes.Delete(job) // A run without this lock may have left one.
+		return unlock(func() { done <- monitor.take(job); <-ended }), nil
 	case err := <-ended:
 		if err == nil {
 			return nil, errHeld
 		}
-		if ctx.Err() == nil {
-			slog.Warn("tenure: skipping the job "+job, "error", err)
-		}
+		logSkip(job, err)
 		return nil, err
 	}
+}
+
+func logSkip(job string, err error) {
+	reason := strings.TrimPrefix(err.Error(), "tenure: ")
+	if errors.Is(err, context.Canceled) {
+		reason = "the job or its scheduler is stopping"
+	}
+	slog.Warn(`tenure: skipped job "` + job + `": ` + reason)
 }
 
 type unlock func()

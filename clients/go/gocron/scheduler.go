@@ -4,13 +4,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
-	tenure "example.com/tenure/clients/go"
 	"github.com/go-co-op/gocron/v2"
 )
 
@@ -25,8 +26,11 @@ const (
 // NewScheduler returns a scheduler that runs each occurrence of its jobs in one pod. Prefer it to passing the Locker to
 // gocron.WithDistributedLocker, which does not reveal when a run was due.
 //
-// A job with a calendar schedule runs once for each due time. A DurationJob runs once per duration, although every pod
-// counts from its own start. Other runs, such as those of RunNow and DurationRandomJob, use Period or Keep.
+// A job with a calendar schedule runs once for each due time. A schedule that every pod counts from its own start, such
+// as a DurationJob or every second day, runs once per interval. A DurationRandomJob uses Period or Keep. The runs of
+// RunNow, and of WithStartImmediately on a calendar schedule, are no occurrences and use only Keep.
+//
+// The scheduler reports the outcome of each run, unless the options include both WithMonitor and WithMonitorStatus.
 func (l Locker) NewScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {
 	locker := &schedulerLocker{settings: l, backlogs: map[string]backlog{}, now: time.Now}
 	return locker.newScheduler(options...)
@@ -37,28 +41,29 @@ type schedulerLocker struct {
 	settings  Locker
 	scheduler gocron.Scheduler
 	now       func() time.Time
+	monitor   outcomeMonitor
+	// sharedNames contains the names that several jobs have, once that has been logged.
+	sharedNames sync.Map
 
 	mu       sync.Mutex
 	backlogs map[string]backlog
-}
-
-type occurrence struct {
-	// due is zero if the occurrence is unknown.
-	due    time.Time
-	period time.Duration
 }
 
 // backlog counts the queued runs of a job that fell several occurrences behind. gocron discards their due times when
 // the first one starts, so they all count as the latest occurrence.
 type backlog struct {
 	occurrence
-	runs int
+	// scheduledAt is the time of the latest run in this pod.
+	scheduledAt time.Time
+	runs        int
 }
 
 func (s *schedulerLocker) newScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {
 	var err error
-	options = append([]gocron.SchedulerOption{gocron.WithDistributedLocker(s)}, options...)
-	s.scheduler, err = gocron.NewScheduler(options...)
+	defaults := []gocron.SchedulerOption{
+		gocron.WithDistributedLocker(s), gocron.WithMonitor(&s.monitor), gocron.WithMonitorStatus(&s.monitor),
+	}
+	s.scheduler, err = gocron.NewScheduler(append(defaults, options...)...)
 	return s.scheduler, err
 }
 
@@ -68,28 +73,38 @@ func (s *schedulerLocker) Lock(ctx context.Context, job string) (gocron.Lock, er
 	go func() { found <- s.occurrenceOf(job, s.now()) }()
 	select {
 	case <-ctx.Done():
+		logSkip(job, ctx.Err())
 		return nil, ctx.Err()
 	case current := <-found:
-		return s.settings.lock(ctx, job, current)
+		return s.settings.lock(ctx, job, current, &s.monitor)
 	}
 }
 
 func (s *schedulerLocker) occurrenceOf(name string, now time.Time) occurrence {
 	var latest backlog
-	for _, job := range s.scheduler.Jobs() {
-		if job.Name() != name {
-			continue
-		}
-		// If the scheduler is too busy to respond, the run is identified by Period or Keep.
-		runs, _ := job.NextRuns(lookahead)
-		if found := dueRuns(job.Schedule(), runs, now); found.due.After(latest.due) {
+	jobs := slices.DeleteFunc(s.scheduler.Jobs(), func(job gocron.Job) bool { return job.Name() != name })
+	// If the scheduler is too busy to respond, the run is identified by Period or Keep.
+	hasResponded := len(jobs) > 0
+	for _, job := range jobs {
+		runs, err := job.NextRuns(lookahead)
+		hasResponded = hasResponded && err == nil
+		if found := dueRuns(job.Schedule(), runs, now); found.scheduledAt.After(latest.scheduledAt) {
 			latest = found
+		}
+	}
+	if len(jobs) > 1 {
+		if _, wasLogged := s.sharedNames.LoadOrStore(name, true); !wasLogged {
+			slog.Warn(`tenure: several jobs are named "` + name + `" and suppress each other's runs; ` +
+				"give each its own name with gocron.WithName")
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if latest.runs == 0 {
 		latest = s.backlogs[name]
+	}
+	if latest.runs == 0 {
+		return occurrence{isExtra: hasResponded}
 	}
 	if latest.runs--; latest.runs > 0 {
 		s.backlogs[name] = latest
@@ -111,33 +126,12 @@ func dueRuns(schedule gocron.JobSchedule, runs []time.Time, now time.Time) backl
 	if count == 0 {
 		return backlog{}
 	}
-	due := runs[count-1]
-	if interval := intervalOf(schedule); interval >= time.Millisecond {
-		return backlog{occurrence{tenure.DueTime(due, interval), interval}, count}
-	}
-	// Calendar times are whole seconds. Any other time was derived from this pod's clock, and differs between pods.
-	if _, isRandom := schedule.(gocron.DurationRandomJobSchedule); isRandom || due.Nanosecond() != 0 {
-		return backlog{}
-	}
-	found := backlog{occurrence{due: due}, count}
-	if count < len(runs) {
-		found.period = runs[count].Sub(due)
+	at := runs[count-1]
+	found := backlog{occurrenceAt(schedule, at), at, count}
+	if !found.due.IsZero() && !found.isRounded && count < len(runs) {
+		found.period = runs[count].Sub(at)
 	}
 	return found
-}
-
-// intervalOf returns the interval of a schedule that counts from the start of the process, and 0 for any other.
-func intervalOf(schedule gocron.JobSchedule) time.Duration {
-	switch schedule := schedule.(type) {
-	case gocron.DurationJobSchedule:
-		return schedule.Duration
-	case gocron.CronJobSchedule:
-		if _, text, isInterval := strings.Cut(schedule.Crontab, "@every "); isInterval {
-			interval, _ := time.ParseDuration(text) // gocron has validated the expression.
-			return max(time.Second, interval.Truncate(time.Second))
-		}
-	}
-	return 0
 }
 
 // lockName returns the job's name if it is a valid lock name, and otherwise a readable prefix with a hash of the name.

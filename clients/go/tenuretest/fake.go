@@ -15,6 +15,9 @@ const DefaultLock = ""
 
 // Sidecar is a fake sidecar. It grants every free lock, with rising tokens, and queues competing requests in order. Its
 // locks do not expire. A share receives every free partition of its set. Its methods are safe for concurrent use.
+//
+// Deny, Grant and Revoke also select the slots of a semaphore and the partitions of a set: the name "exports" includes
+// "exports/0". The fake uses only package time, so inside a testing/synctest bubble it follows the bubble's clock.
 type Sidecar struct {
 	url   string
 	table *lockTable
@@ -44,14 +47,14 @@ func (s *Sidecar) URL() string { return s.url }
 
 // Deny makes a lock unavailable, as if another pod held it: requests wait, and tries and jobs are denied. A current
 // holder keeps the lock.
-func (s *Sidecar) Deny(name string) { s.table.update(func() { s.table.denied[name] = true }) }
+func (s *Sidecar) Deny(name string) { s.table.update(func() { s.table.setDenied(name, true) }) }
 
 // Grant undoes Deny, and grants the lock to the first waiting request.
-func (s *Sidecar) Grant(name string) { s.table.update(func() { delete(s.table.denied, name) }) }
+func (s *Sidecar) Grant(name string) { s.table.update(func() { s.table.setDenied(name, false) }) }
 
 // Revoke takes a lock from its holder as if the deadline had passed, but without calling the overrun handler. The lock
 // is then free, so Run and Elect acquire it again unless Deny was called first.
-func (s *Sidecar) Revoke(name string) { s.table.update(func() { s.table.revoke(name, "revoked") }) }
+func (s *Sidecar) Revoke(name string) { s.table.update(func() { s.table.revokeAll(name) }) }
 
 // IsHeld reports whether the code under test holds a lock.
 func (s *Sidecar) IsHeld(name string) bool { return slices.Contains(s.Held(), name) }

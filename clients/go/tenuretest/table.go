@@ -2,8 +2,9 @@ package tenuretest
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,48 +12,63 @@ import (
 )
 
 const (
-	// grantDuration outlasts any test, so that a lock needs no renewal and a debugger does not cause a loss.
-	grantDuration = 24 * time.Hour
+	// grantDuration outlasts any test, so that a lock needs no renewal, and neither a debugger nor the clock of
+	// testing/synctest causes a loss.
+	grantDuration = 100 * 365 * 24 * time.Hour
 	// reportedLease is the default of a real sidecar. Callers derive their retry intervals from it.
 	reportedLease = 2 * time.Second
+	// occurrenceWait is how long a sidecar lets a job with a due time wait for its lock.
+	occurrenceWait = 7 * time.Second
+
+	ownPod, otherPod = "test-pod", "other-pod"
 )
 
 // lockTable implements backend.Backend in memory.
 type lockTable struct {
 	mu sync.Mutex
 	// tickets contains the active requests in order of arrival.
-	tickets   []*ticket
-	holders   map[string]*ticket
+	tickets []*ticket
+	holders map[string]*ticket
+	// denied contains the names that were passed to Deny or Grant. The entry of a slot overrides that of its semaphore.
 	denied    map[string]bool
-	runs      map[string][]*backend.Job
+	jobs      map[string]jobRecord
 	lastToken int64
 }
 
 type ticket struct {
 	table   *lockTable
 	request backend.Request
-	// names contains the requested lock, or all partitions of the requested set.
+	// names contains the requested lock, all slots of the requested semaphore, or all partitions of the requested set.
 	names []string
 	// tokens contains the unreleased grants, including revoked ones.
-	tokens  map[string]int64
-	isEnded bool
+	tokens map[string]int64
+	// patience runs while a try may wait for a holder in this process, and is otherwise nil.
+	patience *time.Timer
+	// reportedHolder is from the last Waiting event.
+	reportedHolder string
+	isEnded        bool
 }
 
 func newLockTable() *lockTable {
-	return &lockTable{holders: map[string]*ticket{}, denied: map[string]bool{}, runs: map[string][]*backend.Job{}}
+	return &lockTable{holders: map[string]*ticket{}, denied: map[string]bool{}, jobs: map[string]jobRecord{}}
 }
 
 func (l *lockTable) LeaseDuration(context.Context) (time.Duration, error) { return reportedLease, nil }
 
 func (l *lockTable) Submit(request backend.Request) backend.Ticket {
 	t := &ticket{table: l, request: request, tokens: map[string]int64{}}
-	for partition := range request.Of {
-		t.names = append(t.names, request.Name+"/"+strconv.Itoa(partition))
+	for index := range max(request.Of, request.Permits) {
+		t.names = append(t.names, backend.SlotName(request.Name, index))
 	}
-	if request.Of == 0 {
+	if t.names == nil {
 		t.names = []string{request.Name}
 	}
-	l.update(func() { l.tickets = append(l.tickets, t) })
+	l.update(func() {
+		l.tickets = append(l.tickets, t)
+		if request.Job != nil && !request.Job.DueAt.IsZero() {
+			t.patience = time.AfterFunc(occurrenceWait, func() { l.update(func() { t.patience = nil }) })
+		}
+	})
 	return t
 }
 
@@ -61,57 +77,123 @@ func (l *lockTable) update(change func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	change()
+	// Once a request has to wait, so does every later one for the same locks. Skipping them keeps a long queue cheap.
+	type locks struct {
+		name    string
+		permits int
+	}
+	blockedBy := map[locks]string{}
 	for _, t := range l.tickets {
-		for _, name := range t.names {
-			if !t.isEnded && t.tokens[name] == 0 {
-				l.serve(t, name)
+		switch key := (locks{t.request.Name, t.request.Permits}); {
+		case t.isEnded:
+		case t.request.Of > 0:
+			for _, name := range t.names {
+				if t.tokens[name] == 0 {
+					l.grantAny(t, name)
+				}
+			}
+		case len(t.tokens) > 0 || l.refuseDuplicate(t):
+		default:
+			if blockedBy[key] == "" {
+				blockedBy[key] = l.grantAny(t, t.names...)
+			}
+			if holder := blockedBy[key]; holder != "" {
+				t.waitFor(holder)
 			}
 		}
 	}
 }
 
-func (l *lockTable) serve(t *ticket, name string) {
-	refusal := backend.Event{Kind: backend.Waiting}
-	switch {
-	case l.denied[name]:
-		refusal.Holder, refusal.Reason = "other-pod", "follower"
-	case l.holders[name] != nil:
-		refusal.Holder, refusal.Reason = "test-pod", "other-process"
-	case l.hasRun(name, t.request.Job):
-		refusal.Reason = "already-ran"
-	default:
-		l.lastToken++
-		l.holders[name], t.tokens[name] = t, l.lastToken
-		if t.request.Job != nil {
-			l.runs[name] = append(l.runs[name], t.request.Job)
-		}
-		t.request.Notify(backend.Event{
-			Kind: backend.Granted, Grant: backend.Grant{Name: name, Token: l.lastToken},
-			SentAt: time.Now(), Remaining: grantDuration, Lease: grantDuration,
-		})
-		return
+func (l *lockTable) refuseDuplicate(t *ticket) bool {
+	if t.request.Job == nil {
+		return false
 	}
-	if t.request.IsTry() {
-		refusal.Kind, t.isEnded = backend.Denied, true
+	event, isRefused := l.jobs[t.request.Name].refusal(t.request.Job)
+	if isRefused {
+		t.isEnded = true
+		t.request.Notify(event)
 	}
-	t.request.Notify(refusal)
+	return isRefused
 }
 
-func (l *lockTable) hasRun(name string, job *backend.Job) bool {
-	return job != nil && slices.ContainsFunc(l.runs[name], func(run *backend.Job) bool {
-		if !job.DueAt.IsZero() && !run.DueAt.IsZero() {
-			return job.DueAt.UnixMilli() == run.DueAt.UnixMilli()
+// grantAny grants the first free lock. If there is none, it returns the pod that holds the last.
+func (l *lockTable) grantAny(t *ticket, names ...string) (holder string) {
+	for _, name := range names {
+		switch {
+		case l.isDenied(name):
+			holder = otherPod
+		case l.holders[name] != nil:
+			holder = ownPod
+		default:
+			l.lastToken++
+			l.holders[name], t.tokens[name] = t, l.lastToken
+			if job := t.request.Job; job != nil {
+				l.jobs[name] = append(l.jobs[name], &run{job, running})
+			}
+			t.request.Notify(backend.Event{
+				Kind: backend.Granted, Grant: backend.Grant{Name: name, Token: l.lastToken},
+				SentAt: time.Now(), Remaining: grantDuration, Lease: grantDuration, RecordsOutcome: true,
+			})
+			return ""
 		}
-		return run.Keep > 0 && job.CalledAt.Sub(run.CalledAt) < run.Keep
-	})
+	}
+	return holder
+}
+
+func (t *ticket) waitFor(holder string) {
+	event := backend.Event{Kind: backend.Waiting, Holder: holder, Reason: "follower"}
+	if holder == ownPod {
+		event.Reason = "other-process"
+	}
+	if t.request.IsTry() && (t.patience == nil || holder != ownPod) {
+		event.Kind, t.isEnded = backend.Denied, true
+	}
+	if t.isEnded || holder != t.reportedHolder {
+		t.reportedHolder = holder
+		t.request.Notify(event)
+	}
+}
+
+// parentOf returns the semaphore or set of which a lock could be a slot or a partition.
+func parentOf(name string) (parent string, ok bool) {
+	withoutIndex := strings.TrimRight(name, "0123456789")
+	parent, ok = strings.CutSuffix(withoutIndex, "/")
+	return parent, ok && parent != "" && withoutIndex != name
+}
+
+// selects reports whether a name that was passed to the fake refers to a lock.
+func selects(selector, name string) bool {
+	parent, hasParent := parentOf(name)
+	return name == selector || hasParent && parent == selector
+}
+
+func (l *lockTable) isDenied(name string) bool {
+	if isDenied, ok := l.denied[name]; ok {
+		return isDenied
+	}
+	parent, hasParent := parentOf(name)
+	return hasParent && l.denied[parent]
+}
+
+func (l *lockTable) setDenied(selector string, isDenied bool) {
+	maps.DeleteFunc(l.denied, func(name string, _ bool) bool { return selects(selector, name) })
+	l.denied[selector] = isDenied
+}
+
+func (l *lockTable) revokeAll(selector string) {
+	for name := range l.holders {
+		if selects(selector, name) {
+			l.revoke(name, "revoked")
+		}
+	}
 }
 
 func (l *lockTable) revoke(name, reason string) {
-	if t := l.holders[name]; t != nil {
-		delete(l.holders, name)
-		grant := backend.Grant{Name: name, Token: t.tokens[name]}
-		t.request.Notify(backend.Event{Kind: backend.Revoked, Grant: grant, Reason: reason})
-	}
+	t := l.holders[name]
+	delete(l.holders, name)
+	t.endRun(backend.Interrupted)
+	grant := backend.Grant{Name: name, Token: t.tokens[name]}
+	t.request.Notify(backend.Event{Kind: backend.Revoked, Grant: grant, Reason: reason})
 }
 
 func (t *ticket) free(name string) {
@@ -121,10 +203,9 @@ func (t *ticket) free(name string) {
 	}
 }
 
-// forgetRun removes the record of a job that did not start.
-func (t *ticket) forgetRun() {
-	if name, job, runs := t.request.Name, t.request.Job, t.table.runs; job != nil {
-		runs[name] = slices.DeleteFunc(runs[name], func(run *backend.Job) bool { return run == job })
+func (t *ticket) endRun(outcome backend.Outcome) {
+	if name, job := t.request.Name, t.request.Job; job != nil {
+		t.table.jobs[name] = t.table.jobs[name].end(job, outcome)
 	}
 }
 
@@ -147,23 +228,24 @@ func (t *ticket) Abandon(grant backend.Grant) {
 	})
 }
 
-func (t *ticket) Release(grant backend.Grant) {
+func (t *ticket) Release(grant backend.Grant, _ bool) {
 	t.table.update(func() {
 		t.free(grant.Name)
-		t.forgetRun()
+		t.endRun(backend.NotStarted)
 		t.leaveQueue()
 		t.table.tickets = append(t.table.tickets, t)
 	})
 }
 
-func (t *ticket) Close(hasStarted bool, _ backend.Delivery) {
+func (t *ticket) Close(outcome backend.Outcome, _ backend.Delivery) {
 	t.table.update(func() {
 		for name := range t.tokens {
 			t.free(name)
 		}
-		if !hasStarted {
-			t.forgetRun()
+		if t.patience != nil {
+			t.patience.Stop()
 		}
+		t.endRun(outcome)
 		t.leaveQueue()
 	})
 }

@@ -30,28 +30,32 @@ const usage = `Runs a program only while holding a tenure lock, so that one inst
 
 The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program and its descendants
 receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The exit status is that of the program, or
-125 if tenure-run itself fails, 126 if the program cannot be executed, and 127 if it is not found.
+124 if a job was cut off but exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be executed, and
+127 if it is not found.
 
   --lock NAME       use this named lock instead of the default lock. Programs with different locks can run at the same
                     time in different pods
   --try             for a job that a scheduler starts in every pod: exit with status 0 if the job is running or has
                     already run, and do not restart the program if the lock is lost. Requires --lock
-  --keep 20s        with --try: keep the lock for at least this long after the job starts, so that a pod with a late
-                    clock does not run it again. Choose a value shorter than the interval between runs
-  --due TIME        with --try: the time at which this occurrence was due, in RFC 3339 or Unix seconds. Each occurrence
-                    runs once, however late a pod reaches it
+  --keep 20s        with --try, and without --due or --period: skip the job if it started less than this long ago.
+                    Choose a value shorter than the interval between runs
+  --due TIME        with --try: the time at which this occurrence was due, such as 2026-03-01T02:00:00Z, 20260301 or
+                    Unix seconds. Each occurrence runs once, however late a pod reaches it
   --period 1h       with --try: the interval of the job, from which the due time is derived. The default of --keep is
                     then at most half of the period
+  --retry-failed    with --try: run an occurrence again if its last run exited with a status other than 0
   --max-hold 10m    stop the program and release the lock after this time, as if the lock had been lost
   --then wait|exit  after losing the lock, reacquire it and restart the program (default), or exit
   --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease, or a
                     quarter with --lock). The lease must be at least five times as long: see TENURE_LEASE_DURATION, or
                     lease.duration in the chart
 
+A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in seconds.
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
 `
 
 const (
+	cutOff    = 124
 	fault     = 125
 	cannotRun = 126
 	noProgram = 127
@@ -65,51 +69,22 @@ func main() {
 }
 
 func run(args []string) int {
-	flags := flag.NewFlagSet("tenure-run", flag.ContinueOnError)
-	flags.Usage = func() { fmt.Fprint(flags.Output(), usage) }
-	then := flags.String("then", "wait", "")
-	stopTime := flags.Duration("stop-time", 0, "")
-	name := flags.String("lock", "", "")
-	isTry := flags.Bool("try", false, "")
-	var keep time.Duration // zero selects the client's default
-	flags.Func("keep", "", func(text string) (err error) {
-		if keep, err = time.ParseDuration(text); keep <= 0 {
-			keep = -1
-		}
-		return err
-	})
-	var due time.Time
-	flags.Func("due", "", func(text string) (err error) {
-		due, err = parseDue(text)
-		return err
-	})
-	period := flags.Duration("period", 0, "")
-	maxHold := flags.Duration("max-hold", 0, "")
-	switch err := flags.Parse(args); {
+	o, err := parseOptions(args, time.Now())
+	switch {
 	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(os.Stderr, usage)
 		return 0
+	case errors.Is(err, errNoProgram):
+		fmt.Fprint(os.Stderr, usage)
+		return fault
 	case err != nil:
-		return fault
-	case flags.NArg() == 0:
-		flags.Usage()
-		return fault
-	case *then != "wait" && *then != "exit":
-		say("--then must be wait or exit, not %q", *then)
-		return fault
-	case *stopTime < 0:
-		say("--stop-time must not be negative, but is %v", *stopTime)
-		return fault
-	case *maxHold < 0:
-		say("--max-hold must not be negative, but is %v", *maxHold)
-		return fault
-	case !*isTry && (*period != 0 || !due.IsZero()):
-		say("--due and --period require --try")
-		return fault
-	case *isTry && *name == "":
-		say("--try requires --lock NAME to identify the job")
+		say("%v", err)
 		return fault
 	}
-	path, err := exec.LookPath(flags.Arg(0))
+	for _, warning := range o.warnings(time.Now()) {
+		say("warning: %s", warning)
+	}
+	path, err := exec.LookPath(o.command[0])
 	if err != nil {
 		say("%v", err)
 		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
@@ -123,33 +98,28 @@ func run(args []string) int {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	s := &supervisor{path: path, command: flags.Args(), once: *then == "exit" || *isTry, end: cancel}
+	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
 	signals := make(chan os.Signal, 64)
 	signal.Notify(signals)
 	mindTerminal()
 	go s.pass(signals)
-	if !*isTry {
+	if !o.isTry {
 		say("waiting for the lock")
 	}
 	slog.SetDefault(slog.New(operator{}))
-	os.Args = flags.Args() // by which the client names itself to others: they want to know what runs
+	os.Args = o.command // by which the client names itself to others: they want to know what runs
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
-	lock := tenure.Lock{Name: *name, Keep: keep, StopTime: 2 * *stopTime, OnOverrun: func() {
+	lock := tenure.Lock{Name: o.lock, Keep: o.keepTime(), StopTime: 2 * o.stopTime, OnOverrun: func() {
 		say("%s is still running, although another pod may now acquire the lock", path)
 	}}
-	lock.Due, lock.Period, lock.MaxHold = due, *period, *maxHold
+	lock.Due, lock.Period, lock.MaxHold, lock.RetryFailed = o.due, o.period, o.maxHold, o.retryFailed
 	backend.RenewAfterPause = false
-	run := lock.Run
-	if *isTry {
-		run = func(ctx context.Context, work tenure.Work) error {
-			ran, err := lock.TryRun(ctx, work)
-			if err == nil && !ran {
-				say("skipping %s because the job %q is running or has already run", path, *name)
-			}
-			return err
-		}
+	if o.isTry {
+		err = s.runJob(ctx, lock)
+	} else {
+		err = lock.Run(ctx, s.hold)
 	}
-	switch err := run(ctx, s.hold); {
+	switch {
 	case errors.Is(err, tenure.ErrAddress):
 		say("TENURE_URL: %s", words(err.Error()))
 		return fault
@@ -157,11 +127,11 @@ func run(args []string) int {
 		say("not running %s: %s", path, words(err.Error()))
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
-	case *stopTime == 0 && err != nil, errors.Is(err, tenure.ErrInvalid):
+	case o.stopTime == 0 && err != nil, errors.Is(err, tenure.ErrInvalid):
 		say("%s", words(err.Error()))
 		return fault
 	case err != nil:
-		say("--stop-time %v needs a lease of %v or more (%v)", *stopTime, 5**stopTime, err)
+		say("--stop-time %v needs a lease of %v or more (%v)", o.stopTime, 5*o.stopTime, err)
 		return fault
 	}
 	return s.status
@@ -171,6 +141,7 @@ type supervisor struct {
 	path    string
 	command []string
 	once    bool
+	isJob   bool
 	// end ends Run. The status is final then.
 	end    context.CancelFunc
 	status int
@@ -180,6 +151,8 @@ type supervisor struct {
 	running *program
 	// stopped: somebody wants us to stop, so nothing is started any more.
 	stopped bool
+	// wasSignalled is true once tenure-run has received a signal that stops the program.
+	wasSignalled bool
 }
 
 // pass hands signals on to the program. While there is none, those that stop a program end the waiting.
@@ -198,7 +171,7 @@ func (s *supervisor) pass(signals <-chan os.Signal) {
 				s.status = bySignal + int(signal)
 				s.end()
 			}
-			s.stopped = true
+			s.stopped, s.wasSignalled = true, true
 		}
 		s.mu.Unlock()
 	}
@@ -223,6 +196,7 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 		p.killAll()
 	}
 	s.ended(p.status, s.once)
+	s.reportCutOff(context.Cause(ctx))
 	return nil
 }
 
@@ -296,6 +270,10 @@ type operator struct{ slog.Handler }
 func (operator) Enabled(context.Context, slog.Level) bool { return true }
 
 func (operator) Handle(_ context.Context, record slog.Record) error {
+	if record.Level == slog.LevelWarn {
+		say("warning: %s", words(record.Message))
+		return nil
+	}
 	say("%s", words(record.Message))
 	return nil
 }

@@ -5,6 +5,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 	"time"
 )
@@ -23,6 +24,9 @@ type Request struct {
 	Name string
 	// Of is the number of partitions in the set.
 	Of int
+	// Permits, if positive, requests any one of this many slots of Name. A backend that cannot serve such a request
+	// denies it with the reason OldVersion.
+	Permits int
 	// TryUntil, unless zero, makes the request a try, which does not queue. A polling backend gives up at this time.
 	TryUntil time.Time
 	// IsFIFO exempts a queued request from balancing, so that no later request passes it. Only a session supports it.
@@ -40,14 +44,8 @@ type Request struct {
 // IsTry reports whether the request is denied rather than queued when the lock is unavailable.
 func (r Request) IsTry() bool { return !r.TryUntil.IsZero() }
 
-// Job identifies one run of a scheduled job.
-type Job struct {
-	Run      string
-	CalledAt time.Time
-	// DueAt is zero if the occurrence is unknown.
-	DueAt time.Time
-	Keep  time.Duration
-}
+// SlotName returns the name of a semaphore's slot or a share's partition.
+func SlotName(name string, index int) string { return name + "/" + strconv.Itoa(index) }
 
 // Grant identifies one acquisition of a lock.
 type Grant struct {
@@ -84,11 +82,17 @@ type Event struct {
 	// The deadline is SentAt plus Remaining. SentAt precedes the message that the sidecar responded to.
 	SentAt    time.Time
 	Remaining time.Duration
-	// Lease is the most time that a grant can have left, or zero if the backend does not know it.
+	// Lease is the configured usable lease, or zero if the backend does not know it. Remaining exceeds it while the
+	// lease of the default lock is stretched.
 	Lease          time.Duration
 	IsWanted       bool
 	Holder, Reason string
 	Err            error
+	// RecordsOutcome is true if a granted job's outcome will be recorded.
+	RecordsOutcome bool
+	// Message and IsRoutine explain the denial of a job. A sidecar older than 0.7.0 sets neither.
+	Message   string
+	IsRoutine *bool
 }
 
 // Delivery is how long Ticket.Close waits. Every wait is bounded.
@@ -120,12 +124,13 @@ type Ticket interface {
 	// Abandon stops renewing a grant whose work may still be running.
 	Abandon(grant Grant)
 	// Release releases a grant whose work has stopped, and continues the request. The token is never granted again.
-	// For a job, it is called only if the job has not started.
-	Release(grant Grant)
+	// For a job, it is called only if the job has not started. wasNotRenewed marks the release as an involuntary loss.
+	Release(grant Grant, wasNotRenewed bool)
 	// Decline keeps the current partitions of a share and declines further ones.
 	Decline()
-	// Close ends the request and releases all its grants, including any that are still in transit.
-	Close(hasStarted bool, delivery Delivery)
+	// Close ends the request and releases all its grants, including any that are still in transit. The
+	// outcome matters only for a job.
+	Close(outcome Outcome, delivery Delivery)
 	Status() Status
 }
 
@@ -134,6 +139,12 @@ const (
 	TooManyLocks   = "too_many_locks"
 	TooManyWaiters = "too_many_waiters"
 )
+
+// OldVersion is the reason for denying a request that the sidecar or the Raft leader does not support.
+const OldVersion = "old-version"
+
+// MaxHoldElapsed is the text of the cause with which a hold's context ends after the maximum hold time.
+const MaxHoldElapsed = "the maximum hold time has elapsed"
 
 // Rejection is an error that the sidecar returned for a request.
 type Rejection struct{ Code, Message string }

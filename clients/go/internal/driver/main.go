@@ -31,6 +31,7 @@ type order struct {
 	DueAt        int64
 	PeriodMs     int64
 	Blocks       bool
+	RetryFailed  bool
 }
 
 // orders has a channel for the function of each lock, by its name.
@@ -46,7 +47,7 @@ func main() {
 	untilSignal := sync.OnceValues(func() (context.Context, context.CancelFunc) {
 		return signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	})
-	others := background{calls: map[string]mutexCall{}, continues: make(chan struct{}, 16)}
+	others := background{calls: map[string]mutexCall{}, continues: make(chan struct{}, 16), fake: installFake()}
 	var runs sync.WaitGroup
 	over := make(chan struct{})
 	go func() {
@@ -87,6 +88,7 @@ func run(ctx context.Context, how order) bool {
 	if how.DueAt != 0 {
 		lock.Due = time.UnixMilli(how.DueAt)
 	}
+	lock.RetryFailed = how.RetryFailed
 	if how.TellsOverrun {
 		lock.OnOverrun = func() { say(`{"seen":"overrun"}`) }
 	}

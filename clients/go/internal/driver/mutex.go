@@ -10,11 +10,12 @@ import (
 	"time"
 
 	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/tenuretest"
 )
 
 var errBody = errors.New("the body failed")
 
-// mutexCall is a call that the command "locks" started.
+// mutexCall is a call that the command "locks" or "schedules" started.
 type mutexCall struct {
 	cancel context.CancelFunc
 	// result receives the result with which the body ends.
@@ -26,6 +27,7 @@ type background struct {
 	calls     map[string]mutexCall
 	election  *tenure.Election
 	continues chan struct{}
+	fake      *tenuretest.Sidecar
 }
 
 // execute reports whether the command was one of its own.
@@ -48,6 +50,21 @@ func (b *background) execute(command order) bool {
 			}
 			emit(map[string]any{"seen": outcomeOf(err), "call": label})
 		}()
+	case program == "schedules":
+		ctx, cancel := context.WithCancel(context.Background())
+		call = mutexCall{cancel, make(chan error, 1)}
+		b.calls[label] = call
+		lock.Keep, lock.Period = milliseconds(command.KeepMs), milliseconds(command.PeriodMs)
+		if lock.RetryFailed = command.RetryFailed; command.DueAt != 0 {
+			lock.Due = time.UnixMilli(command.DueAt)
+		}
+		go func() { emit(map[string]any{"seen": call.schedule(ctx, lock, label), "call": label}) }()
+	case program == "denies":
+		b.fake.Deny(command.Lock)
+	case program == "grants":
+		b.fake.Grant(command.Lock)
+	case program == "revokes":
+		b.fake.Revoke(command.Lock)
 	case program == "returns" && isActive:
 		call.result <- nil
 	case program == "fails" && isActive:
@@ -86,13 +103,30 @@ func (c mutexCall) run(ctx context.Context, lock tenure.Lock, label string, time
 	if err != nil {
 		return err
 	}
+	return cmp.Or(c.body(hold, label), hold.Release())
+}
+
+// schedule runs the body as a job, and returns the final event.
+func (c mutexCall) schedule(ctx context.Context, lock tenure.Lock, label string) string {
+	hasRun, err := lock.TryRun(ctx, func(_ context.Context, hold *tenure.Hold) error { return c.body(hold, label) })
+	switch {
+	case err != nil:
+		fmt.Fprintln(os.Stderr, err)
+		return outcomeOf(err)
+	case hasRun:
+		return "ran"
+	default:
+		return "skipped"
+	}
+}
+
+func (c mutexCall) body(hold *tenure.Hold, label string) error {
 	emit(map[string]any{"seen": "held", "call": label, "lock": hold.Name(), "token": hold.Token()})
 	stop := context.AfterFunc(hold.Context(), func() {
 		emit(map[string]any{"seen": "lost", "call": label, "lock": hold.Name()})
 	})
-	err = <-c.result
-	stop()
-	return cmp.Or(err, hold.Release())
+	defer stop()
+	return <-c.result
 }
 
 func outcomeOf(err error) string {

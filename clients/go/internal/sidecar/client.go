@@ -75,7 +75,8 @@ func (c *Client) reportOutage(since time.Time, err error) {
 	}
 	c.mu.Unlock()
 	if isDue {
-		slog.Warn(fmt.Sprintf("tenure: %v. Retrying; TENURE_URL sets the address", err))
+		// A slow log handler must not delay the next renewal.
+		go slog.Warn(fmt.Sprintf("tenure: %v. Retrying; TENURE_URL sets the address", err))
 	}
 }
 
@@ -100,6 +101,9 @@ func (c *Client) reportRetry(request backend.Request, err error) {
 	}
 	c.rejectedAt[code] = time.Now()
 }
+
+// pollerIDs contains the client IDs of this process's active pollers.
+var pollerIDs sync.Map
 
 var invalidIDCharacters = regexp.MustCompile("[^A-Za-z0-9._-]+")
 

@@ -16,6 +16,8 @@ import (
 const (
 	// idleWait is the duration of a long poll while the request holds nothing.
 	idleWait = 10 * time.Second
+	// maxHolderWait bounds the long poll of a holder whose sidecar announces its lease.
+	maxHolderWait = 500 * time.Millisecond
 	// maxPollingKeep is the longest keep time that the HTTP API accepts.
 	maxPollingKeep = time.Hour
 	// firstTryMargin lets a job with a very short keep time make one attempt after the probe for a session.
@@ -26,6 +28,7 @@ const (
 type lockStatus struct {
 	Token       int64
 	RemainingMs float64
+	LeaseMs     float64
 	Reason      string
 	Holder      string `json:"name"`
 	Client      string
@@ -76,7 +79,8 @@ type poller struct {
 type spentToken struct {
 	token int64
 	// releasedAt is when the last attempt to release the token ended. It is zero during an attempt.
-	releasedAt time.Time
+	releasedAt    time.Time
+	wasNotRenewed bool
 }
 
 func startPoller(client *Client, request backend.Request) *poller {
@@ -94,6 +98,8 @@ func startPoller(client *Client, request backend.Request) *poller {
 
 func (p *poller) run(ctx context.Context) {
 	defer close(p.stopped)
+	pollerIDs.Store(p.id, true)
+	defer pollerIDs.Delete(p.id)
 	var (
 		index        int64
 		wait         time.Duration
@@ -146,7 +152,9 @@ func (p *poller) run(ctx context.Context) {
 		}
 		if status.Reason == "other-process" && status.Client != otherProcess && !isTrying {
 			otherProcess = status.Client
-			slog.Info("tenure: waiting for the lock, which another process in this pod holds: " + otherProcess)
+			if _, isOwn := pollerIDs.Load(otherProcess); !isOwn {
+				go slog.Info("tenure: waiting for the lock, which another process in this pod holds: " + otherProcess)
+			}
 		}
 		index, wait = status.Index, p.apply(status, sentAt, !isTrying && wait == idleWait)
 		if isTrying && status.Token == 0 {
@@ -170,6 +178,7 @@ func (p *poller) poll(
 	switch name := escapeName(p.request.Name); {
 	case name == "":
 		call.method, call.url = http.MethodGet, "/leader"
+		query += "&stretch=true&continuous=true"
 	case p.request.Of > 0:
 		call.url, call.body = "/shares/"+name, shareBody{p.request.Of, !isDeclining}
 	default:
@@ -229,11 +238,14 @@ func (p *poller) deny(status lockStatus) {
 
 // apply turns a response into events, and returns the duration of the next long poll.
 func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.Duration {
-	remaining := milliseconds(status.RemainingMs)
+	remaining, lease := milliseconds(status.RemainingMs), milliseconds(max(0, status.LeaseMs))
 	wait := idleWait
 	if len(status.Locks) > 0 {
 		// A deadline counts from the start of its poll, so a holder keeps its polls short.
 		wait = max(0, time.Until(sentAt.Add(remaining))/16)
+		if lease > 0 {
+			wait = min(wait, lease/16, maxHolderWait)
+		}
 	}
 	var unreleased []backend.Grant
 
@@ -256,7 +268,7 @@ func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.D
 			continue
 		}
 		p.owed[lock.Name] = lock.Token
-		event := backend.Event{Kind: backend.Renewed, Grant: grant, SentAt: sentAt, Remaining: remaining}
+		event := backend.Event{Kind: backend.Renewed, Grant: grant, SentAt: sentAt, Remaining: remaining, Lease: lease}
 		if _, isKnown := p.grants[grant]; !isKnown {
 			if wasIdle {
 				wait = 0 // The grant came at an unknown point of a long wait, so its deadline is needlessly early.
@@ -287,8 +299,13 @@ func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.D
 // resign releases a lock. If the token is 0, the client ID selects the hold.
 func (p *poller) resign(grant backend.Grant, keep time.Duration) error {
 	call := httpCall{method: http.MethodPost, url: p.client.address + "/resign", timeout: responseTimeout}
+	p.mu.Lock()
+	spent := p.spent[grant.Name]
+	p.mu.Unlock()
 	if grant.Name != "" {
 		call.url = p.client.address + "/locks/" + escapeName(grant.Name) + "/resign?client=" + p.id
+	} else if spent.token == grant.Token && spent.wasNotRenewed {
+		call.url += "?expiring=true"
 	}
 	call.body = struct {
 		Token  int64 `json:"token,omitempty"`
@@ -316,7 +333,7 @@ func (p *poller) Abandon(grant backend.Grant) {
 	}
 }
 
-func (p *poller) Release(grant backend.Grant) {
+func (p *poller) Release(grant backend.Grant, wasNotRenewed bool) {
 	p.mu.Lock()
 	isDeclining := p.isDeclining && len(p.abandoned) == 0
 	p.mu.Unlock()
@@ -330,7 +347,7 @@ func (p *poller) Release(grant backend.Grant) {
 
 	p.mu.Lock()
 	delete(p.grants, grant)
-	p.spent[grant.Name] = spentToken{token: grant.Token}
+	p.spent[grant.Name] = spentToken{token: grant.Token, wasNotRenewed: wasNotRenewed}
 	isOwed := p.owed[grant.Name] == grant.Token
 	if isOwed {
 		delete(p.owed, grant.Name)
@@ -342,7 +359,7 @@ func (p *poller) Release(grant backend.Grant) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spent[grant.Name] = spentToken{grant.Token, time.Now()}
+	p.spent[grant.Name] = spentToken{grant.Token, time.Now(), wasNotRenewed}
 	delete(p.abandoned, grant)
 	signal(p.resume)
 }
@@ -353,7 +370,8 @@ func (p *poller) Decline() {
 	p.isDeclining = true
 }
 
-func (p *poller) Close(hasStarted bool, delivery backend.Delivery) {
+func (p *poller) Close(outcome backend.Outcome, delivery backend.Delivery) {
+	hasStarted := outcome != backend.NotStarted
 	// Polling ends first, because a pending poll would acquire the lock again.
 	p.stop()
 	p.mu.Lock()

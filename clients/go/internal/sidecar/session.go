@@ -34,6 +34,8 @@ type session struct {
 	outage    error
 	pollUntil time.Time
 	lease     time.Duration
+	// features is from the hello of the current connection, and is nil until that has arrived.
+	features []string
 
 	renewalTimer *time.Timer
 	// renewalAt is zero if no renewal is scheduled.
@@ -109,7 +111,7 @@ func (s *session) run() {
 func (s *session) serve(stream *stream) error {
 	defer stream.close()
 	s.mu.Lock()
-	s.stream, s.unansweredSince = stream, time.Time{}
+	s.stream, s.features, s.unansweredSince = stream, nil, time.Time{}
 	for _, ticket := range s.ticketsInOrder() {
 		ticket.sendRequest()
 	}
@@ -169,7 +171,12 @@ func (s *session) dispatch(message sidecarMessage) {
 	}
 	switch message.Event {
 	case "hello":
-		s.lease = milliseconds(message.LeaseMs)
+		s.lease, s.features = milliseconds(message.LeaseMs), append([]string{}, message.Features...)
+		for _, ticket := range s.ticketsInOrder() {
+			if ticket.awaitsHello {
+				ticket.sendRequest()
+			}
+		}
 	case "renewed":
 		for _, ticket := range s.tickets {
 			for _, grant := range ticket.grants {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
 )
 
 var (
@@ -22,25 +24,29 @@ var (
 
 // clientMessage and sidecarMessage are specified in docs/reference/session-protocol.md.
 type clientMessage struct {
-	Op     string           `json:"op"`
-	ID     int64            `json:"id,omitempty"`
-	Name   string           `json:"name,omitempty"`
-	At     timestamp        `json:"at,omitempty"`
-	Try    bool             `json:"try,omitempty"`
-	FIFO   bool             `json:"fifo,omitempty"`
-	Job    *jobMessage      `json:"job,omitempty"`
-	Token  int64            `json:"token,omitempty"`
-	Of     int              `json:"of,omitempty"`
-	More   *bool            `json:"more,omitempty"`
-	Held   map[string]int64 `json:"held,omitempty"`
-	KeepMs *int64           `json:"keepMs,omitempty"`
+	Op      string           `json:"op"`
+	ID      int64            `json:"id,omitempty"`
+	Name    string           `json:"name,omitempty"`
+	At      timestamp        `json:"at,omitempty"`
+	Try     bool             `json:"try,omitempty"`
+	FIFO    bool             `json:"fifo,omitempty"`
+	Job     *jobMessage      `json:"job,omitempty"`
+	Token   int64            `json:"token,omitempty"`
+	Of      int              `json:"of,omitempty"`
+	Permits int              `json:"permits,omitempty"`
+	More    *bool            `json:"more,omitempty"`
+	Held    map[string]int64 `json:"held,omitempty"`
+	KeepMs  *int64           `json:"keepMs,omitempty"`
+	Outcome backend.Outcome  `json:"outcome,omitempty"`
 }
 
 type jobMessage struct {
-	Run      string `json:"run"`
-	CalledAt int64  `json:"calledAt"`
-	KeepMs   int64  `json:"keepMs"`
-	DueAt    *int64 `json:"dueAt,omitempty"`
+	Run         string `json:"run"`
+	CalledAt    int64  `json:"calledAt"`
+	KeepMs      int64  `json:"keepMs"`
+	DueAt       *int64 `json:"dueAt,omitempty"`
+	PeriodMs    int64  `json:"periodMs,omitempty"`
+	RetryFailed bool   `json:"retryFailed,omitempty"`
 }
 
 type sidecarMessage struct {
@@ -53,6 +59,9 @@ type sidecarMessage struct {
 	Holder, Reason string
 	Wanted         bool
 	Code, Message  string
+	Features       []string
+	RecordsOutcome bool
+	Routine        *bool
 }
 
 // timestamp is the monotonic clock in milliseconds since clockOrigin. It is never zero, which JSON encoding omits.

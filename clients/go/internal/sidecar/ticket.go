@@ -16,6 +16,10 @@ type sessionTicket struct {
 	id int64
 	// grants contains the unreleased grants by lock name.
 	grants map[string]*sessionGrant
+	// slot is the slot that was granted to a semaphore, or "". From then on, the request is a hold of that lock.
+	slot string
+	// awaitsHello is true if the request was not sent, because it depends on the features of the sidecar.
+	awaitsHello bool
 	// releasedTokens contains the last token that was released for each partition of a share.
 	releasedTokens map[string]int64
 	// fallback serves the request instead if the sidecar does not support sessions.
@@ -35,10 +39,13 @@ type sessionGrant struct {
 
 func (t *sessionTicket) isShare() bool { return t.request.Of > 0 }
 
+func (t *sessionTicket) lockName() string { return cmp.Or(t.slot, t.request.Name) }
+
 // sendRequest starts the request on the current connection, or resumes its grants there.
 func (t *sessionTicket) sendRequest() {
-	message := clientMessage{Op: "acquire", ID: t.id, Name: t.request.Name, At: currentTimestamp()}
-	switch grant, job := t.grants[t.request.Name], t.request.Job; {
+	message := clientMessage{Op: "acquire", ID: t.id, Name: t.lockName(), At: currentTimestamp()}
+	t.awaitsHello = false
+	switch grant, job := t.grants[t.lockName()], t.request.Job; {
 	case t.isShare():
 		message = t.shareMessage()
 		message.Held = map[string]int64{}
@@ -52,12 +59,22 @@ func (t *sessionTicket) sendRequest() {
 	case grant != nil:
 		message.Token = grant.Token
 	case job != nil:
-		message.Job = &jobMessage{Run: job.Run, CalledAt: job.CalledAt.UnixMilli(), KeepMs: job.Keep.Milliseconds()}
+		message.Job = &jobMessage{
+			Run: job.Run, CalledAt: job.CalledAt.UnixMilli(), KeepMs: job.Keep.Milliseconds(),
+			PeriodMs: job.Period.Milliseconds(), RetryFailed: job.RetryFailed,
+		}
 		if dueAt := job.DueAt.UnixMilli(); !job.DueAt.IsZero() {
 			message.Job.DueAt = &dueAt
 		}
+	case t.request.Permits > 0 && t.session.features == nil:
+		t.awaitsHello = true
+		return
+	case t.request.Permits > 0 && !slices.Contains(t.session.features, "permits"):
+		// An older sidecar would ignore the field, and grant the lock that has the semaphore's name.
+		t.deny(sidecarMessage{Reason: backend.OldVersion})
+		return
 	default:
-		message.Try, message.FIFO = t.request.IsTry(), t.request.IsFIFO
+		message.Try, message.FIFO, message.Permits = t.request.IsTry(), t.request.IsFIFO, t.request.Permits
 	}
 	t.wasSent = true
 	t.session.send(message)
@@ -73,7 +90,12 @@ func (t *sessionTicket) shareMessage() clientMessage {
 }
 
 func (t *sessionTicket) handle(message sidecarMessage) {
-	name := t.request.Name
+	if t.request.Permits > 0 && message.Event == "granted" && message.Name != "" && message.Name != t.slot {
+		t.lose(t.grants[t.slot], "expired")
+		clear(t.grants)
+		t.slot = message.Name
+	}
+	name := t.lockName()
 	if t.isShare() {
 		name = message.Name
 	}
@@ -106,8 +128,7 @@ func (t *sessionTicket) handle(message sidecarMessage) {
 		t.rejection = nil
 		t.request.Notify(backend.Event{Kind: backend.Waiting, Holder: message.Holder, Reason: message.Reason})
 	case "denied":
-		t.detach(message.Reason)
-		t.request.Notify(backend.Event{Kind: backend.Denied, Holder: message.Holder, Reason: message.Reason})
+		t.deny(message)
 	case "error":
 		t.reject(backend.Rejection{Code: message.Code, Message: message.Message})
 	}
@@ -122,6 +143,7 @@ func (t *sessionTicket) extend(kind backend.Kind, grant *sessionGrant, message s
 	}
 	t.request.Notify(backend.Event{
 		Kind: kind, Grant: grant.Grant, SentAt: sentAt, Remaining: remaining, Lease: s.lease,
+		RecordsOutcome: message.RecordsOutcome,
 	})
 	now, stopAt := time.Now(), grant.deadline.Add(-cmp.Or(t.request.StopTime, s.lease/4))
 	s.renewBy(now.Add(max(0, stopAt.Sub(now)) / 2))
@@ -142,6 +164,14 @@ func (t *sessionTicket) detach(reason string) bool {
 		t.lose(grant, reason)
 	}
 	return t.isShare() || len(t.grants) == 0
+}
+
+func (t *sessionTicket) deny(denial sidecarMessage) {
+	t.detach(denial.Reason)
+	t.request.Notify(backend.Event{
+		Kind: backend.Denied, Holder: denial.Holder, Reason: denial.Reason,
+		Message: denial.Message, IsRoutine: denial.Routine,
+	})
 }
 
 func (t *sessionTicket) reject(err error) {
@@ -165,6 +195,10 @@ func (t *sessionTicket) reject(err error) {
 }
 
 func (t *sessionTicket) fallBack() {
+	if t.request.Permits > 0 {
+		t.deny(sidecarMessage{Reason: backend.OldVersion})
+		return
+	}
 	t.fallback = startPoller(t.session.client, t.request)
 	if t.isDeclining {
 		t.fallback.Decline()
@@ -203,7 +237,7 @@ func (t *sessionTicket) Abandon(grant backend.Grant) {
 	}, func(fallback backend.Ticket) { fallback.Abandon(grant) })
 }
 
-func (t *sessionTicket) Release(grant backend.Grant) {
+func (t *sessionTicket) Release(grant backend.Grant, wasNotRenewed bool) {
 	t.route(func() {
 		isCurrent := t.grants[grant.Name] != nil && t.grants[grant.Name].Grant == grant
 		if isCurrent {
@@ -216,10 +250,11 @@ func (t *sessionTicket) Release(grant backend.Grant) {
 			t.releasedTokens[grant.Name] = max(t.releasedTokens[grant.Name], grant.Token)
 			t.session.send(clientMessage{Op: "release", ID: t.id, Name: grant.Name, Token: grant.Token})
 		} else if isCurrent {
-			t.end(false)
+			t.end(backend.NotStarted)
+			t.slot = ""
 			t.session.enqueue(t)
 		}
-	}, func(fallback backend.Ticket) { fallback.Release(grant) })
+	}, func(fallback backend.Ticket) { fallback.Release(grant, wasNotRenewed) })
 }
 
 func (t *sessionTicket) Decline() {
@@ -232,26 +267,33 @@ func (t *sessionTicket) Decline() {
 }
 
 // end releases the request, and returns the stream that carries the release, or nil if none was sent.
-func (t *sessionTicket) end(hasStarted bool) *stream {
+func (t *sessionTicket) end(outcome backend.Outcome) *stream {
 	s := t.session
 	if s.tickets[t.id] != t {
 		return nil
 	}
 	delete(s.tickets, t.id)
+	if t.awaitsHello {
+		return nil
+	}
 	message := clientMessage{Op: "release", ID: t.id}
-	if t.request.Job != nil && !hasStarted {
+	switch {
+	case t.request.Job == nil, outcome == backend.Unknown:
+	case outcome == backend.NotStarted:
 		message.KeepMs = new(int64)
+	default:
+		message.Outcome = outcome
 	}
 	s.send(message)
 	return s.stream
 }
 
-func (t *sessionTicket) Close(hasStarted bool, delivery backend.Delivery) {
+func (t *sessionTicket) Close(outcome backend.Outcome, delivery backend.Delivery) {
 	var stream *stream
 	t.route(func() {
 		t.isClosed = true
-		stream = t.end(hasStarted)
-	}, func(fallback backend.Ticket) { fallback.Close(hasStarted, delivery) })
+		stream = t.end(outcome)
+	}, func(fallback backend.Ticket) { fallback.Close(outcome, delivery) })
 	switch {
 	case stream == nil:
 	case delivery == backend.Written:

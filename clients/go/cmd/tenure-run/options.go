@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"regexp"
+	"time"
+)
+
+// maxPlausibleDueDistance separates late or early runs from values that were not meant as a time.
+const maxPlausibleDueDistance = 366 * day
+
+var errNoProgram = errors.New("no program was given")
+
+// flagName matches the name of an option in a message of package flag, which writes it with one dash.
+var flagName = regexp.MustCompile(`(flag |: |for )-(\w)`)
+
+// options is a parsed command line.
+type options struct {
+	lock, then                      string
+	isTry, retryFailed              bool
+	stopTime, keep, period, maxHold time.Duration
+	due                             time.Time
+	command                         []string
+	// given contains the names of the options that the command line sets.
+	given map[string]bool
+}
+
+func parseOptions(args []string, now time.Time) (*options, error) {
+	o := &options{given: map[string]bool{}}
+	flags := flag.NewFlagSet("tenure-run", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.StringVar(&o.lock, "lock", "", "")
+	flags.StringVar(&o.then, "then", "wait", "")
+	flags.BoolVar(&o.isTry, "try", false, "")
+	flags.BoolVar(&o.retryFailed, "retry-failed", false, "")
+	for name, target := range map[string]*time.Duration{
+		"stop-time": &o.stopTime, "keep": &o.keep, "period": &o.period, "max-hold": &o.maxHold,
+	} {
+		flags.Func(name, "", func(text string) (err error) {
+			*target, err = parseDuration(text)
+			return err
+		})
+	}
+	flags.Func("due", "", func(text string) (err error) {
+		o.due, err = parseDue(text, now)
+		return err
+	})
+	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
+		return nil, err
+	} else if err != nil {
+		return nil, fmt.Errorf("%s. See tenure-run --help", flagName.ReplaceAllString(err.Error(), "$1--$2"))
+	}
+	flags.Visit(func(option *flag.Flag) { o.given[option.Name] = true })
+	o.command = flags.Args()
+	return o, o.validate()
+}
+
+func (o *options) validate() error {
+	switch {
+	case len(o.command) == 0:
+		return errNoProgram
+	case o.then != "wait" && o.then != "exit":
+		return fmt.Errorf("--then must be wait or exit, not %q", o.then)
+	case o.stopTime < 0:
+		return fmt.Errorf("--stop-time must not be negative, but is %v", o.stopTime)
+	case o.maxHold < 0:
+		return fmt.Errorf("--max-hold must not be negative, but is %v", o.maxHold)
+	case !o.isTry && (o.period != 0 || !o.due.IsZero()):
+		return errors.New("--due and --period require --try")
+	case !o.isTry && o.retryFailed:
+		return errors.New("--retry-failed requires --try")
+	case o.isTry && o.lock == "":
+		return errors.New("--try requires --lock NAME to identify the job")
+	}
+	return nil
+}
+
+// warnings describes the options that do not have their apparent effect. They are not errors, because command lines
+// that contain them must keep working.
+func (o *options) warnings(now time.Time) []string {
+	var warnings []string
+	warnIf := func(applies bool, warning string) {
+		if applies {
+			warnings = append(warnings, warning)
+		}
+	}
+	warnIf(o.given["lock"] && o.lock == "",
+		"--lock is empty, so the program uses the default lock. Is a variable unset?")
+	warnIf(o.given["keep"] && !o.isTry,
+		"--keep has no effect without --try, so the program runs in one pod after another")
+	warnIf(o.keep < 0 && o.isTry, "--keep is negative, and is treated as 0")
+	warnIf(o.given["period"] && o.period == 0,
+		"--period 0 has no effect. To run a job once per interval, use --try with a positive period")
+	warnIf(o.given["stop-time"] && o.stopTime == 0, "--stop-time 0 has no effect, and the default applies")
+	warnIf(o.given["then"] && o.then == "wait" && o.isTry,
+		"--then wait has no effect with --try, which never restarts the program")
+	warnIf(!o.due.IsZero() && now.Sub(o.due).Abs() > maxPlausibleDueDistance,
+		"--due is read as "+o.due.UTC().Format(time.RFC3339)+", which is more than a year from now")
+	return warnings
+}
+
+// keepTime returns the value for Lock.Keep, in which zero selects the default and a negative value means none.
+func (o *options) keepTime() time.Duration {
+	switch {
+	case !o.isTry:
+		return 0
+	case o.given["keep"] && o.keep <= 0:
+		return -1
+	}
+	return o.keep
+}

@@ -1,0 +1,39 @@
+package backend
+
+import "time"
+
+// DefaultKeep is the keep time of a job, unless half of its period is shorter.
+const DefaultKeep = 20 * time.Second
+
+// Job identifies one run of a scheduled job.
+type Job struct {
+	Run      string
+	CalledAt time.Time
+	// DueAt is zero if the occurrence is unknown.
+	DueAt time.Time
+	// Period is zero unless DueAt was rounded down to the start of an interval.
+	Period      time.Duration
+	Keep        time.Duration
+	RetryFailed bool
+}
+
+// Outcome is how the work under a grant ended. It is also an error, so that the work of an integration can return an
+// outcome that TryRun cannot observe.
+type Outcome string
+
+// The last three outcomes have the names that the session protocol uses.
+const (
+	NotStarted  Outcome = "not started"
+	Unknown     Outcome = "unknown"
+	Succeeded   Outcome = "succeeded"
+	JobFailed   Outcome = "failed"
+	Interrupted Outcome = "interrupted"
+)
+
+func (o Outcome) Error() string { return "the outcome of the job is: " + string(o) }
+
+// AlreadyRan is the reason for denying a job that its record shows as a duplicate.
+const AlreadyRan = "already-ran"
+
+// RoundedDue is a context key. An integration sets it to true if it has rounded Lock.Due down to Lock.Period.
+type RoundedDue struct{}
