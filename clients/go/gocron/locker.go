@@ -38,6 +38,7 @@ var _ gocron.Locker = Locker{}
 // Lock takes the lock of this job if nobody has it. An error means that the job is skipped here. The skip is logged,
 // because gocron logs none.
 func (l Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
+	warnIfSchedulerIsBypassed(job)
 	return l.lock(ctx, job, occurrence{}, new(outcomeMonitor))
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -23,6 +24,25 @@ const (
 	timerTolerance = 100 * time.Millisecond
 )
 
+var (
+	// hasScheduler is true once this process has called NewScheduler.
+	hasScheduler atomic.Bool
+	// bypassingJobs contains the names for which warnIfSchedulerIsBypassed has logged.
+	bypassingJobs sync.Map
+)
+
+// warnIfSchedulerIsBypassed is called for a job that uses a Locker directly. If the job belongs to a scheduler from
+// NewScheduler, an option has replaced the locker that knows the due times.
+func warnIfSchedulerIsBypassed(job string) {
+	if !hasScheduler.Load() {
+		return
+	}
+	if _, wasLogged := bypassingJobs.LoadOrStore(job, true); !wasLogged {
+		slog.Warn(`tenure: the due times of job "` + job + `" are unknown, because WithDistributedLocker or ` +
+			"WithDistributedJobLocker selects its locker. A scheduler from NewScheduler needs neither option")
+	}
+}
+
 // NewScheduler returns a scheduler that runs each occurrence of its jobs in one pod. Prefer it to passing the Locker to
 // gocron.WithDistributedLocker, which does not reveal when a run was due.
 //
@@ -32,6 +52,7 @@ const (
 //
 // The scheduler reports the outcome of each run, unless the options include both WithMonitor and WithMonitorStatus.
 func (l Locker) NewScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {
+	hasScheduler.Store(true)
 	locker := &schedulerLocker{settings: l, backlogs: map[string]backlog{}, now: time.Now}
 	return locker.newScheduler(options...)
 }

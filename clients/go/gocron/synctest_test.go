@@ -229,6 +229,19 @@ func TestJobsWithTheSameDefaultNameAreLoggedOnce(t *testing.T) {
 	})
 }
 
+func TestReplacedLockerIsLoggedOnce(t *testing.T) {
+	inBubble(t, func(g *group) {
+		bypassingJobs.Delete("report")
+		g.options = []gocron.SchedulerOption{gocron.WithDistributedLocker(Locker{})}
+		g.startPod(gocron.CronJob("* * * * *", false))
+		g.sleepUntil("Jan 1 01:02 CET")
+		g.expectRuns("Jan 1 01:01 CET", "Jan 1 01:02 CET")
+		if strings.Count(g.logged.String(), `WARN tenure: the due times of job "report" are unknown`) != 1 {
+			g.t.Errorf("want one warning, got:\n%s", &g.logged)
+		}
+	})
+}
+
 func TestUnreportedOutcomeIsUnknownUnlessTheJobPanics(t *testing.T) {
 	monitor := new(outcomeMonitor)
 	if outcome := monitor.take("a"); outcome != backend.Unknown {
