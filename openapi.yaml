@@ -54,6 +54,8 @@ paths:
         - { $ref: "#/components/parameters/Client" }
         - { $ref: "#/components/parameters/Index" }
         - { $ref: "#/components/parameters/Wait" }
+        - { $ref: "#/components/parameters/Stretch" }
+        - { $ref: "#/components/parameters/Continuous" }
       responses:
         "200": { $ref: "#/components/responses/Holder" }
         "400": { $ref: "#/components/responses/BadRequest" }
@@ -68,6 +70,8 @@ paths:
         - { $ref: "#/components/parameters/Client" }
         - { $ref: "#/components/parameters/Index" }
         - { $ref: "#/components/parameters/Wait" }
+        - { $ref: "#/components/parameters/Stretch" }
+        - { $ref: "#/components/parameters/Continuous" }
       responses:
         "200": { $ref: "#/components/responses/HolderNoBody" }
         "400": { $ref: "#/components/responses/NoBody" }
@@ -97,7 +101,7 @@ paths:
               example: |+
                 event: leadership
                 id: 41
-                data: {"isLeader":false,"name":"app-2","self":"app-1","group":"app","token":null,"term":12,"remainingMs":0,"deadlineMonotonicNs":null,"reason":"follower","index":59742123041,"client":null}
+                data: {"isLeader":false,"name":"app-2","self":"app-1","group":"app","token":null,"term":12,"remainingMs":0,"deadlineMonotonicNs":null,"reason":"follower","index":59742123041,"client":null,"leaseMs":1636}
 
         "400": { $ref: "#/components/responses/BadRequest" }
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -114,6 +118,13 @@ paths:
 
         Without a body, the current token is given up and any pod may become the next leader. If a process with a client
         ID gives up its token and no other pod is requesting leadership, another process in this pod acquires the lock.
+      parameters:
+        - name: expiring
+          in: query
+          description: |
+            The application stopped because its deadline was not renewed in time. The sidecar then counts a lapse
+            instead of a graceful release.
+          schema: { type: boolean, default: false }
       requestBody:
         required: false
         content:
@@ -665,6 +676,20 @@ components:
       description: The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. The default is 30s. Requires `index`.
       schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$" }
       example: 30s
+    Stretch:
+      name: stretch
+      in: query
+      description: |
+        The client accepts a deadline that is more than `leaseMs` ahead while stalls have stretched the lease. It must
+        then derive its stop time from `leaseMs`, not from `remainingMs`.
+      schema: { type: boolean, default: false }
+    Continuous:
+      name: continuous
+      in: query
+      description: |
+        The client polls without a break while it holds the lock, so `TENURE_RENEWAL_TIMEOUT` (4 s) applies to it instead
+        of `TENURE_APPLICATION_TIMEOUT` (20 s). Requires `client`.
+      schema: { type: boolean, default: false }
     Lock:
       name: lock
       in: path
@@ -737,6 +762,7 @@ components:
             reason: holder
             index: 59742123041
             client: worker-17-9f86d081884c7d65
+            leaseMs: 1636
     HolderNoBody:
       description: This pod is the leader.
       headers:
@@ -970,6 +996,13 @@ components:
         client:
           type: [string, "null"]
           description: The client ID of the process in this pod that holds the lock, or null.
+        leaseMs:
+          type: integer
+          format: int64
+          minimum: 1
+          description: |
+            The usable part of the configured lease. `remainingMs` exceeds it only for a request with `stretch`. Absent
+            before 0.7.0.
     Reason:
       type: string
       enum:
@@ -1374,6 +1407,14 @@ components:
         lastIndex: { type: integer, format: int64, minimum: 0 }
         tokenBase: { type: [integer, "null"], format: int64, minimum: 0 }
         leaseDurationMs: { type: number, exclusiveMinimum: 0 }
+        currentLeaseDurationMs:
+          type: number
+          exclusiveMinimum: 0
+          description: The duration that the Raft leader last requested, which is longer while stalls stretch the lease.
+        maxLeaseDurationMs:
+          type: number
+          exclusiveMinimum: 0
+          description: The longest duration to which this pod would stretch the lease.
         groupLease:
           type: object
           description: The group lease, which determines which group may have a leader. It is renewed on the API server.

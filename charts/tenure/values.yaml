@@ -90,6 +90,10 @@ lease:
   # Leader lease duration, from 300ms to 1h. After a crash, leadership fails over within this time, and named locks
   # within 2.5 times this time. Read docs/operations/tuning.md before you shorten it.
   duration: 2s
+  # While the group observes stalls, such as CPU starvation, the lease duration grows by up to this factor. The leader
+  # then survives longer pauses, and a failover takes longer. 1 disables stretching.
+  # @schema {minimum: 1, maximum: 32}
+  maxStretch: 4
   # Interval at which the leader renews its lease. Defaults to one fifth of the lease duration, and must be less than
   # about 40% of it at the default clock drift.
   heartbeatInterval: ""
@@ -97,6 +101,10 @@ lease:
   # polling. From 0 (disabled) to 10h. Defaults to ten lease durations.
   # @schema {type: [string, integer]}
   applicationTimeout: ""
+  # The same for a leader that renews continuously, as the client libraries do. From 0 (disabled) to 10h. Defaults to
+  # applicationTimeout if that is set, and otherwise to 4s, or to two lease durations if that is longer.
+  # @schema {type: [string, integer]}
+  renewalTimeout: ""
   # Lets a surviving voter recover from quorum loss in about 10 s instead of 5 minutes. In return, losing a voter just
   # as an API server outage begins stops all locks until the outage ends. Disable it if one failure is likely to take
   # down both, for example if the pods run on the same node as the only API server.

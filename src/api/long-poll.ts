@@ -13,7 +13,7 @@
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
-import type { Application } from "../ports/application.ts";
+import type { Application, PollTerms } from "../ports/application.ts";
 import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../ports/named-locks.ts";
 import { sendError, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
@@ -46,13 +46,13 @@ interface PollSource {
 export function handleLeaderPoll(
   res: ServerResponse,
   query: LongPollQuery,
-  client: string | null,
+  { client, terms }: { readonly client: string | null; readonly terms: PollTerms },
   application: Pick<Application, "leader" | "trackWait" | "onChange">,
   waiters: Waiters,
 ): void {
   const source: PollSource = {
     read() {
-      const response = application.leader(client);
+      const response = application.leader(client, terms);
       const send = (): void => sendLeader(res, response);
       return { index: response.index, isKnown: true, hasGrant: false, isQueued: false, send };
     },

@@ -12,7 +12,7 @@ import type { Socket } from "node:net";
 import { parseDuration } from "../base/duration.ts";
 import { TenureError } from "../base/errors.ts";
 import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_CLIENTS_PER_CONNECTION, MAX_WAIT_MS } from "../base/limits.ts";
-import type { Application } from "../ports/application.ts";
+import type { Application, PollTerms } from "../ports/application.ts";
 
 export interface ClientTracker {
   /** Returns the request's client ID or null, and ties the connection to that client. Throws `query_invalid`. */
@@ -74,6 +74,15 @@ export function parseLongPoll(query: URLSearchParams): LongPollQuery | null {
     return null;
   }
   return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseWait("wait", wait) };
+}
+
+/** Throws `query_invalid`. */
+export function parsePollTerms(query: URLSearchParams): PollTerms {
+  const isContinuous = parseFlag(query, "continuous");
+  if (isContinuous && !query.has("client")) {
+    throw new TenureError("query_invalid", "continuous requires client, the ID of the process that renews");
+  }
+  return { acceptsStretch: parseFlag(query, "stretch"), isContinuous };
 }
 
 /** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */

@@ -9,7 +9,7 @@ import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import type { Operator } from "../ports/operator.ts";
 import { parseEligibility, parseResignation, parseRevocation, parseTarget, readJson } from "./body.ts";
-import { createClientTracker, hasDisconnected, parseLongPoll, queryOf } from "./request.ts";
+import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
 import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLeaderPoll } from "./long-poll.ts";
@@ -40,8 +40,9 @@ export function createRoutes({ application, overview, operator, waiters, limits,
   // Matched first, because the next leader is waiting for this request.
   route(app, "/resign", "POST").post(async (req, res) => {
     const { to, token } = parseResignation(await readJson(req));
+    const isExpiring = parseFlag(queryOf(req), "expiring");
     if (await hasDisconnected(req)) return;
-    await application.resign(to, token);
+    await application.resign(to, token, isExpiring);
     sendJson(res, 200, { released: true });
   });
   route(app, "/", "GET, HEAD").get((req, res) =>
@@ -52,9 +53,9 @@ export function createRoutes({ application, overview, operator, waiters, limits,
   );
   route(app, "/leader", "GET, HEAD").get((req, res) => {
     const query = queryOf(req);
-    const [poll, client] = [parseLongPoll(query), callers.clientIdOf(req, query)];
-    if (poll === null) sendLeader(res, application.leader(client));
-    else handleLeaderPoll(res, poll, client, application, waiters);
+    const [poll, terms, client] = [parseLongPoll(query), parsePollTerms(query), callers.clientIdOf(req, query)];
+    if (poll === null) sendLeader(res, application.leader(client, terms));
+    else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
   });
   route(app, "/watch", "GET").get((req, res) =>
     watch(res, callers.clientIdOf(req, queryOf(req)), application, waiters, limits),

@@ -230,6 +230,10 @@ export const MIN_HEARTBEAT_INTERVAL_MS = 10;
 export const MAX_DRAIN_TIMEOUT_MS = 3_600_000;
 /** Maximum application idle timeout. The default is ten lease durations, so this covers the longest lease. */
 export const MAX_APPLICATION_TIMEOUT_MS = 10 * MAX_LEASE_DURATION_MS;
+/** Maximum factor by which stalls may stretch the lease. It takes the shortest lease to about 10 s. */
+export const MAX_LEASE_STRETCH = 32;
+/** The default timeout of a client that renews continuously, with which a frozen leader is replaced within 5 s. */
+export const RENEWAL_TIMEOUT_MS = 4_000;
 /** Maximum priority. Candidates share one election window, so finer steps would be indistinguishable in time. */
 export const MAX_PRIORITY = 100;
 

@@ -48,7 +48,7 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   const risk = describeLeaderRisk(view, record, knownSurvivors(view));
   if (risk !== null) return refusal(risk);
   const expected = record.groupId.slice(0, CONFIRMATION_LENGTH);
-  const waitMs = wait.overdueInMs + quietPeriodMs(view);
+  const waitMs = wait.overdueInMs + quietPeriodMs(view, knownSurvivors(view));
   if (confirmation !== expected) {
     const mismatch = confirmation === undefined ? "" : `${JSON.stringify(confirmation)} is not the lost group's ID.\n`;
     const message = mismatch + warning(record.holder?.name, knownSurvivors(view), expected, waitMs);
@@ -56,47 +56,53 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   }
 
   onProgress(`watching for renewals of the Lease and for running pods for about ${formatElapsed(waitMs)}`);
-  const objection = await watchGroup(options, record, object.version, knownSurvivors(view));
-  if (objection !== null) return refusal(objection);
-  const released = { ...record, isReleased: true, longestLeaseMs: view.leaseDurationMs, leader: null, holder: null };
+  const watched = await watchGroup(options, record, object.version, knownSurvivors(view));
+  if ("objection" in watched) return refusal(watched.objection);
+  const longestLeaseMs = longestLeaseOf(view, watched.survivors);
+  const released = { ...record, isReleased: true, longestLeaseMs, leader: null, holder: null };
   if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
   return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options, record.groupId)}` };
 }
 
 /**
- * Resolves to the reason why the group must not be released, or to null once its renewal has been overdue for a quiet
- * period in which every address was probed and no further survivor appeared.
+ * Resolves to the reason why the group must not be released, or to its survivors once its renewal has been overdue for
+ * a quiet period in which every address was probed and no further survivor appeared.
  */
 async function watchGroup(
   { store, cluster, sleep }: RecoverOptions,
   record: GroupRecord,
   version: string,
   initialSurvivors: readonly Survivor[],
-): Promise<string | null> {
+): Promise<{ readonly objection: string } | { readonly survivors: readonly Survivor[] }> {
   let survivors = initialSurvivors;
   let quietMs = 0;
   for (;;) {
     await sleep(POLL_INTERVAL_MS);
-    if ((await store.read())?.version !== version) return RENEWED;
+    if ((await store.read())?.version !== version) return { objection: RENEWED };
     const view = await cluster();
     const wait = view.groupLease.bootstrap ?? null;
-    if (wait === null) return reasonNotWaiting(view);
+    if (wait === null) return { objection: reasonNotWaiting(view) };
     const previousCount = survivors.length;
     // A survivor that no longer responds may only be partitioned again, so it still counts.
     survivors = mergeSurvivors(survivors, knownSurvivors(view));
     const risk = describeLeaderRisk(view, record, survivors);
-    if (risk !== null) return risk;
+    if (risk !== null) return { objection: risk };
     const isOverdue = wait.version === version && wait.overdueInMs === 0;
     quietMs = isOverdue && survivors.length === previousCount ? quietMs + POLL_INTERVAL_MS : 0;
-    if (quietMs < quietPeriodMs(view)) continue;
-    if ((wait.probedAgoMs ?? Infinity) <= quietMs) return null;
-    if (quietMs >= quietPeriodMs(view) + FULL_PROBE_TIMEOUT_MS) return UNPROBED;
+    if (quietMs < quietPeriodMs(view, survivors)) continue;
+    if ((wait.probedAgoMs ?? Infinity) <= quietMs) return { survivors };
+    if (quietMs >= quietPeriodMs(view, survivors) + FULL_PROBE_TIMEOUT_MS) return { objection: UNPROBED };
   }
 }
 
 /** Includes a leader lease, because a survivor may have had a quorum until the operator stopped the other pods. */
-function quietPeriodMs({ leaseDurationMs }: ClusterResponse): number {
-  return leaseDurationMs + ADMISSION_MS;
+function quietPeriodMs(view: ClusterResponse, survivors: readonly Survivor[]): number {
+  return longestLeaseOf(view, survivors) + ADMISSION_MS;
+}
+
+/** The lost group may have stretched its lease (L9). That matters only if one of its pods is still running. */
+function longestLeaseOf(view: ClusterResponse, survivors: readonly Survivor[]): number {
+  return survivors.length > 0 ? view.maxLeaseDurationMs : view.leaseDurationMs;
 }
 
 /** Resolves to a description of the outcome. The release has succeeded, so an unreachable sidecar is not an error. */

@@ -76,10 +76,12 @@ function holderLine(holder: Holder | null, self: string): string {
   return `${holder.name}${isSelf ? " (this pod)" : ""}${token}${time}`;
 }
 
-function podStatusLine({ standing: { reason, remainingMs, client }, leaseDurationMs }: ClusterResponse): string {
+function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: ClusterResponse): string {
+  const { reason, remainingMs, client } = standing;
+  const stretch = currentLeaseDurationMs > leaseDurationMs ? ` (stretched to ${currentLeaseDurationMs} ms)` : "";
   const forClient = client === null ? "" : ` for client ${client}`;
   const texts: Readonly<Record<Reason, string>> = {
-    holder: `holds the lock${forClient}; ${remainingMs} ms of the ${leaseDurationMs} ms lease remaining`,
+    holder: `holds the lock${forClient}; ${remainingMs} ms of the ${leaseDurationMs} ms lease remaining${stretch}`,
     "other-process": "holds the lock for another client",
     follower: "following the Raft leader",
     waiting: "elected; waiting for the previous lease or for its claim",

@@ -32,9 +32,10 @@ export function readSettings(env: Environment, hostname: string): SettingsResult
 
   const draft: Draft = {};
   // Read in table order, in which a derived default comes after the settings that it depends on.
-  for (const key of KEYS) errors.push(...readSetting(key, VARIABLES[key], texts.get(key), draft));
+  const isGiven = (key: Key): boolean => given.has(key);
+  for (const key of KEYS) errors.push(...readSetting(key, VARIABLES[key], texts.get(key), draft, isGiven));
   const isInPod = (env["KUBERNETES_SERVICE_HOST"] ?? "") !== "";
-  for (const [key, problem, allowed] of crossChecks(draft, (candidate) => given.has(candidate), isInPod)) {
+  for (const [key, problem, allowed] of crossChecks(draft, isGiven, isInPod)) {
     errors.push(configError(VARIABLES[key].name, given.get(key), problem, allowed));
   }
   if (errors.length > 0) return { kind: "faults", faults: errors };
@@ -52,13 +53,14 @@ function readSetting<K extends Key>(
   { name, type: kind, default: fallback }: Variable<Settings[K]>,
   given: string | undefined,
   draft: Draft,
+  isGiven: (key: Key) => boolean,
 ): readonly ConfigError[] {
   const text = given ?? fallback.text;
   if (text === undefined && fallback.derive === undefined) {
     return [configError(name, text, "required, but not set", kind.allowed)];
   }
   try {
-    const value = text === undefined ? fallback.derive?.(draft) : kind.parse(text);
+    const value = text === undefined ? fallback.derive?.(draft, isGiven) : kind.parse(text);
     if (value !== undefined) draft[key] = value;
     return [];
   } catch (error) {

@@ -27,7 +27,11 @@ interface Sources {
   readonly service?: string;
   readonly leaseDurationMs?: number;
   readonly clockDrift?: number;
+  readonly applicationTimeoutMs?: number;
 }
+
+/** Whether the user has set one of those settings. */
+type IsGiven = (key: keyof Sources) => boolean;
 
 export interface Default<T> {
   /** Describes the default in the help and the reference. */
@@ -35,7 +39,7 @@ export interface Default<T> {
   /** A literal default, parsed as if the user had set it. */
   readonly text?: string;
   /** A computed default. Returns undefined if a setting that it depends on is invalid. */
-  readonly derive?: (sources: Sources) => T | undefined;
+  readonly derive?: (sources: Sources, isGiven: IsGiven) => T | undefined;
 }
 
 export interface Variable<T> {
@@ -57,7 +61,7 @@ function text(value: string): Default<never> {
   return { display: value, text: value };
 }
 
-function derived<T>(display: string, derive: (sources: Sources) => T | undefined): Default<T> {
+function derived<T>(display: string, derive: (sources: Sources, isGiven: IsGiven) => T | undefined): Default<T> {
   return { display, derive };
 }
 
@@ -146,8 +150,16 @@ export const VARIABLES = {
     default: text("2s"),
     description:
       "The duration of the leader lease, which determines the failover time after the leader crashes. With the " +
-      "default clock drift and heartbeat interval, the leader keeps its lease through a pause of up to 60% of this " +
-      "duration. Named locks fail over after 2.5 times this duration.",
+      "default clock drift and heartbeat interval, a leader that uses a client library keeps working through a " +
+      "sudden pause of up to 30% of this duration. Named locks fail over after 2.5 times this duration.",
+  }),
+  maxLeaseStretch: setting({
+    name: "TENURE_MAX_LEASE_STRETCH",
+    type: integer(1, limits.MAX_LEASE_STRETCH),
+    default: text("4"),
+    description:
+      "The largest factor by which the lease duration grows while the group observes stalls, such as CPU " +
+      "starvation. The leader then survives longer pauses, and a failover takes longer. 1 disables stretching.",
   }),
   clockDrift: setting({
     name: "TENURE_CLOCK_DRIFT",
@@ -185,6 +197,21 @@ export const VARIABLES = {
       "If the leader's application stops polling for this long, the sidecar hands over to a pod whose application is " +
       "polling. A named lock is released after its holder stops polling for this long. Set it above the longest " +
       "interval between two requests of a healthy application. 0 disables the timeout.",
+  }),
+  renewalTimeoutMs: setting({
+    name: "TENURE_RENEWAL_TIMEOUT",
+    type: duration(0, limits.MAX_APPLICATION_TIMEOUT_MS),
+    default: derived(
+      "the application timeout if that is set; otherwise 4s, but from two to ten lease durations",
+      ({ leaseDurationMs, applicationTimeoutMs }, isGiven) =>
+        isGiven("applicationTimeoutMs") || applicationTimeoutMs === undefined
+          ? applicationTimeoutMs
+          : leaseDurationMs && Math.min(Math.max(limits.RENEWAL_TIMEOUT_MS, 2 * leaseDurationMs), applicationTimeoutMs),
+    ),
+    description:
+      "Replaces the application timeout for a leader that has announced that it renews continuously, as the client " +
+      "libraries do. Such a leader counts as frozen after this long without a request. It does not apply to named " +
+      "locks. 0 disables the timeout.",
   }),
   sigterm: setting({
     name: "TENURE_SIGTERM",

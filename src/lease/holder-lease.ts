@@ -13,6 +13,8 @@ import { largestOfMajority } from "./majority.ts";
 interface Round {
   readonly number: number;
   readonly sentAt: HolderMs;
+  /** The multiple of the configured lease duration that the round requests (L9). */
+  readonly stretch: number;
 }
 
 /** The lease state that the previous leader passes on in a handover (L7). */
@@ -32,11 +34,12 @@ export class HolderLease {
   #transferredEnd: HolderMs | null;
   /** Rounds that may still be acknowledged, oldest first. */
   readonly #openRounds: Round[] = [];
-  readonly #ackedAt = new Map<MemberId, HolderMs>();
-  /** The last result of `start`. Every poll reads the lease, but only rounds and acknowledgements change it. */
-  #cachedStart: { readonly voters: readonly MemberId[]; readonly start: HolderMs | null } | null = null;
+  /** The newest round that each member has acknowledged. */
+  readonly #acked = new Map<MemberId, Round>();
+  /** The last result of `#quorumRound`. Every poll reads the lease, but only rounds and acknowledgements change it. */
+  #cachedStart: { readonly voters: readonly MemberId[]; readonly round: Round | null } | null = null;
 
-  /** @param usableMs the part of the lease duration that the holder may use */
+  /** @param usableMs the part of the configured lease duration that the holder may use */
   constructor(self: MemberId, usableMs: number, transferred: TransferredLease, maxOpenRounds: number) {
     assert(usableMs > 0, "the usable lease is positive");
     this.#self = self;
@@ -47,13 +50,14 @@ export class HolderLease {
   }
 
   /** Records the start of a round; call this before sending it. The leader acknowledges its own round (L3). */
-  openRound(now: HolderMs): number {
+  openRound(now: HolderMs, stretch = 1): number {
     const last = this.#openRounds.at(-1);
     assert(last === undefined || now >= last.sentAt, "rounds are opened in chronological order");
     this.#lastRound += 1;
-    this.#openRounds.push({ number: this.#lastRound, sentAt: now });
+    const round = { number: this.#lastRound, sentAt: now, stretch };
+    this.#openRounds.push(round);
     if (this.#openRounds.length > this.#maxOpenRounds) this.#openRounds.shift();
-    this.#ackedAt.set(this.#self, now);
+    this.#acked.set(this.#self, round);
     this.#cachedStart = null;
     return this.#lastRound;
   }
@@ -62,9 +66,9 @@ export class HolderLease {
   acknowledge(member: MemberId, round: number): void {
     const acked = this.#openRounds.find((open) => open.number === round);
     if (acked === undefined) return;
-    const previous = this.#ackedAt.get(member);
-    if (previous !== undefined && acked.sentAt <= previous) return;
-    this.#ackedAt.set(member, acked.sentAt);
+    const previous = this.#acked.get(member);
+    if (previous !== undefined && acked.number <= previous.number) return;
+    this.#acked.set(member, acked);
     this.#cachedStart = null;
   }
 
@@ -75,7 +79,12 @@ export class HolderLease {
 
   /** Returns the send time of the newest round that the member has acknowledged, or null if there is none. */
   ackedAt(member: MemberId): HolderMs | null {
-    return this.#ackedAt.get(member) ?? null;
+    return this.#acked.get(member)?.sentAt ?? null;
+  }
+
+  /** Returns the stretch that the member promised with that round, or 1 if there is none. */
+  ackedStretch(member: MemberId): number {
+    return this.#acked.get(member)?.stretch ?? 1;
   }
 
   /** Discards rounds that are too old to extend the lease. The newest round is always kept. */
@@ -90,28 +99,41 @@ export class HolderLease {
    * mutated.
    */
   start(voters: readonly MemberId[]): HolderMs | null {
-    if (this.#cachedStart?.voters !== voters) {
-      const start = largestOfMajority(voters.map((voter) => this.#ackedAt.get(voter) ?? null));
-      this.#cachedStart = { voters, start };
-      if (start !== null) this.#transferredEnd = null;
-    }
-    return this.#cachedStart.start;
+    return this.#quorumRound(voters)?.sentAt ?? null;
+  }
+
+  /** Returns the stretch of the round at which the lease starts, or 1 if there is none. */
+  stretch(voters: readonly MemberId[]): number {
+    return this.#quorumRound(voters)?.stretch ?? 1;
   }
 
   /** The members with a recorded acknowledgement, including this node. */
   get acknowledged(): readonly MemberId[] {
-    return [...this.#ackedAt.keys()];
+    return [...this.#acked.keys()];
   }
 
   /** Discards the acknowledgements of all other members, so that membership churn does not leak memory. */
   retainMembers(members: readonly MemberId[]): void {
-    for (const id of this.#ackedAt.keys()) if (!members.includes(id)) this.#ackedAt.delete(id);
+    for (const id of this.#acked.keys()) if (!members.includes(id)) this.#acked.delete(id);
     this.#cachedStart = null;
   }
 
   /** Returns the exclusive end of the lease: `start` plus the usable lease, or else the transferred expiry. */
-  end(voters: readonly MemberId[]): HolderMs | null {
+  end(voters: readonly MemberId[], maxStretch = Infinity): HolderMs | null {
     const start = this.start(voters);
-    return start === null ? this.#transferredEnd : holderMs(start + this.#usableMs);
+    const usableMs = this.#usableMs * Math.min(this.stretch(voters), maxStretch);
+    return start === null ? this.#transferredEnd : holderMs(start + usableMs);
+  }
+
+  /** An acknowledgement of a later round counts too, because its promise does not expire earlier (L9). */
+  #quorumRound(voters: readonly MemberId[]): Round | null {
+    if (this.#cachedStart?.voters !== voters) {
+      const rounds = voters.map((voter) => this.#acked.get(voter));
+      const number = largestOfMajority(rounds.map((each) => each?.number ?? null));
+      const round = rounds.find((each) => each?.number === number) ?? null;
+      this.#cachedStart = { voters, round };
+      if (round !== null) this.#transferredEnd = null;
+    }
+    return this.#cachedStart.round;
   }
 }

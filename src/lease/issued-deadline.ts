@@ -15,9 +15,14 @@ export interface Deadline {
   readonly remainingMs: number;
 }
 
-/** Converts an expiry on the holder clock into a deadline for the application. */
-export function deadlineOf(expiresAt: HolderMs, now: Now): Deadline {
-  const leftMs = expiresAt - now.holderMs;
+/**
+ * Converts an expiry on the holder clock into a deadline for the application.
+ *
+ * @param maxLeftMs limits the deadline while the lease is stretched (L9). A client may derive its stop time from the
+ * longest time that it has received, and could then not work under the shorter lease that follows.
+ */
+export function deadlineOf(expiresAt: HolderMs, now: Now, maxLeftMs = Infinity): Deadline {
+  const leftMs = Math.min(expiresAt - now.holderMs, maxLeftMs);
   return { deadline: monotonicMs(now.monotonicMs + leftMs), remainingMs: Math.floor(leftMs) };
 }
 

@@ -14,6 +14,8 @@ export interface LeaseTiming {
   readonly clockDrift: number;
   /** How often the leader renews its lease (H). The usable lease must exceed two intervals. */
   readonly heartbeatIntervalMs: number;
+  /** The largest factor by which stalls may stretch the lease duration (L9). If absent, the lease never stretches. */
+  readonly maxLeaseStretch?: number;
 }
 
 /** Returns the usable lease U = D (1 - drift) / (1 + drift): the part of a promise that the holder may rely on. */

@@ -101,7 +101,7 @@ export class LockStateMachine {
 
   /** Like `issueStatus`, for a share. Returns null if the client has not requested the share. */
   issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
-    return this.#member.shares.issueStatus(share, now);
+    return this.#member.shares.issueStatus(share, this.#timing.usableTtlMs, now);
   }
 
   /** Records and returns a new deadline for one hold. Null if the hold has ended or is draining. */

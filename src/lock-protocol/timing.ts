@@ -23,6 +23,11 @@ export function lockTimingOf({ leaseDurationMs, clockDrift, heartbeatIntervalMs 
   return { leaseDurationMs, heartbeatMs: heartbeatIntervalMs, ttlMs, usableTtlMs: usableLeaseMs(ttlMs, clockDrift) };
 }
 
+/** The TTL stretches with the lease (L9), so that a named lock still outlasts a failover. */
+export function stretchTtl(timing: LockTiming, factor: number): Pick<LockTiming, "ttlMs" | "usableTtlMs"> {
+  return { ttlMs: timing.ttlMs * factor, usableTtlMs: timing.usableTtlMs * factor };
+}
+
 /**
  * A leader may grant and renew only while it is known to be current: its leader lease and the group lease are valid,
  * its wait for earlier leases (L5) is over, and an entry of its own leadership is committed (N2).

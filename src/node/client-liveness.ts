@@ -49,6 +49,8 @@ class RequestTracker {
 interface Session {
   connections: number;
   readonly requests: RequestTracker;
+  /** How long the client may stay connected without a request. */
+  timeoutMs: number;
 }
 
 /** One session for each client ID. */
@@ -84,7 +86,14 @@ export class ClientSessions {
 
   /** Records a request. */
   touch(client: string): void {
-    this.#getOrCreate(client).requests.touch(this.#clock.monotonic());
+    const session = this.#getOrCreate(client);
+    session.requests.touch(this.#clock.monotonic());
+    session.timeoutMs = this.#timeoutMs;
+  }
+
+  /** Replaces the timeout until the client's next request. */
+  expectRequestWithin(client: string, timeoutMs: number): void {
+    this.#getOrCreate(client).timeoutMs = timeoutMs;
   }
 
   /** Counts a request as pending until the returned function is called, which must happen exactly once. */
@@ -96,12 +105,6 @@ export class ClientSessions {
     return (this.#sessions.get(client)?.connections ?? 0) > 0;
   }
 
-  /** Whether the client is connected and has not timed out. */
-  isAlive(client: string): boolean {
-    const session = this.#sessions.get(client);
-    return session !== undefined && session.connections > 0 && this.#isActive(session, this.#clock.monotonic());
-  }
-
   /**
    * When the session expires unless the client sends another request, or null if it cannot time out.
    *
@@ -111,8 +114,8 @@ export class ClientSessions {
     const session = this.#sessions.get(client);
     if (session === undefined || session.connections === 0) return issuedDeadline;
     const { idleSince } = session.requests;
-    if (idleSince === null || this.#timeoutMs === Infinity) return null;
-    return monotonicMs(Math.max(issuedDeadline, idleSince + this.#timeoutMs));
+    if (idleSince === null || session.timeoutMs === Infinity) return null;
+    return monotonicMs(Math.max(issuedDeadline, idleSince + session.timeoutMs));
   }
 
   /** Whether any client wants the lock. A disconnected client counts for one lease duration, since it may reconnect. */
@@ -120,8 +123,8 @@ export class ClientSessions {
     return [...this.#sessions.values()].some((session) => this.#isActive(session, now));
   }
 
-  #isActive({ connections, requests }: Session, now: MonotonicMs): boolean {
-    return requests.idleMs(now) < (connections > 0 ? this.#timeoutMs : this.#leaseDurationMs);
+  #isActive({ connections, requests, timeoutMs }: Session, now: MonotonicMs): boolean {
+    return requests.idleMs(now) < (connections > 0 ? timeoutMs : this.#leaseDurationMs);
   }
 
   #getOrCreate(client: string): Session {
@@ -134,7 +137,8 @@ export class ClientSessions {
       }
       this.#sweepAtSize = 2 * this.#sessions.size;
     }
-    const session: Session = { connections: 0, requests: new RequestTracker(this.#clock, now) };
+    const requests = new RequestTracker(this.#clock, now);
+    const session: Session = { connections: 0, requests, timeoutMs: this.#timeoutMs };
     this.#sessions.set(client, session);
     this.#hasSeenClient = true;
     return session;

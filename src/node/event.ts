@@ -4,13 +4,17 @@
  * The switch is exhaustive, so the compiler rejects a new core event that is not handled here.
  */
 import { unreachable } from "../base/assert.ts";
-import type { MemberId } from "../base/types.ts";
+import type { FencingToken, MemberId } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Core } from "../raft/core.ts";
 import type { CoreEvent } from "../raft/effect.ts";
 
 /** Returns null for events that are reported elsewhere. */
-export function toNodeEvent(event: CoreEvent, core: Core): NodeEvent | null {
+export function toNodeEvent(
+  event: CoreEvent,
+  core: Core,
+  wasPreempted: (token: FencingToken) => boolean,
+): NodeEvent | null {
   switch (event.kind) {
     case "roleChanged":
     case "electionEnded":
@@ -23,8 +27,11 @@ export function toNodeEvent(event: CoreEvent, core: Core): NodeEvent | null {
     case "holding":
       return { kind: "holding", term: event.tenure.term, token: event.tenure.token };
     case "lapsed":
-    case "released":
-      return { kind: event.kind, term: event.term, token: core.tokenOf(event.claim) };
+    case "released": {
+      const token = core.tokenOf(event.claim);
+      // Clients stop and resign shortly before an expiry. To an operator, that is a lapse and not a graceful release.
+      return { kind: wasPreempted(token) ? "lapsed" : event.kind, term: event.term, token };
+    }
     case "tenureCommitted":
       // HolderWatch reports a tenure once it is known to be current. This event also fires when an old log is replayed.
       return null;

@@ -17,6 +17,7 @@ import { isLockMessage } from "../lock-protocol/message.ts";
 import {
   MIN_REVISION_JOBS,
   MIN_REVISION_TICKETS,
+  MIN_REVISION_STRETCH,
   MIN_REVISION_TWO_VOTERS,
   type MembershipMessage,
   type PeerMessage,
@@ -353,7 +354,8 @@ export class TenureNode {
     if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
     if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
     if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
-    if (replica.offer({ kind: "message", from, message, isLegacy: revision < MIN_REVISION_TWO_VOTERS })) return;
+    const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];
+    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch })) return;
     this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
   }
 

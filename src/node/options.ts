@@ -75,6 +75,8 @@ export interface NodeOptions {
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;
+  /** The same for a client that renews continuously. If absent, `applicationTimeoutMs` applies to it too. */
+  readonly renewalTimeoutMs?: number;
   readonly limits?: Partial<CapacityLimits>;
   /**
    * The group lease was created for this process and is private to it, so the first group has no predecessor. Only

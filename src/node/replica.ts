@@ -6,6 +6,7 @@
  * when the pod moves to another group.
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
+import { usableLeaseMs } from "../lease/timing.ts";
 import type { PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -156,7 +157,8 @@ export class Replica {
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
-    this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, pod, observe, changed });
+    const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
+    this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, usableMs, pod, observe, changed });
     this.jobs = new JobDriver({
       core,
       self,
@@ -377,7 +379,7 @@ export class Replica {
     for (const { events } of batch) {
       for (const event of events) {
         if (event.kind === "removed") this.#shutdown.onRemoved();
-        const translated = toNodeEvent(event, this.core);
+        const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
         if (translated !== null) observe(translated);
       }
     }

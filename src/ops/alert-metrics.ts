@@ -23,7 +23,7 @@ export interface AlertMetricsOptions {
 }
 
 export interface AlertMetrics extends Observer {
-  set(sample: Pick<NodeSample, "isLeader" | "token">): void;
+  set(sample: Pick<NodeSample, "isLeader" | "token" | "currentLeaseDurationMs">): void;
 }
 
 export function createAlertMetrics(factory: MetricFactory, options: AlertMetricsOptions): AlertMetrics {
@@ -31,6 +31,10 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
   const { leaseDurationMs, clockDrift } = options;
   gauge("lease_duration_seconds", "Configured leader lease duration (TENURE_LEASE_DURATION).").set(
     leaseDurationMs / 1_000,
+  );
+  const currentLease = gauge(
+    "lease_current_duration_seconds",
+    "Lease duration that the Raft leader last requested. It exceeds the configured one while stalls stretch the lease.",
   );
   gauge("clock_drift_bound_ratio", "Configured maximum clock rate error (TENURE_CLOCK_DRIFT).").set(clockDrift);
   const voters = gauge(
@@ -61,7 +65,8 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
       if (event.kind === "holding") tenureStart = { token: event.token, atSeconds: Date.now() / 1_000 };
       else if (event.kind === "groupLeaseRenewed") renewed.set(event.leftMs / 1_000);
     },
-    set({ isLeader, token }) {
+    set({ isLeader, token, currentLeaseDurationMs }) {
+      currentLease.set(currentLeaseDurationMs / 1_000);
       // Compare tokens, so that a new tenure whose event has not arrived yet does not get the previous start time.
       since.set(isLeader && token === tenureStart.token ? tenureStart.atSeconds : 0);
       voters.set(options.members().filter(({ voter, connected }) => voter && connected).length);

@@ -81,7 +81,11 @@ function createCounters(factory: MetricFactory): Counters {
   const countersByEvent = {
     holding: counter("tenures_total", "Number of times this pod acquired leadership."),
     renewed: counter("lease_renewals_total", "Number of leader lease renewals by this pod, one per heartbeat."),
-    lapsed: counter("lease_lapses_total", "Number of times the lease expired while this pod was the leader."),
+    lapsed: counter(
+      "lease_lapses_total",
+      "Number of times this pod lost leadership because the lease was not renewed in time, including when its " +
+        "application stopped ahead of the expiry.",
+    ),
     released: counter("lease_releases_total", "Number of times this pod released leadership gracefully."),
     transferStarted: counter("transfers_total", "Number of handovers that this pod attempted."),
     transferFailed: counter("transfer_failures_total", "Number of handover attempts by this pod that failed."),

@@ -40,6 +40,16 @@ export interface LeaderResponse {
   readonly index: number;
   /** The client ID of the process in this pod that holds the lock, if it sent one. */
   readonly client: string | null;
+  /** The usable part of the configured lease, rounded down to whole milliseconds. It does not stretch. */
+  readonly leaseMs: number;
+}
+
+/** What a client announces about itself when it polls. */
+export interface PollTerms {
+  /** The client accepts a deadline that is more than `leaseMs` ahead, while the lease is stretched. */
+  readonly acceptsStretch: boolean;
+  /** While the client holds the lock, it polls without a break, so a short silence means that it is frozen. */
+  readonly isContinuous: boolean;
 }
 
 export interface ClusterMember {
@@ -112,6 +122,10 @@ export interface ClusterResponse {
   readonly lastIndex: number;
   readonly tokenBase: number | null;
   readonly leaseDurationMs: number;
+  /** The duration that the most recent Raft leader requested, which is longer while the lease is stretched. */
+  readonly currentLeaseDurationMs: number;
+  /** The longest duration to which this pod would stretch the lease. */
+  readonly maxLeaseDurationMs: number;
   readonly groupLease: GroupLeaseState;
   /** A human-readable diagnosis, or null if the group is healthy. */
   readonly trouble: string | null;
@@ -148,7 +162,7 @@ export interface Application {
    * @param client the caller's client ID. A token belongs to the first client that polls during its tenure. Without an
    * ID, the caller receives the status of the pod as a whole.
    */
-  leader(client?: string | null): LeaderResponse;
+  leader(client?: string | null, terms?: PollTerms): LeaderResponse;
   /** Registers an open connection of the client. Call the returned function exactly once, when it closes. */
   trackConnection(client: string): () => void;
   /** Registers a pending long poll. Call the returned function exactly once, when it completes. */
@@ -161,8 +175,10 @@ export interface Application {
    * Releases the lock on behalf of an application that has already stopped. The status is "not the leader" from this
    * call on. Resolves once the lock is released. Rejects with `not_holder` (also if `token` is given and is not the
    * current one), `unknown_target` or `shutting_down`.
+   *
+   * @param isExpiring the application stopped because its deadline was not renewed in time
    */
-  resign(to: string | null, token: FencingToken | null): Promise<void>;
+  resign(to: string | null, token: FencingToken | null, isExpiring?: boolean): Promise<void>;
   /**
    * Drains the application and then releases the lock; the pod stays eligible. Resolves once the lock is released.
    * Rejects with `not_holder`, `unknown_target` or `shutting_down`.

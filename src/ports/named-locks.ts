@@ -11,8 +11,8 @@ import { type LeaderResponse, REASONS } from "./application.ts";
 export const LOCK_REASONS = [...REASONS, "free", "kept", "old-version"] as const;
 export type LockReason = (typeof LOCK_REASONS)[number];
 
-/** The response of `/locks/NAME/leader`: that of `/leader`, with additional reasons. */
-export type LockResponse = Omit<LeaderResponse, "reason"> & { readonly reason: LockReason };
+/** The response of `/locks/NAME/leader`: that of `/leader`, with additional reasons and without `leaseMs`. */
+export type LockResponse = Omit<LeaderResponse, "reason" | "leaseMs"> & { readonly reason: LockReason };
 
 /** Why a client does or does not hold partitions of a set. */
 export const SHARE_REASONS = [...REASONS, "old-version", "other-size"] as const;

@@ -100,6 +100,8 @@ export interface NodeSample {
   readonly isLeader: boolean;
   readonly token: number;
   readonly leaseRemainingMs: number;
+  /** The duration that the most recent Raft leader requested (L9). */
+  readonly currentLeaseDurationMs: number;
   /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly groupLeaseLeftMs: number | null;
   readonly term: number;

@@ -52,6 +52,8 @@ export const MIN_REVISION_TICKETS = 4;
 export const MIN_REVISION_JOBS = 4;
 /** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
 export const MIN_REVISION_FAIRNESS = 5;
+/** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */
+export const MIN_REVISION_STRETCH = 5;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore

@@ -19,7 +19,7 @@ import { ceilingOf } from "../lease/token.ts";
 import { changeMembers, changeTickets, mayChange } from "./change.ts";
 import { extendElectionTimeout, onPreVoteReply, onVoteReply, startPreVote } from "./candidate.ts";
 import { expire, reclaim } from "./claim.ts";
-import type { Effects, HardState, Input, MemberChange } from "./effect.ts";
+import type { Effects, HardState, Input, MemberChange, PeerInput } from "./effect.ts";
 import { onAppendRequest, replyToLeader } from "./follower.ts";
 import { checkState, checkTransition, captureBaseline } from "./invariants.ts";
 import { takeOver } from "./handover.ts";
@@ -28,11 +28,11 @@ import { latestJobRecords, LatestJobs, recordJobs } from "./jobs.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
 import { leaseEnd, quorumDeadline } from "./leadership.ts";
 import type { Configuration, CoreSnapshot } from "./entry.ts";
-import type { Message } from "./message.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import { Outbox } from "./outbox.ts";
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
+import { observeOwnStall } from "./stalls.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
 import { isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
@@ -65,6 +65,7 @@ export class Core {
     const before = captureBaseline(state, this.#lastNow);
     this.#lastNow = now;
     const out = new Outbox();
+    observeOwnStall(state, now);
     expire(state, now, out);
     this.#dispatch(input, now, out);
     changeTickets(state, now, out);
@@ -241,7 +242,7 @@ export class Core {
         return;
       case "message":
         assert(input.from.id !== state.self.id, "a node never receives a message from itself");
-        return this.#receive(input.from, input.message, input.isLegacy === true, now, out);
+        return this.#receive(input, now, out);
       case "persisted":
         return onPersisted(state, input.index, input.term, now, out);
       case "waitedForDisk":
@@ -278,10 +279,13 @@ export class Core {
     }
   }
 
-  #receive(from: Member, message: Message, isLegacy: boolean, now: Now, out: Outbox): void {
+  #receive({ from, message, isLegacy = false, supportsStretch = false }: PeerInput, now: Now, out: Outbox): void {
     const state = this.#state;
     const progress = state.leadership?.progress.get(from.id);
-    if (progress !== undefined) progress.isLegacy = isLegacy;
+    if (progress !== undefined) {
+      progress.isLegacy = isLegacy;
+      progress.supportsStretch = supportsStretch;
+    }
     if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;
     switch (message.kind) {
       case "preVoteRequest":

@@ -29,8 +29,7 @@ import type { TicketPlan, TicketPolicy } from "./ticket-state.ts";
 export type Input =
   /** The time returned by `wakeAt` has been reached. */
   | { readonly kind: "tick" }
-  /** A message from a peer. The flag marks a sender with a version before 0.3.0. */
-  | { readonly kind: "message"; readonly from: Member; readonly message: Message; readonly isLegacy?: boolean }
+  | PeerInput
   /** The log is durable up to this entry. Only then does the leader count itself toward committing it. */
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
   /** The node has processed no input for this long, because it was waiting for its disk. Irrelevant to safety. */
@@ -65,6 +64,16 @@ export type Input =
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
   | { readonly kind: "change"; readonly change: MemberChange };
+
+export interface PeerInput {
+  readonly kind: "message";
+  readonly from: Member;
+  readonly message: Message;
+  /** The sender runs a version before 0.3.0. */
+  readonly isLegacy?: boolean;
+  /** The sender runs 0.7.0 or later. */
+  readonly supportsStretch?: boolean;
+}
 
 /** Operations on job records from one pod. They are ignored unless the given leadership is still current. */
 export interface JobBatch {

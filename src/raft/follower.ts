@@ -13,6 +13,7 @@ import { commitTo } from "./commit.ts";
 import { type Entry, haveSameMembers } from "./entry.ts";
 import type { AppendRequest } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
+import { observeHeartbeat } from "./stalls.ts";
 import type { CoreState } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { onPledgeRequest, pledgeReplyOf } from "./tickets.ts";
@@ -55,6 +56,7 @@ export function acceptLeaderMessage(
   // The message was reordered, or was sent before its sender handed the term over.
   if (message.term === state.term && message.round < state.round) return false;
   assert(state.leadership === null || message.term > state.term, "a term has one leader at a time (Raft paper, 5.2)");
+  if (message.term === state.term && state.round > 0) observeHeartbeat(state, now);
   const isAlreadyFollower = message.term === state.term && state.role === "follower";
   if (isAlreadyFollower) state.setLeader(from.id, out);
   else becomeFollower(state, message.term, from.id, now, out);

@@ -28,7 +28,8 @@ export function handOver(
   if (origin === null || match !== lastIndex || commitIndex !== lastIndex) return;
   // The successor measures the remainder from its origin timestamp, so measure it from that timestamp's receipt. Cap it
   // at the usable lease, because no promise lasts longer than that from the round that obtained it.
-  const leaseLeftMs = Math.max(0, Math.min((leaseEnd(state) ?? originReceivedAt) - originReceivedAt, usableMs(state)));
+  const leftMs = (leaseEnd(state) ?? originReceivedAt) - originReceivedAt;
+  const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
   out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin });
   out.event({ kind: "transferStarted", target: member, term });
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
@@ -53,7 +54,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   commitTo(state, lastIndex, out);
   const previous = state.lock.latest;
   // The old leader's lease duration may be longer than this node's.
-  const leftMs = Math.min(leaseLeftMs, usableMs(state));
+  const leftMs = Math.min(leaseLeftMs, usableMs(state, now));
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
   const leadership = initLeadership(state, now.monotonicMs, { round, end }, now, out);
   appendClaim(state, leadership, now, out);
@@ -61,7 +62,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
     appendRelease(state, previous.claim, out);
 }
 
-/** Returns the usable lease according to this node's own settings. */
-function usableMs({ timing }: CoreState): number {
-  return usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
+/** Returns the usable part of the lease that this node requests if it takes office now. */
+function usableMs({ timing, stretch }: CoreState, now: Now): number {
+  return usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) * stretch.factorAt(now.monotonicMs);
 }

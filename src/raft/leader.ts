@@ -24,6 +24,7 @@ import { leaseEnd } from "./leadership.ts";
 import type { AppendReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
+import { observeRenewal } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { onPledgeReply } from "./ticket-list.ts";
@@ -58,6 +59,7 @@ export function initLeadership(
 ): Leadership {
   const { timing, self, log } = state;
   const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
+  const stretch = state.stretch.factorAt(now.monotonicMs);
   state.leaderships += 1;
   const leadership: Leadership = {
     number: state.leaderships,
@@ -74,6 +76,8 @@ export function initLeadership(
     persisted: log.lastIndex,
     progress: new Map(),
     lease: new HolderLease(self.id, usableMs, transferred ?? { round: 0, end: null }, state.limits.maxOpenRounds),
+    stretch,
+    lastStretch: null,
     claimState: new ClaimState(),
     nextRoundAt: now.monotonicMs,
     resignation: null,
@@ -82,7 +86,7 @@ export function initLeadership(
   state.attempts = 0;
   state.leaderlessTerms = 0;
   state.lastAppendAt = null;
-  state.leaderLeaseMs = timing.leaseDurationMs;
+  state.leaderLeaseMs = timing.leaseDurationMs * stretch;
   state.setRole("leader", out);
   state.setLeader(self.id, out);
   return leadership;
@@ -111,7 +115,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
     if (progress.next < before) sendAppend(state, progress, now, out);
     return;
   }
-  renewLease(state, leadership, from, reply.round, out);
+  renewLease(state, leadership, from, reply.round, now, out);
   adoptGroupLease(state, leadership, reply);
   onPledgeReply(state, leadership, progress, reply);
   if (reply.matchIndex > progress.match) {
@@ -124,11 +128,20 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (hasMoreToSend && state.leadership !== null) sendAppend(state, progress, now, out);
 }
 
-function renewLease(state: CoreState, leadership: Leadership, from: Member, round: number, out: Outbox): void {
-  const before = leaseEnd(state);
+function renewLease(
+  state: CoreState,
+  leadership: Leadership,
+  from: Member,
+  round: number,
+  now: Now,
+  out: Outbox,
+): void {
+  const [before, start] = [leaseEnd(state), leadership.lease.start(state.voterIds)];
   leadership.lease.acknowledge(from.id, round);
   const after = leaseEnd(state);
-  if (after !== before) out.event({ kind: "renewed" });
+  if (after === before) return;
+  out.event({ kind: "renewed" });
+  if (start !== null) observeRenewal(state, start, now);
 }
 
 /**

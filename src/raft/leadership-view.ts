@@ -13,6 +13,7 @@ import {
 } from "../base/types.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { OriginTimestamp } from "./message.ts";
+import { grantStretch } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover, namedLockCover } from "./tickets.ts";
 
@@ -63,6 +64,8 @@ export interface LeadingView {
   readonly members: readonly Member[];
   /** Whether a handover is pending, during which no entries can be reserved. */
   readonly isResigning: boolean;
+  /** The factor by which the TTL of this member's named locks is stretched (L9). */
+  ttlStretchOf(member: MemberId): number;
   /** Whether the latest configuration has this member. */
   hasMember(member: MemberId): boolean;
   /** Returns the member's latest origin timestamp and the time of its receipt, or null if there is none. */
@@ -103,6 +106,8 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     voters: state.voterIds,
     members: state.log.members,
     isResigning: resignation !== null,
+    ttlStretchOf: (member) =>
+      member === state.self.id || progress.get(member)?.supportsStretch === true ? grantStretch(state, leadership) : 1,
     hasMember: (member) => state.isMember(member),
     lastContactOf: (member) => {
       const { origin = null, originReceivedAt } = progress.get(member) ?? {};

@@ -6,12 +6,20 @@
  */
 import { type HolderMs, holderMs, type LogIndex, type Now } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
-import type { CoreState } from "./state.ts";
+import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
 /** Returns the expiry of the leader lease (L1, L7), or null if this node is not the leader or has no lease yet. */
 export function leaseEnd(state: CoreState): HolderMs | null {
-  return state.leadership?.lease.end(state.voterIds) ?? null;
+  const { leadership, voterIds } = state;
+  if (leadership === null) return null;
+  // A sole voter needs no acknowledgement, so nothing else shows that its longer promise would survive a restart (L4).
+  return leadership.lease.end(voterIds, voterIds.length === 1 ? committedStretch(state, leadership) : Infinity);
+}
+
+/** The leader's stretch (L9), without a rise whose entry is not committed yet. */
+export function committedStretch({ commitIndex }: CoreState, { stretch, lastStretch }: Leadership): number {
+  return lastStretch === null || commitIndex >= lastStretch.index ? stretch : Math.min(stretch, lastStretch.previous);
 }
 
 export function isLeaseValid(state: CoreState, now: Now): boolean {
@@ -58,6 +66,8 @@ export function tenureOf({ lock, log, commitIndex }: CoreState, claim: LogIndex)
 /** Returns when the leader steps down unless a quorum acknowledges another round (L8), or null if not the leader. */
 export function quorumDeadline(state: CoreState): HolderMs | null {
   if (state.leadership === null) return null;
-  const start = state.leadership.lease.start(state.voterIds) ?? state.leadership.electedAt.holderMs;
-  return holderMs(start + state.timing.leaseDurationMs);
+  const { lease, electedAt, stretch } = state.leadership;
+  const start = lease.start(state.voterIds) ?? electedAt.holderMs;
+  // Followers that have received a newer, longer request would refuse to elect a successor any sooner.
+  return holderMs(start + state.timing.leaseDurationMs * Math.max(stretch, lease.stretch(state.voterIds)));
 }

@@ -24,8 +24,11 @@ export function appendAsLeader(state: CoreState, entry: Entry, out: Outbox): voi
 /** Starts a round: records its time (L1), makes the leader's own promise (L3), then sends to every other member. */
 export function openRound(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
   const { timing } = state;
-  state.round = leadership.lease.openRound(now.holderMs);
-  state.makePromise(now, timing, out);
+  // The lease shrinks here. Only `stretchWhenDue` lengthens it.
+  leadership.stretch = Math.min(leadership.stretch, state.stretch.factorAt(now.monotonicMs));
+  state.leaderLeaseMs = timing.leaseDurationMs * leadership.stretch;
+  state.round = leadership.lease.openRound(now.holderMs, leadership.stretch);
+  state.makePromise(now, { leaseDurationMs: state.leaderLeaseMs }, out);
   pledgeAsLeader(state, leadership, now);
   leadership.nextRoundAt = monotonicMs(now.monotonicMs + timing.heartbeatIntervalMs);
   for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out);
@@ -49,6 +52,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       priority: 0,
       leaving: false,
       isLegacy: false,
+      supportsStretch: false,
       ticket: null,
       origin: null,
       originReceivedAt: holderMs(0),

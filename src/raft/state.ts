@@ -19,6 +19,7 @@ import type { HolderLease } from "../lease/holder-lease.ts";
 import { VoterPromise } from "../lease/promise.ts";
 import { LockRegister, type TenureHistory } from "../lease/register.ts";
 import type { ClaimState } from "../lease/claim-state.ts";
+import { LeaseStretch } from "../lease/stretch.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
@@ -77,6 +78,8 @@ export interface Progress {
   leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
+  /** The member runs 0.7.0 or later, which does not pass a stretched TTL on to its clients. */
+  supportsStretch: boolean;
   /** The member's latest recovery ticket, or null if it has reported none. */
   ticket: string | null;
   origin: OriginTimestamp | null;
@@ -123,6 +126,10 @@ export interface Leadership {
   persisted: LogIndex;
   readonly progress: Map<MemberId, Progress>;
   readonly lease: HolderLease;
+  /** The multiple of the configured lease duration that the current round requests (L9). */
+  stretch: number;
+  /** The entry that accompanied the latest rise of `stretch`, and the value that applies until it is committed. */
+  lastStretch: { readonly index: LogIndex; readonly previous: number } | null;
   readonly claimState: ClaimState;
   nextRoundAt: MonotonicMs;
   resignation: Resignation | null;
@@ -145,6 +152,7 @@ export class CoreState {
   readonly lock: LockRegister;
   readonly jobs: JobTable;
   readonly promise: VoterPromise;
+  readonly stretch: LeaseStretch;
   readonly tickets: TicketState;
   readonly bootedAt: Now;
   /** Distinguishes this process from previous processes of the same member. */
@@ -183,7 +191,7 @@ export class CoreState {
    * The send time of the last round that a quorum acknowledged while this node led, or else that leadership's start.
    */
   lastQuorumAt: MonotonicMs | null = null;
-  /** The lease duration of the most recent leader, from which this node derives its election timeout. */
+  /** The duration that the most recent leader, possibly this node, last requested. It sets the election timeout. */
   leaderLeaseMs: number;
   /** The number of election timeouts since the last message from a leader. */
   attempts = 0;
@@ -211,6 +219,7 @@ export class CoreState {
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;
+    this.stretch = new LeaseStretch(options.timing);
     this.tickets = new TicketState(options.ticketPolicy ?? null);
     this.bootedAt = options.bootedAt;
     this.bootId = options.seed;
@@ -335,7 +344,7 @@ export class CoreState {
   /** Returns the lease terms that this leader sends with an append or a snapshot. */
   leaseTerms(now: Now): LeaseTerms {
     const longGrantsMs = this.promise.longGrantsEnd - now.monotonicMs;
-    return { leaseDurationMs: this.timing.leaseDurationMs, ...(longGrantsMs > 0 && { longGrantsMs }) };
+    return { leaseDurationMs: this.leaderLeaseMs, ...(longGrantsMs > 0 && { longGrantsMs }) };
   }
 
   setLeader(leader: MemberId | null, out: Outbox): void {

@@ -86,9 +86,15 @@ function isUnresponsive({ self, timing, log }: CoreState, leadership: Leadership
  * The pledge to make and request now. It counts from the last round that a quorum acknowledged, so that the rounds
  * after a quorum loss do not delay the recovery. Two voters rely on their promises alone, and fail over after D.
  */
-function pledgeMs(state: CoreState, { lease, electedAt }: Leadership, now: Now): number {
-  const fullMs = state.voters.length > 2 ? (state.tickets.policy?.pledgeMs ?? 0) : 0;
+function pledgeMs(state: CoreState, { lease, electedAt, stretch }: Leadership, now: Now): number {
+  const configuredMs = state.voters.length > 2 ? (state.tickets.policy?.pledgeMs ?? 0) : 0;
+  const fullMs = configuredMs > 0 && stretch > 1 ? Math.max(configuredMs, electionPledgeMs(state)) : configuredMs;
   return Math.max(0, fullMs - (now.holderMs - (lease.start(state.voterIds) ?? electedAt.holderMs)));
+}
+
+/** The shortest pledge with which no ticket is used (R3) before an election under a stretched lease could end. */
+function electionPledgeMs({ leaderLeaseMs, electionTimeoutMs, timing }: CoreState): number {
+  return Math.min(2 * leaderLeaseMs - electionTimeoutMs + timing.heartbeatIntervalMs, MAX_LEASE_DURATION_MS);
 }
 
 function usesTickets(state: CoreState): boolean {

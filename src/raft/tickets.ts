@@ -129,13 +129,14 @@ export function namedLockCover(state: CoreState, leadership: Leadership): number
   return coverOf(state, leadership, namedLockTtlMs(state.timing.leaseDurationMs));
 }
 
-/** @param waitMs the minimum time that an owner waits after it has accepted an append, even without a pledge */
+/** @param waitMs how long an owner waits, even without a pledge, after it has accepted an unstretched append */
 function coverOf(state: CoreState, { lease, revoked }: Leadership, waitMs: number): number {
   let cover = Infinity;
   for (const { ticket, owner } of ownedTickets(state)) {
     // The leader's own promise (L3) covers every deadline that it issues.
     if (owner === state.self.id || revoked.has(ticket)) continue;
-    const promised = (lease.ackedAt(owner) ?? -Infinity) + usableLeaseMs(waitMs, state.timing.clockDrift);
+    const usableMs = usableLeaseMs(waitMs, state.timing.clockDrift) * lease.ackedStretch(owner);
+    const promised = (lease.ackedAt(owner) ?? -Infinity) + usableMs;
     cover = Math.min(cover, Math.max(promised, state.tickets.knownPledges.get(ticket) ?? -Infinity));
   }
   return cover;

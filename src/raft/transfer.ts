@@ -10,6 +10,7 @@ import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from 
 import { handOver } from "./handover.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
+import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
@@ -137,7 +138,8 @@ function byPriorityThenLog(a: Progress, b: Progress): number {
 export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  leadership.lease.discardRoundsBefore(holderMs(now.holderMs - state.timing.leaseDurationMs));
+  stretchWhenDue(state, leadership, now, out);
+  leadership.lease.discardRoundsBefore(holderMs(now.holderMs - state.leaderLeaseMs));
   if (appendClaim(state, leadership, now, out)) openRound(state, leadership, now, out);
   holdIfAllowed(state, now, out);
   recordIssuedDeadline(state, leadership, now);

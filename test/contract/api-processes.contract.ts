@@ -9,11 +9,31 @@ describe("a client with an ID", () => {
   it("is connected while one of its connections is open", async () => {
     const { application, api } = await startApiFixture();
     const client = await openRawConnection(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
-    await client.until(/"client":null\}.*"client":null\}$/s);
+    await client.until(/"client":null,"leaseMs":1636\}.*"client":null,"leaseMs":1636\}$/s);
     expect(application.calls).toEqual(["worker-1 connects", "worker-1 polls", "worker-1 polls"]);
     client.socket.destroy();
     await eventually(() => application.calls.includes("worker-1 disconnects"));
     expect(application.calls).toHaveLength(4);
+  });
+
+  it.each(["", "&index=0&wait=0s"])("announces its terms with /leader?client=w%s", async (poll) => {
+    const { application, request } = await startApiFixture();
+    await request(`/leader?client=w${poll}&stretch=true`);
+    await request(`/leader?client=w${poll}&continuous=true`);
+    const announced = application.calls.filter((call) => !call.startsWith("w "));
+    expect(announced).toEqual(["accepts a stretch", "renews continuously"]);
+  });
+
+  it.each(["continuous=true", "client=w&continuous=yes", "stretch=4"])("is refused for /leader?%s", async (query) => {
+    const { request } = await startApiFixture();
+    expect(json(await request(`/leader?${query}`))).toMatchObject({ error: { code: "query_invalid" } });
+  });
+
+  it("reports that it resigns because its deadline was not renewed", async () => {
+    const { application, request } = await startApiFixture();
+    application.hold(7, 5_000);
+    expect((await request({ path: "/resign?expiring=true", method: "POST" })).status).toBe(200);
+    expect(application.calls).toEqual(["resigns an expiring lock"]);
   });
 
   it("stops waiting when the connection of its long poll closes", async () => {

@@ -17,6 +17,7 @@ const FIELDS = [
   "reason",
   "index",
   "client",
+  "leaseMs",
 ];
 
 describe("GET /leader", () => {
@@ -41,6 +42,7 @@ describe("GET /leader", () => {
       reason: "follower",
       index: 1,
       client: null,
+      leaseMs: 1_636,
     });
   });
 
@@ -65,14 +67,16 @@ describe("GET /leader", () => {
     const client = await openRawConnection(api.port);
     const get = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
     client.socket.write(get);
-    await client.until(/503 Service Unavailable.*"index":0,"client":null\}$/s);
+    await client.until(/503 Service Unavailable.*"index":0,"client":null,"leaseMs":1636\}$/s);
     application.hold(TOKEN, 40);
     client.socket.write(get);
-    await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null\}$/s);
+    await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null,"leaseMs":1636\}$/s);
     // The lease expires without an event; only the clock changes the response.
     await eventually(() => !application.leader().isLeader);
     client.socket.write(get);
-    await client.until(/200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null\}$/s);
+    await client.until(
+      /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,"leaseMs":1636\}$/s,
+    );
     client.socket.destroy();
   });
 

@@ -11,7 +11,7 @@ import { NodeWorld } from "./node-world.ts";
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "concepts", "failure-modes.md");
 const D = 2_000;
 const DEFAULTS = {
-  timing: { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: D / 5 },
+  timing: { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: D / 5, maxLeaseStretch: 4 },
   applicationTimeoutMs: 10 * D,
 };
 /** Long enough for all voters to be promoted and for the group lease to reach its final duration. */

@@ -182,7 +182,15 @@ export interface NodeSettings {
   readonly priority: number;
   /** Overrides of the options that all nodes share. */
   readonly overrides?: Partial<
-    Pick<NodeOptions, "groupLeaseDurationMs" | "fastRecovery" | "drainTimeoutMs" | "applicationTimeoutMs" | "limits">
+    Pick<
+      NodeOptions,
+      | "groupLeaseDurationMs"
+      | "fastRecovery"
+      | "drainTimeoutMs"
+      | "applicationTimeoutMs"
+      | "renewalTimeoutMs"
+      | "limits"
+    >
   >;
 }
 

@@ -92,12 +92,15 @@ export function createFakeApplication(): FakeApplication {
       reason,
       index,
       client: null,
+      leaseMs: 1_636,
     };
   };
   return {
-    leader(client = null) {
+    leader(client = null, terms) {
       leaderCalls += 1;
       calls.push(`${client ?? "anonymous"} polls`);
+      if (terms?.acceptsStretch === true) calls.push("accepts a stretch");
+      if (terms?.isContinuous === true) calls.push("renews continuously");
       check();
       return response();
     },
@@ -112,7 +115,8 @@ export function createFakeApplication(): FakeApplication {
         listeners.delete(listener);
       };
     },
-    async resign(to, given) {
+    async resign(to, given, isExpiring) {
+      if (isExpiring === true) calls.push("resigns an expiring lock");
       check();
       await resign(to, given);
     },
@@ -203,6 +207,8 @@ function clusterResponse(status: LeaderResponse): ClusterResponse {
     lastIndex: 42,
     tokenBase: 251_301_442_093_016,
     leaseDurationMs: 2_000,
+    currentLeaseDurationMs: 2_000,
+    maxLeaseDurationMs: 8_000,
     groupLease: { leftMs: 287_000, trouble: null },
     trouble: holder === null ? "no quorum of voters is reachable" : null,
     standing: status,

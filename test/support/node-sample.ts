@@ -5,6 +5,7 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
   return {
     isLeader: true,
     token: 251_301_442_093_057,
+    currentLeaseDurationMs: 2_000,
     leaseRemainingMs: 1_583,
     groupLeaseLeftMs: 245_000,
     term: 12,

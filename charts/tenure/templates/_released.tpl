@@ -19,6 +19,8 @@ tls.mode: { default: chart, schema: { enum: [chart, cert-manager, secret, none, 
 tls.chart.validityDays: { default: 1095, instead: a CronJob renews the certificates twice a year }
 workload.serviceAccountName: { default: "", instead: use serviceAccount.name instead }
 lease.applicationTimeout: { default: "" }
+lease.renewalTimeout: { default: "" }
+lease.maxStretch: { default: 4 }
 lease.fastRecovery: { default: true }
 lease.groupDuration: { default: "" }
 serviceAccount.tokenSecret: { default: "" }

@@ -53,6 +53,12 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     {{- with .Values.lease.applicationTimeout | toString }}
     - { name: TENURE_APPLICATION_TIMEOUT, value: {{ . | quote }} }
     {{- end }}
+    {{- with .Values.lease.renewalTimeout | toString }}
+    - { name: TENURE_RENEWAL_TIMEOUT, value: {{ . | quote }} }
+    {{- end }}
+    {{- if ne (.Values.lease.maxStretch | int) 4 }}
+    - { name: TENURE_MAX_LEASE_STRETCH, value: {{ .Values.lease.maxStretch | quote }} }
+    {{- end }}
     {{- if not .Values.lease.fastRecovery }}
     - { name: TENURE_FAST_RECOVERY, value: "false" }
     {{- end }}

@@ -19,6 +19,9 @@
 {{- with .Values.lease.applicationTimeout | toString -}}
 {{- $_ = include "tenure.durationMs" (dict "name" "lease.applicationTimeout" "value" . "leastMs" 0 "mostMs" 36000000 "allowed" "from 0 to 10h") -}}
 {{- end -}}
+{{- with .Values.lease.renewalTimeout | toString -}}
+{{- $_ = include "tenure.durationMs" (dict "name" "lease.renewalTimeout" "value" . "leastMs" 0 "mostMs" 36000000 "allowed" "from 0 to 10h") -}}
+{{- end -}}
 {{- with .Values.lease.groupDuration -}}
 {{- $groupMs := include "tenure.durationMs" (dict "name" "lease.groupDuration" "value" . "leastMs" 2000 "mostMs" 3600000 "allowed" "from 2s to 1h") | int64 -}}
 {{- if or (mod $groupMs 1000) (lt (float64 $groupMs) (mulf 2 $leaseMs)) -}}

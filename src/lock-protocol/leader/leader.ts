@@ -35,7 +35,7 @@ import {
   type LockTableChunk,
   type LockUpdateRow,
 } from "../message.ts";
-import { grantTtlMs, type LockTiming, mayGrant } from "../timing.ts";
+import { grantTtlMs, type LockTiming, mayGrant, stretchTtl } from "../timing.ts";
 import type { RecordedKeeps } from "./recorded-keeps.ts";
 import { checkGrant } from "./invariants.ts";
 import { MemberSession } from "./member-session.ts";
@@ -350,7 +350,7 @@ export class LockLeader {
   #sendUpdate(session: MemberSession<LockEntry>, leading: LeadingView, now: Now, outbox: LockOutbox): void {
     if (session.lastContact === null) return;
     const { origin, receivedAt } = session.lastContact;
-    const { ttlMs, usableTtlMs } = this.#options.timing;
+    const { ttlMs, usableTtlMs } = stretchTtl(this.#options.timing, leading.ttlStretchOf(session.member.id));
     const grantMs = grantTtlMs(leading, receivedAt, usableTtlMs);
     if (grantMs <= 0) return;
     assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");

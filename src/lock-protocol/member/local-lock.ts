@@ -206,7 +206,7 @@ export class LocalLock {
   }
 
   /** Returns the client's status, and records the deadline in it. A holder gets a deadline even if it only watches. */
-  issueStatus({ kind, client }: LockInterest, isEligible: boolean, now: Now): LockStatus {
+  issueStatus({ kind, client }: LockInterest, isEligible: boolean, maxTtlMs: number, now: Now): LockStatus {
     const hold = this.hold !== null && now.holderMs < expiryOf(this.hold) ? this.hold : null;
     const reportedAt = this.#subscribersOf(kind).get(client)?.reportedAt ?? null;
     const isAnswered =
@@ -217,18 +217,18 @@ export class LocalLock {
       const reason = hold?.client === client ? "draining" : fallback;
       return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...common };
     }
-    const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now);
+    const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now, maxTtlMs);
     hold.issued.record(deadline);
     return { isLeader: true, token: this.token, remainingMs, deadline, reason: "holder", ...common };
   }
 
   /** Records and returns a new deadline, if the client holds the lock under this token and the hold is not draining. */
-  issueDeadline(client: string, token: FencingToken, now: Now): MonotonicMs | null {
+  issueDeadline(client: string, token: FencingToken, maxTtlMs: number, now: Now): MonotonicMs | null {
     const { hold } = this;
     if (hold?.client !== client || this.token !== token || hold.isDraining) return null;
     const expiresAt = expiryOf(hold);
     if (now.holderMs >= expiresAt) return null;
-    const { deadline } = deadlineOf(expiresAt, now);
+    const { deadline } = deadlineOf(expiresAt, now, maxTtlMs);
     hold.issued.record(deadline);
     return deadline;
   }
@@ -332,13 +332,13 @@ export class LocalShare {
   }
 
   /** Returns the client's status. Its deadline is the earliest expiry among the locks, and is recorded for each. */
-  issueStatus(isEligible: boolean, now: Now): ShareStatus {
+  issueStatus(isEligible: boolean, maxTtlMs: number, now: Now): ShareStatus {
     const held = [...this.holds].flatMap(({ name, token, hold }) =>
       token !== null && hold?.isDraining === false && now.holderMs < expiryOf(hold) ? [{ name, token, hold }] : [],
     );
     if (held.length === 0) return this.statusWithoutLocks(isEligible);
     const expiresAt = held.reduce((earliest, { hold }) => Math.min(earliest, expiryOf(hold)), Infinity);
-    const { deadline, remainingMs } = deadlineOf(holderMs(expiresAt), now);
+    const { deadline, remainingMs } = deadlineOf(holderMs(expiresAt), now, maxTtlMs);
     for (const { hold } of held) hold.issued.record(deadline);
     const locks = held.map(({ name, token, hold }) => ({ name, token, wanted: hold.isWanted }));
     return { locks, remainingMs, deadline, reason: "holder", isAnswered: true };

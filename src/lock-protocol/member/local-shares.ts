@@ -54,8 +54,8 @@ export class LocalShares {
   }
 
   /** Returns null if the client has not requested the share. */
-  issueStatus(id: ShareId, now: Now): ShareStatus | null {
-    return this.#shares.get(shareKey(id))?.issueStatus(this.#isEligible, now) ?? null;
+  issueStatus(id: ShareId, maxTtlMs: number, now: Now): ShareStatus | null {
+    return this.#shares.get(shareKey(id))?.issueStatus(this.#isEligible, maxTtlMs, now) ?? null;
   }
 
   /** Like `issueStatus`, but lists no locks and issues no deadline. */

@@ -173,11 +173,11 @@ export class LockMember {
 
   issueStatus(interest: LockInterest, now: Now): LockStatus {
     const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
-    return lock.issueStatus(interest, this.#isEligible, now);
+    return lock.issueStatus(interest, this.#isEligible, this.#timing.usableTtlMs, now);
   }
 
   issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
-    return this.#locks.get(name)?.issueDeadline(client, token, now) ?? null;
+    return this.#locks.get(name)?.issueDeadline(client, token, this.#timing.usableTtlMs, now) ?? null;
   }
 
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */

@@ -32,11 +32,19 @@ export interface DefaultLockOptions {
   /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
   readonly drainTimeoutMs: number;
+  /** The usable part of the configured lease duration. */
+  readonly usableMs: number;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
   /** Called when the lock status may have changed. */
   readonly changed: () => void;
 }
+
+/**
+ * A client stops working a quarter of the usable lease before its deadline, whereas a lease that is being renewed has
+ * more than half left. A resignation with less than this fraction left therefore preempts an expiry.
+ */
+const EXPIRING_FRACTION = 1 / 3;
 
 export class DefaultLock {
   readonly #options: DefaultLockOptions;
@@ -46,6 +54,7 @@ export class DefaultLock {
   readonly #bootedAt: MonotonicMs;
   readonly #issued: DeadlineIssuer;
   readonly #drainer: Drainer;
+  #preemptedToken: FencingToken | null = null;
 
   constructor(options: DefaultLockOptions) {
     this.#options = options;
@@ -72,17 +81,17 @@ export class DefaultLock {
     return this.#core.transferTarget(to, this.#clock.now()) === null ? null : to;
   }
 
-  status(now: Now): LeaderStatus {
-    return statusOf(this.#core.lockView(now), this.#statusContext, now);
+  status(now: Now, acceptsStretch = false): LeaderStatus {
+    return statusOf(this.#core.lockView(now), this.#statusContext(acceptsStretch), now);
   }
 
   /**
    * Returns the status for an application request and records its deadline, on which the application may rely until it
    * passes. The first client with an ID to request the lock owns the token, and other clients are issued no deadline.
    */
-  issueStatus(now: Now, client: string | null): LeaderStatus {
+  issueStatus(now: Now, client: string | null, acceptsStretch = false): LeaderStatus {
     this.releaseIfOwnerGone(now);
-    return this.#issued.issue(this.status(now), client, now);
+    return this.#issued.issue(this.status(now, acceptsStretch), client, now);
   }
 
   /** Releases the lock if the session of its owner has expired. Called after a disconnect and by the status timer. */
@@ -102,7 +111,7 @@ export class DefaultLock {
 
   /** The next time at which the status changes without an input, or null if there is none. */
   nextChangeAt(now: Now): MonotonicMs | null {
-    const statusChangeAt = nextChangeAt(this.#core.lockView(now), this.#statusContext, now);
+    const statusChangeAt = nextChangeAt(this.#core.lockView(now), this.#statusContext(true), now);
     // During a drain, the drainer has its own timer for the owner's session.
     const ownerGoneAt =
       this.#drainer.drain === null ? this.#issued.ownerGoneAt(this.#core.lockView(now).held?.tenure.token) : null;
@@ -140,17 +149,25 @@ export class DefaultLock {
    * resolves once the lock is released.
    *
    * @param token The token to give up, or null for the current one.
+   * @param isExpiring The application stopped because its deadline was not renewed in time.
    */
-  async resign(to: string | null, token: FencingToken | null): Promise<void> {
+  async resign(to: string | null, token: FencingToken | null, isExpiring = false): Promise<void> {
     const now = this.#clock.now();
     const currentToken = this.#requireToken(now);
     if (token !== null && token !== currentToken) throw wrongTokenError(token);
     if (to !== null) this.#requireTarget(to, now);
+    const isLeaseEnding = this.status(now).remainingMs < EXPIRING_FRACTION * this.#options.usableMs;
+    if (!this.draining && (isExpiring || isLeaseEnding)) this.#preemptedToken = currentToken;
     const drain = this.#drainer.currentOrNew("resign", currentToken, 0, now);
     // A request without a token comes from an operator, who wants the lock to move to another pod.
     if (token === null) drain.mustLeavePod = true;
     drain.confirm(to);
     await this.#drainer.begin(drain);
+  }
+
+  /** Whether the application gave this token up only because it was about to expire. */
+  wasPreempted(token: FencingToken): boolean {
+    return token === this.#preemptedToken;
   }
 
   /**
@@ -195,13 +212,14 @@ export class DefaultLock {
     this.#drainer.stop();
   }
 
-  get #statusContext(): StatusContext {
+  #statusContext(acceptsStretch: boolean): StatusContext {
     return {
       draining: this.draining,
       eligible: this.#pod.eligible,
       member: this.#core.isMember,
       bootedAt: this.#bootedAt,
       owner: this.#issued.owner,
+      maxLeftMs: acceptsStretch ? Infinity : this.#options.usableMs,
     };
   }
 

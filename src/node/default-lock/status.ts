@@ -40,6 +40,8 @@ export interface StatusContext {
   readonly eligible: boolean;
   readonly member: boolean;
   readonly bootedAt: MonotonicMs;
+  /** The most time that the status may grant; see `deadlineOf`. */
+  readonly maxLeftMs: number;
 }
 
 export function statusOf(view: LockView, context: StatusContext, now: Now): LeaderStatus {
@@ -55,7 +57,7 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
     name,
     token: held.tenure.token,
     term,
-    ...deadlineOf(held.end, now),
+    ...deadlineOf(held.end, now, context.maxLeftMs),
     reason: "holder",
     client: owner?.token === held.tenure.token ? owner.name : null,
   };
@@ -150,12 +152,11 @@ export class DeadlineIssuer {
     const name = status.client ?? client;
     if (name !== null && status.client === null) this.#owner = { token, name };
     if (client !== null && client !== name) return status;
-    if (client === null && name !== null && this.until !== null && !this.#sessions.isAlive(name)) {
-      // Do not extend the deadline for a dead owner, or anonymous requests would keep the lock from the next process.
-      return capDeadline(this.until, status, now);
-    }
-    this.#issued.record(deadline);
-    return { ...status, client: name };
+    // Anonymous requests must not outlast the owner's session, or they would keep the lock from the next process.
+    const ownerGoneAt = client === null ? this.ownerGoneAt(token) : null;
+    const issued = ownerGoneAt === null ? status : capDeadline(ownerGoneAt, status, now);
+    this.#issued.record(issued.deadline ?? deadline);
+    return { ...issued, client: name };
   }
 
   /** Whether the session of the token's owner has expired and all issued deadlines have passed. */

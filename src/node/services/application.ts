@@ -8,7 +8,8 @@
  *   set back.
  */
 import { type FencingToken, type Now, term } from "../../base/types.ts";
-import type { Application, LeaderResponse } from "../../ports/application.ts";
+import { usableLeaseMs } from "../../lease/timing.ts";
+import type { Application, LeaderResponse, PollTerms } from "../../ports/application.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -38,15 +39,27 @@ export class NodeApplication implements Application {
     node.onChange((now) => void this.#currentStatus(now));
   }
 
-  leader(client: string | null = null): LeaderResponse {
+  leader(client: string | null = null, terms?: PollTerms): LeaderResponse {
     const { pod, replica, isOutsideGroup, options } = this.#node;
     const { activity } = pod;
     activity.touch();
     if (client !== null) activity.sessions.touch(client);
     const status = this.#recordStatus(
-      replica?.lock.issueStatus(options.clock.now(), client) ?? statusWithoutGroup(isOutsideGroup),
+      replica?.lock.issueStatus(options.clock.now(), client, terms?.acceptsStretch) ??
+        statusWithoutGroup(isOutsideGroup),
     );
-    return this.#toResponse(client === null ? status : statusForClient(client, status));
+    if (client === null) return this.#toResponse(status);
+    const own = statusForClient(client, status);
+    if (terms?.isContinuous === true) this.#expectRenewal(client, own);
+    return this.#toResponse(own);
+  }
+
+  /** Only a holder has to renew. A client that has been told to stop may suspend its polling meanwhile. */
+  #expectRenewal(client: string, { isLeader, remainingMs }: LeaderStatus): void {
+    const { pod, options } = this.#node;
+    if (!isLeader || options.renewalTimeoutMs === undefined) return;
+    const timeoutMs = options.renewalTimeoutMs === 0 ? Infinity : Math.max(options.renewalTimeoutMs, remainingMs);
+    pod.activity.sessions.expectRequestWithin(client, timeoutMs);
   }
 
   status(now?: Now): LeaderResponse {
@@ -72,7 +85,7 @@ export class NodeApplication implements Application {
   }
 
   #toResponse(status: LeaderStatus): LeaderResponse {
-    const { name, group, clock } = this.#node.options;
+    const { name, group, clock, timing } = this.#node.options;
     const { deadline } = status;
     return {
       isLeader: status.isLeader,
@@ -86,6 +99,7 @@ export class NodeApplication implements Application {
       reason: status.reason,
       index: this.#index,
       client: status.client,
+      leaseMs: Math.floor(usableLeaseMs(timing.leaseDurationMs, timing.clockDrift)),
     };
   }
 
@@ -117,10 +131,10 @@ export class NodeApplication implements Application {
     };
   }
 
-  async resign(to: string | null, token: FencingToken | null): Promise<void> {
+  async resign(to: string | null, token: FencingToken | null, isExpiring = false): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
-    await replica.lock.resign(to, token);
+    await replica.lock.resign(to, token, isExpiring);
   }
 
   async transfer(to: string | null): Promise<void> {

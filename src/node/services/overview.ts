@@ -4,6 +4,7 @@
  * Invariant: these reads neither count as application activity nor issue a deadline.
  */
 import { type Now, term } from "../../base/types.ts";
+import { maxStretchOf } from "../../lease/stretch.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
 import type {
   Application,
@@ -51,8 +52,13 @@ export class NodeOverview implements Overview {
     const groupLeaseError = this.#node.groupLease.lastError;
     const status = this.#application.status();
     const { leaseDurationMs, clockDrift } = timing;
-    const base = { group, groupId, self: name, tokenBase, leaseDurationMs, standing: status, faults: this.#faults() };
     const now = clock.now();
+    const durations = {
+      leaseDurationMs,
+      currentLeaseDurationMs: Math.round(replica?.core.lockView(now).leaderLeaseMs ?? leaseDurationMs),
+      maxLeaseDurationMs: leaseDurationMs * maxStretchOf(timing),
+    };
+    const base = { group, groupId, self: name, tokenBase, ...durations, standing: status, faults: this.#faults() };
     const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
       leftMs: replica?.groupLeaseLeftMs(now) ?? null,
@@ -117,6 +123,7 @@ export class NodeOverview implements Overview {
       isLeader: status.isLeader,
       token: status.token ?? 0,
       leaseRemainingMs: status.remainingMs,
+      currentLeaseDurationMs: view?.leaderLeaseMs ?? this.#node.options.timing.leaseDurationMs,
       groupLeaseLeftMs: replica?.groupLeaseLeftMs(now) ?? null,
       term: status.term,
       role: view === null ? "none" : isLearner ? "learner" : view.role,

@@ -35,6 +35,8 @@ interface HolderState {
   readonly lastTokens: WeakMap<Application, FencingToken | null>;
   transferSince: { readonly term: Term; atMs: number; isOverdue: boolean } | null;
   electedAtMs: number;
+  /** The longest duration that the node has requested in its latest leadership (L9). */
+  longestLeaseMs: number;
 }
 
 export class LeaseChecks {
@@ -121,7 +123,9 @@ export class LeaseChecks {
       state.electedAtMs = nowMs;
       // Leadership may be handed back within the same term.
       state.revokedIn = null;
+      state.longestLeaseMs = 0;
     }
+    if (view.role === "leader") state.longestLeaseMs = Math.max(state.longestLeaseMs, view.leaderLeaseMs);
     if (input.kind === "resign" && before?.role === "leader" && before.term === view.term) {
       state.revokedIn = view.term;
       check(view.held === null, "revocation", () => `n${position} holds right after it resigned`);
@@ -186,11 +190,11 @@ export class LeaseChecks {
     const { machine } = sidecar;
     const lostMs =
       this.#context.scheduler.nowMs - Math.max(this.#contactMs(sidecar, view), this.#stateOf(sidecar).electedAtMs);
-    const { leaseDurationMs } = machine.settings.timing;
+    const { longestLeaseMs } = this.#stateOf(sidecar);
     check(
-      lostMs <= leaseDurationMs + ROUNDING_MS,
+      lostMs <= longestLeaseMs + ROUNDING_MS,
       "minority",
-      () => `n${machine.position} holds ${lostMs} ms after it lost the majority; D is ${leaseDurationMs} ms`,
+      () => `n${machine.position} holds ${lostMs} ms after it lost the majority; D is ${longestLeaseMs} ms`,
     );
   }
 
@@ -199,7 +203,7 @@ export class LeaseChecks {
     const { scheduler, driftBound } = this.#context;
     const { machine } = sidecar;
     const sinceMs = Math.max(this.#contactMs(sidecar, view), this.#stateOf(sidecar).electedAtMs);
-    const allowedMs = machine.settings.timing.leaseDurationMs / (1 - driftBound);
+    const allowedMs = this.#stateOf(sidecar).longestLeaseMs / (1 - driftBound);
     check(
       scheduler.nowMs - sinceMs <= allowedMs + ROUNDING_MS,
       "quorum",
@@ -281,7 +285,8 @@ export class LeaseChecks {
   #stateOf(sidecar: NodeProcess): HolderState {
     let state = this.#states.get(sidecar);
     if (state === undefined) {
-      state = { revokedIn: null, endedToken: null, lastTokens: new WeakMap(), transferSince: null, electedAtMs: 0 };
+      const leadership = { revokedIn: null, transferSince: null, electedAtMs: 0, longestLeaseMs: 0 };
+      state = { ...leadership, endedToken: null, lastTokens: new WeakMap() };
       this.#states.set(sidecar, state);
     }
     return state;

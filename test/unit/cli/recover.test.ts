@@ -32,9 +32,11 @@ function replacement(responding: readonly number[], changes: Partial<BootstrapWa
     commitIndex: 0,
     lastIndex: 0,
     leaseDurationMs: 2_000,
+    currentLeaseDurationMs: 2_000,
+    maxLeaseDurationMs: 2_000,
     groupLease: { leftMs: null, trouble: null, bootstrap: { ...wait, ...changes } },
     trouble: null,
-    standing: { ...identity, ...noLock, reason: "joining", index: 0 },
+    standing: { ...identity, ...noLock, reason: "joining", index: 0, leaseMs: 1_636 },
   };
 }
 
@@ -116,6 +118,12 @@ describe("recover", () => {
     ["name", { ...RECORD, leader: null }],
   ])("refers to the only survivor if the Lease has its %s as the leader's", async (_field, record) => {
     expect(await run([replacement([0])], { record })).toMatchObject(refusal("kubectl exec app-0 -c tenure"));
+  });
+
+  it("waits for the longest stretched lease only if a pod has survived", async () => {
+    const stretching = { maxLeaseDurationMs: 8_000 };
+    expect(await run([{ ...replacement([]), ...stretching }])).toMatchObject({ releasedAtMs: 5_000 });
+    expect(await run([{ ...replacement([2]), ...stretching }])).toMatchObject({ releasedAtMs: 11_000 });
   });
 
   it("restarts the quiet period when a survivor appears", async () => {

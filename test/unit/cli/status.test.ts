@@ -60,6 +60,7 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     reason: "holder" as const,
     index: 7,
     client: null,
+    leaseMs: 1_636,
     ...leader,
   };
   const response: ClusterResponse = {
@@ -74,6 +75,8 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     holder,
     holderForMs: holder === null ? null : 3_723_000,
     leaseDurationMs: 2_000,
+    currentLeaseDurationMs: 2_000,
+    maxLeaseDurationMs: 8_000,
     groupLease: { leftMs: 287_000, trouble: null },
     trouble: null,
     standing,

@@ -40,6 +40,8 @@ describe("settings", () => {
       sigterm: "drain",
       drainTimeoutMs: 10_000,
       applicationTimeoutMs: 20_000,
+      renewalTimeoutMs: 4_000,
+      maxLeaseStretch: 4,
       priority: 0,
       peerHost: "::",
       peerPort: 7400,
@@ -53,6 +55,15 @@ describe("settings", () => {
       dnsServer: null,
       logLevel: "info",
     });
+  });
+
+  it.each([
+    [{ TENURE_LEASE_DURATION: "300ms" }, 3_000],
+    [{ TENURE_LEASE_DURATION: "15s" }, 30_000],
+    [{ TENURE_APPLICATION_TIMEOUT: "20s" }, 20_000],
+    [{ TENURE_APPLICATION_TIMEOUT: "0" }, 0],
+  ])("derive the renewal timeout from %j", (env, expectedMs) => {
+    expect(settingsOf({ ...BASE, ...env }).renewalTimeoutMs).toBe(expectedMs);
   });
 
   /** A valid non-default value for each setting. */
@@ -72,6 +83,8 @@ describe("settings", () => {
     sigterm: ["handover", "handover"],
     drainTimeoutMs: ["0", 0],
     applicationTimeoutMs: ["1m", 60_000],
+    renewalTimeoutMs: ["7s", 7_000],
+    maxLeaseStretch: ["1", 1],
     priority: ["100", 100],
     peerHost: ["10.0.0.1", "10.0.0.1"],
     peerPort: ["7500", 7500],

@@ -25,7 +25,8 @@ describe("the table of lease durations", () => {
     const usableMs = usableLeaseMs(leaseMs, CLOCK_DRIFT);
     expect(Number(usable)).toBe(Math.floor(usableMs));
     expect(Number(heartbeat)).toBe(heartbeatMs);
-    expect(Number(stall)).toBe(Math.floor(usableMs - heartbeatMs));
+    // A client library stops a quarter of the usable lease early, and its last response can be an eighth old.
+    expect(Number(stall)).toBe(Math.floor((5 / 8) * usableMs - heartbeatMs));
     expect(next).toBe(`${leaseMs - heartbeatMs} to ${leaseMs}`);
     expect(Number(named) * 1_000).toBe(namedLockTtlMs(leaseMs));
   });

@@ -58,6 +58,8 @@ function leadershipOf(claimState: ClaimState): Leadership {
     persisted: logIndex(4),
     progress: new Map(),
     lease: new HolderLease(SELF.id, U, { round: 0, end: null }, MAX_OPEN_ROUNDS),
+    stretch: 1,
+    lastStretch: null,
     claimState,
     nextRoundAt: NOW.monotonicMs,
     resignation: null,

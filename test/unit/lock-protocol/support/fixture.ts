@@ -36,6 +36,7 @@ const LEADING: LeadingView = {
   waitUntil: monotonicMs(0),
   // Never expires, whatever time the test uses.
   leaseStart: FOREVER,
+  ttlStretchOf: () => 1,
   leaseEnd: FOREVER,
   groupLeaseEnd: FOREVER,
   voters: [SELF.id],

@@ -1,0 +1,45 @@
+/** Detects stalls, and stretches the leader's lease in response (L9). src/lease/stretch.ts determines by how much. */
+import { type HolderMs, logIndex, type Now } from "../base/types.ts";
+import { committedStretch } from "./leadership.ts";
+import type { Outbox } from "./outbox.ts";
+import { appendAsLeader, openRound } from "./replication.ts";
+import type { CoreState, Leadership } from "./state.ts";
+
+/** Runs first in every step. A step that comes long after this node's timer was due means that the node has stalled. */
+export function observeOwnStall({ stretch, leadership, electionDeadline }: CoreState, now: Now): void {
+  stretch.observeDelay(now.monotonicMs - (leadership?.nextRoundAt ?? electionDeadline), now.monotonicMs);
+}
+
+/** Called for each message from the leader of the current term. A follower applies the result if it becomes leader. */
+export function observeHeartbeat({ stretch, lastAppendAt, timing }: CoreState, now: Now): void {
+  if (lastAppendAt === null) return;
+  stretch.observeDelay(now.monotonicMs - lastAppendAt - timing.heartbeatIntervalMs, now.monotonicMs);
+}
+
+/**
+ * Called when a quorum has renewed the lease. Rounds that remain unacknowledged are no evidence of a stall: the quorum
+ * may be lost, and a longer promise would then delay the recovery.
+ */
+export function observeRenewal({ stretch, timing }: CoreState, previousStart: HolderMs, now: Now): void {
+  stretch.observeDelay(now.holderMs - previousStart - timing.heartbeatIntervalMs, now.monotonicMs);
+}
+
+/**
+ * Starts to request a longer lease if stalls call for one. Named locks use it only once the no-op that accompanies it
+ * is committed, so that every later leader knows how long they can last (N10).
+ */
+export function stretchWhenDue(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
+  const factor = state.stretch.factorAt(now.monotonicMs);
+  // A pending handover waits for the whole log to commit, and a new entry would delay it.
+  if (factor <= leadership.stretch || leadership.resignation !== null) return;
+  const index = logIndex(state.log.lastIndex + 1);
+  leadership.lastStretch = { index, previous: committedStretch(state, leadership) };
+  leadership.stretch = factor;
+  appendAsLeader(state, { kind: "noop", index, term: state.term }, out);
+  openRound(state, leadership, now, out);
+}
+
+/** The factor by which the TTL of named locks may be stretched now (N3, N10). */
+export function grantStretch(state: CoreState, leadership: Leadership): number {
+  return Math.min(committedStretch(state, leadership), leadership.lease.stretch(state.voterIds));
+}

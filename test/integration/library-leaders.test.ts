@@ -1,0 +1,107 @@
+/** What a leader that uses a client library can expect when it freezes, is paused or loses its quorum. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
+import { DEFAULTS, withLease } from "./support/lock-clients.ts";
+
+const OPTIONS = { ...DEFAULTS, applicationTimeoutMs: 20_000, renewalTimeoutMs: 4_000, drainTimeoutMs: 10_000 };
+
+async function start(options: PodOptions = OPTIONS, terms = LIBRARY_TERMS) {
+  const world = await NodeWorld.formed(3, options);
+  const applications = startLibraryLeaders(world, terms);
+  await world.run(5_000);
+  const pod = world.leader();
+  const count = (kind: string): number => world.events.filter(({ event }) => event.kind === kind).length;
+  const api = new NodeApplication(world.node(pod));
+  return { world, pod, api, count, applications, leader: present(applications[pod], "the leader has an application") };
+}
+
+describe("a frozen leader", () => {
+  it.each([
+    ["renews continuously", OPTIONS, true, 4_000],
+    ["does not announce that", OPTIONS, false, 20_000],
+    ["has been given a longer timeout", { ...OPTIONS, renewalTimeoutMs: 30_000 }, true, 30_000],
+  ])("that %s is replaced after its timeout", async (_, options, isContinuous, timeoutMs) => {
+    const { world, api, leader, applications } = await start(options, { ...LIBRARY_TERMS, isContinuous });
+    const frozenAtMs = world.clock.nowMs;
+    leader.isFrozen = true;
+    const isReplaced = (): boolean => {
+      // A health check must not extend the wait.
+      api.leader();
+      return applications.some((each) => each !== leader && each.isWorking);
+    };
+    await world.until("another pod works", isReplaced, 60_000);
+    expect(world.clock.nowMs - frozenAtMs).toSatisfy((ms: number) => ms >= timeoutMs && ms < timeoutMs + 500);
+  });
+
+  it("keeps the lock if the timeout is disabled", async () => {
+    const { world, pod, leader } = await start({ ...OPTIONS, renewalTimeoutMs: 0 });
+    leader.isFrozen = true;
+    await world.run(60_000);
+    expect(world.holders()).toEqual([pod]);
+  });
+
+  it("is not assumed if the client stops polling in a drain", async () => {
+    const { world, api, leader } = await start();
+    void api.transfer(null);
+    await world.run(50);
+    leader.isFrozen = true;
+    await world.run(9_000);
+    expect(world.holders()).toEqual([]);
+  });
+});
+
+describe("a resignation", () => {
+  it("counts as a release if the lease is being renewed", async () => {
+    const { world, api, count } = await start();
+    void api.resign(null, api.status().token);
+    await world.run(100);
+    expect([count("released"), count("lapsed")]).toEqual([1, 0]);
+  });
+
+  it("counts as a lapse if the client reports that its deadline was not renewed", async () => {
+    const { world, api, count } = await start();
+    void api.resign(null, api.status().token, true);
+    await world.run(100);
+    expect([count("released"), count("lapsed")]).toEqual([0, 1]);
+  });
+
+  it("counts as a lapse if it preempts the expiry after a quorum loss, even without that report", async () => {
+    const { world, pod, api, leader, count } = await start();
+    leader.isFrozen = true;
+    world.isolate(pod);
+    await world.until("the stop time has come", () => api.status().remainingMs < api.status().leaseMs / 4);
+    void api.resign(null, api.status().token);
+    await world.run(100);
+    expect([count("released"), count("lapsed")]).toEqual([0, 1]);
+  });
+});
+
+/** The lease duration and the tolerated pause from each row of the first table in the tuning guide. */
+function documentedPauses(): readonly (readonly [number, number])[] {
+  const page = readFileSync(join(import.meta.dirname, "../../docs/operations/tuning.md"), "utf8");
+  const rows = page.matchAll(/^\| (?<lease>[\d.]+) s \| \d+ ms \| \d+ ms \| (?<pause>\d+) ms \|/gmu);
+  return [...rows].map(({ groups }) => [1_000 * Number(groups?.["lease"]), Number(groups?.["pause"])]);
+}
+
+describe("the documented pause tolerance", () => {
+  const rows = documentedPauses();
+
+  it("is stated for the default lease", () => {
+    expect(rows.map(([leaseMs]) => leaseMs)).toContain(2_000);
+  });
+
+  it.each(rows)("with a lease of %i ms, %i ms, holds at any moment and is tight", async (leaseMs, pauseMs) => {
+    const { world, leader } = await start({ ...OPTIONS, ...withLease(leaseMs) });
+    let shortestMs = Infinity;
+    for (let passedMs = 0; passedMs < 20 * leaseMs; passedMs += leaseMs / 200) {
+      await world.run(leaseMs / 200);
+      shortestMs = Math.min(shortestMs, leader.workLeftMs);
+    }
+    expect(shortestMs).toSatisfy((ms: number) => ms >= pauseMs - 1 && ms < 1.3 * pauseMs, `${shortestMs} ms`);
+  });
+});

@@ -1,0 +1,201 @@
+/** The lease stretches while the group observes stalls, and shrinks again when they end (L9). */
+import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import type { LeaseTiming } from "../../src/lease/timing.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
+import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
+import { lockClient } from "./support/lock-clients.ts";
+import { starve } from "./support/starvation.ts";
+
+const D = 2_000;
+const USABLE_MS = 1_636;
+const USABLE_TTL_MS = 4_090;
+const TIMING: LeaseTiming = { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
+const STARVATION = { durationMs: 60_000, longestStallMs: 1_000, onsetMs: 3_000, seed: 1 };
+
+async function settled(size: number, timing = TIMING): Promise<NodeWorld> {
+  const world = await NodeWorld.formed(size, { timing });
+  await world.run(3 * D);
+  return world;
+}
+
+function currentLeaseMs(world: NodeWorld, pod = world.leader()): number {
+  const node = world.node(pod);
+  return new NodeOverview(node, new NodeApplication(node)).sample().currentLeaseDurationMs;
+}
+
+/** Pauses the leader from just before a heartbeat, so that the heartbeat is about `delayMs` late. */
+async function stallLeader(world: NodeWorld, delayMs = 1_100): Promise<void> {
+  const leader = world.leader();
+  const core = present(world.core(leader), "the leader has a core");
+  await world.until("a heartbeat is due", () => core.wakeAt(world.clock.now()) - world.clock.nowMs <= 10);
+  world.pause(leader);
+  await world.run(delayMs);
+  world.resume(leader);
+  await world.run(50);
+}
+
+async function failoverMs(world: NodeWorld): Promise<number> {
+  const fromMs = world.clock.nowMs;
+  await world.kill(world.leader(), "lost");
+  await world.until("another pod holds the lock", () => world.holders().length === 1);
+  return world.clock.nowMs - fromMs;
+}
+
+describe("a starved group", () => {
+  it.each([1, 2, 3, 5])("of %i keeps its leader and its named locks for a minute", async (size) => {
+    const world = await settled(size);
+    const applications = startLibraryLeaders(world);
+    const poll = lockClient(world, size - 1);
+    await world.until("the lock is acquired", () => poll().isLeader);
+    expect(await starve(world, STARVATION)).toBe(0);
+    expect(applications.flatMap(({ tokens }) => tokens)).toHaveLength(1);
+    expect(applications.filter(({ isWorking }) => isWorking)).toHaveLength(1);
+    expect(world.events.filter(({ event }) => event.kind === "locksLapsed")).toEqual([]);
+  });
+
+  it("loses its leader if stretching is disabled", async () => {
+    const world = await settled(3, { ...TIMING, maxLeaseStretch: 1 });
+    expect(await starve(world, STARVATION)).toBeGreaterThan(0);
+    expect(currentLeaseMs(world)).toBe(D);
+  });
+});
+
+describe("the lease", () => {
+  it.each([
+    [300, D],
+    [400, 2 * D],
+    [800, 3 * D],
+    [1_100, 4 * D],
+    [5_000, 4 * D],
+    [10_000, D],
+  ])("of a single pod that was %i ms late lasts %i ms", async (delayMs, expectedMs) => {
+    const world = await settled(1);
+    await stallLeader(world, delayMs);
+    await world.until("the pod leads", () => world.holders().length === 1);
+    expect(currentLeaseMs(world)).toBe(expectedMs);
+  });
+
+  it("does not stretch while a quorum is prompt", async () => {
+    const world = await settled(3);
+    const follower = world.follower();
+    world.pause(follower);
+    await world.run(1_500);
+    world.resume(follower);
+    await world.run(D);
+    expect(currentLeaseMs(world)).toBe(D);
+  });
+
+  it("stretches if the quorum is late", async () => {
+    const world = await settled(3);
+    const followers = world.ordinals().filter((pod) => pod !== world.leader());
+    for (const pod of followers) world.pause(pod);
+    await world.run(1_000);
+    for (const pod of followers) world.resume(pod);
+    await world.run(50);
+    expect(currentLeaseMs(world)).toBeGreaterThan(D);
+  });
+
+  it("stays stretched under a successor that has observed the stall", async () => {
+    const world = await settled(3);
+    await stallLeader(world);
+    await world.moveTo(world.follower());
+    expect(currentLeaseMs(world)).toBe(4 * D);
+  });
+
+  it.each([2, 3])("of %i pods fails over within the stretched duration", async (size) => {
+    const world = await settled(size);
+    await stallLeader(world);
+    expect(currentLeaseMs(world, world.follower())).toBe(4 * D);
+    expect(await failoverMs(world)).toSatisfy((ms: number) => ms > 3 * D && ms < 4 * D + 100);
+  });
+
+  it("fails over by an election, although it has become longer than a pledge", async () => {
+    const world = await settled(3, { ...TIMING, maxLeaseStretch: 8 });
+    await stallLeader(world);
+    await stallLeader(world, 3_000);
+    const { groupId } = world.node(0);
+    expect(await failoverMs(world)).toBeGreaterThan(7 * D);
+    expect(world.node(world.leader()).groupId).toBe(groupId);
+  });
+
+  it("shrinks without a change of leader, and then fails over as before", async () => {
+    const world = await settled(3);
+    const applications = startLibraryLeaders(world);
+    await world.run(D);
+    await stallLeader(world, 500);
+    await stallLeader(world);
+    await world.run(59_000);
+    expect(currentLeaseMs(world)).toBe(4 * D);
+    await world.run(17_000);
+    expect(currentLeaseMs(world)).toBe(D);
+    expect(applications.flatMap(({ tokens }) => tokens)).toHaveLength(1);
+    const poll = lockClient(world, world.follower());
+    await world.run(D);
+    const crashedAtMs = world.clock.nowMs;
+    expect(await failoverMs(world)).toBeLessThan(D + 50);
+    await world.until("a free lock is granted", () => poll().isLeader);
+    expect(world.clock.nowMs - crashedAtMs).toBeLessThan(2.5 * D + 50);
+  });
+
+  it("outlives a restart of the only pod, even during the write of the longer promise", async () => {
+    for (const syncMs of [0, 500]) {
+      const world = await settled(1);
+      world.syncMs = () => syncMs;
+      await stallLeader(world);
+      const deadlineMs =
+        world.clock.nowMs + new NodeApplication(world.node(0)).leader("worker", LIBRARY_TERMS).remainingMs;
+      expect(deadlineMs > world.clock.nowMs + D).toBe(syncMs === 0);
+      await world.kill(0);
+      world.syncMs = () => 0;
+      await world.start(0);
+      await world.until("the pod leads again", () => world.holders().length === 1);
+      expect(world.clock.nowMs).toBeGreaterThan(deadlineMs);
+    }
+  });
+});
+
+describe("under a stretched lease", () => {
+  it("only a client that accepts it receives a longer deadline", async () => {
+    const world = await settled(3);
+    const application = new NodeApplication(world.node(world.leader()));
+    const poll = lockClient(world, world.follower());
+    await world.until("the lock is acquired", () => poll().isLeader);
+    await stallLeader(world);
+    await world.run(500);
+    expect(application.leader()).toMatchObject({ remainingMs: USABLE_MS, leaseMs: USABLE_MS });
+    expect(application.leader("worker")).toMatchObject({ remainingMs: USABLE_MS, leaseMs: USABLE_MS });
+    expect(application.leader("worker", LIBRARY_TERMS).remainingMs).toBeGreaterThan(3 * USABLE_MS);
+    expect(poll().remainingMs).toBe(USABLE_TTL_MS);
+  });
+
+  it("a named lock survives the slower failover", async () => {
+    const world = await settled(3);
+    const poll = lockClient(world, world.follower());
+    await world.until("the lock is acquired", () => poll().isLeader);
+    const { token } = poll();
+    await stallLeader(world);
+    await world.run(500);
+    await world.kill(world.leader(), "lost");
+    for (let nth = 0; nth < 30; nth += 1) {
+      expect(poll().token).toBe(token);
+      await world.run(1_000);
+    }
+  });
+
+  it("the named lock of a partitioned pod is not granted again while that pod can renew it", async () => {
+    const world = await settled(3);
+    const [holder = 0, other = 0] = world.ordinals().filter((pod) => pod !== world.leader());
+    const [first, second] = [lockClient(world, holder), lockClient(world, other)];
+    await world.until("the lock is acquired", () => first().isLeader);
+    await stallLeader(world);
+    await world.run(500);
+    world.isolate(holder);
+    const fromMs = world.clock.nowMs;
+    await world.until("the first hold has ended", () => second().isLeader || !first().isLeader);
+    expect(second().isLeader).toBe(false);
+    expect(world.clock.nowMs - fromMs).toBeGreaterThan(3 * USABLE_TTL_MS);
+  });
+});
