@@ -30,6 +30,7 @@ import { NodeGroupHealth } from "./group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
+import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
@@ -39,6 +40,7 @@ import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
+import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */
 type GroupMessage = Exclude<PeerMessage, MembershipMessage | { readonly kind: "snapshotPart" | "snapshotPartAck" }>;
@@ -103,6 +105,7 @@ export class TenureNode {
       leaderAddress: () => this.#leaseManager.observed?.object?.record?.leader ?? null,
       isNeeded: () => this.#hasNoLeader(),
       canDeferFullProbe: () => this.isOutsideGroup && this.#leaseManager.isBootstrapFarOff,
+      isReleased: () => this.#leaseManager.isReleased,
       isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#onMembersFound(members),
       leaseDurationMs: timing.leaseDurationMs,
@@ -206,7 +209,7 @@ export class TenureNode {
 
   /**
    * Shuts down gracefully; see shutdown.ts. This member is removed so that it no longer counts toward the quorum. The
-   * last member releases the group instead (G7).
+   * last member releases the group instead (G7), and so does the survivor of a lost quorum (R6).
    */
   async leave(drainTimeoutMs: number): Promise<void> {
     this.#leaving = true;
@@ -216,13 +219,24 @@ export class TenureNode {
     if (this.replicas.isInTransition) await this.replicas.settled();
     const replica = this.replicas.current;
     if (replica === null) return;
-    const isLast = await replica.leave(drainTimeoutMs);
-    if (!isLast) return;
+    const { core, groupId } = replica;
+    const ticketOutlook = (now: Now): TicketOutlook => ticketOutlookOf(groupId, core.ticket, this.#leaseManager, now);
+    const departure = await replica.leave(drainTimeoutMs, ticketOutlook);
+    // A bootstrap with this pod's ticket was already under way, and has succeeded.
+    if (this.replicas.current !== replica || this.replicas.isInTransition) return this.leave(drainTimeoutMs);
+    if (departure !== "withoutRelease") await this.#release(replica, departure === "withTicket");
+  }
+
+  async #release({ core, groupId }: Replica, withTicket: boolean): Promise<void> {
+    const { clock } = this.options;
     // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
     await this.replicas.retire();
-    const jobs = unexpired(replica.core.latestJobRecords(), unixMs(this.options.clock));
-    const longestLeaseMs = Math.ceil(replica.core.promise.largestMs);
-    await this.#leaseManager.release(replica.groupId, { longestLeaseMs, ...(jobs.length > 0 && { jobs }) });
+    // Until the replica had stopped, an append could extend the pledge or discard the ticket.
+    const { id: ticket, pledgeEnd } = core.ticket;
+    if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
+    const jobs = unexpired(core.latestJobRecords(), unixMs(clock));
+    const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
+    await this.#leaseManager.release(groupId, inheritance, withTicket ? ticket : null);
   }
 
   async close(): Promise<void> {
@@ -403,6 +417,8 @@ export class TenureNode {
         const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
         return this.observe({ kind: "groupLeaseRenewed", leftMs });
       }
+      case "released":
+        return this.#search.onReleased();
       case "requestFailed":
         return this.observe({ ...outcome, kind: "fault", where: "the group lease" });
     }
@@ -414,7 +430,10 @@ export class TenureNode {
       this.replicas.groupLeaseDurationMs(now),
       this.replicas.isInTransition || this.#failed,
     ];
-    return { group, durationMs, isLeaving: this.#leaving, isBusy, ...this.#search.findings(now) };
+    // A bootstrap write with an unknown result is repeated, because it could otherwise leave a group without members.
+    const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
+    const isStranded = !this.pod.eligible && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
+    return { group, durationMs, isLeaving, isStranded, isBusy, ...this.#search.findings(now) };
   }
 
   #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {

@@ -20,6 +20,7 @@ import { DefaultLock } from "./default-lock/default-lock.ts";
 import { IdleHandover } from "./default-lock/idle-handover.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
+import type { TicketOutlook } from "./group-lease/last-ticket.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
 import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
 import { HolderWatch } from "./holder-watch.ts";
@@ -30,7 +31,7 @@ import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
-import { GracefulShutdown } from "./shutdown.ts";
+import { type Departure, GracefulShutdown } from "./shutdown.ts";
 import { DeadlineTimer } from "./timers.ts";
 
 /** Core events after which the Lease may need to be written. */
@@ -329,12 +330,12 @@ export class Replica {
     }
   }
 
-  /** Shuts down gracefully; see shutdown.ts. Resolves to true if this was the last member. */
-  leave(drainTimeoutMs: number): Promise<boolean> {
+  /** Shuts down gracefully; see shutdown.ts. */
+  leave(drainTimeoutMs: number, ticketOutlook: (now: Now) => TicketOutlook): Promise<Departure> {
     const { pod, changed } = this.#options;
     pod.stop(drainTimeoutMs);
     changed();
-    return this.#shutdown.leave(drainTimeoutMs);
+    return this.#shutdown.leave(drainTimeoutMs, ticketOutlook);
   }
 
   /** @param keepsNamedLocks Whether clients can keep using their named locks, until `stopNamedLocks` is called. */
@@ -342,6 +343,7 @@ export class Replica {
     const { jobs } = this.#options.pod;
     this.#isStopped = true;
     this.lock.stop();
+    this.#shutdown.onRemoved();
     this.#statusTimer.stop();
     if (!keepsNamedLocks) this.stopNamedLocks();
     if (jobs.driver === this.jobs) jobs.attach(null);

@@ -9,6 +9,7 @@ import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
 import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
+import type { TicketOutlook } from "./group-lease/last-ticket.ts";
 import type { NamedLockDriver } from "./locks/driver.ts";
 import { Sleeper } from "./timers.ts";
 
@@ -28,6 +29,9 @@ export interface GracefulShutdownOptions {
   readonly perform: (input: Input) => Promise<void>;
 }
 
+/** Whether the caller releases the group: as its last member (G7), or with its recovery ticket (R6). */
+export type Departure = "withoutRelease" | "asLastMember" | "withTicket";
+
 export class GracefulShutdown {
   readonly #options: GracefulShutdownOptions;
   readonly #sleeper: Sleeper;
@@ -40,7 +44,7 @@ export class GracefulShutdown {
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  /** Called when this member learns that it has been removed from the group. */
+  /** Called when this member learns that it has been removed from the group, or when its replica stops. */
   onRemoved(): void {
     this.#removed = true;
   }
@@ -51,12 +55,12 @@ export class GracefulShutdown {
   }
 
   /**
-   * Resolves once the process may exit. The result is true if this is the last member and all earlier leases have
-   * expired, in which case the caller releases the group (G7).
+   * Resolves once the group no longer needs this member. If the caller is to release the group, all deadlines that this
+   * pod has issued have passed.
    *
    * @param drainTimeoutMs How long to keep the lease for an application that does not confirm that it has stopped.
    */
-  async leave(drainTimeoutMs: number): Promise<boolean> {
+  async leave(drainTimeoutMs: number, ticketOutlook: (now: Now) => TicketOutlook): Promise<Departure> {
     const { core, clock, lock, perform } = this.#options;
     await lock.leave(drainTimeoutMs);
     let isLeaving = false;
@@ -73,16 +77,20 @@ export class GracefulShutdown {
       const isLast = core.members.length === 1 && allMembers(core.committedConfiguration).length === 1;
       if (isLeaving && role === "leader" && isLast && core.isWaitOver(now) && hasStopped) {
         await perform({ kind: "resign", to: null, stopped: true });
-        return true;
+        return "asLastMember";
       }
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
         await perform({ kind: "resign", to: lock.successor, stopped: hasStopped });
       }
-      if (role !== "leader" && lock.leaderlessMs(now) > LEADERLESS_TIMEOUT_MS) return false;
+      if (role !== "leader" && lock.isLeaderless(now)) {
+        const ticket = ticketOutlook(now);
+        if (ticket === "usable" && isLeaving && hasStopped) return "withTicket";
+        if (ticket === "none" && lock.leaderlessMs(now) > LEADERLESS_TIMEOUT_MS) break;
+      }
       await this.#sleeper.sleep(POLL_INTERVAL_MS);
     }
-    return false;
+    return "withoutRelease";
   }
 
   /** Whether this pod holds no named lock, and the Raft leader has acknowledged that or the wait has timed out. */

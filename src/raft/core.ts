@@ -26,7 +26,7 @@ import { takeOver } from "./handover.ts";
 import type { JobRecord, JobTable } from "../job-records/table.ts";
 import { latestJobRecords, LatestJobs, recordJobs } from "./jobs.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
-import { leaseEnd, quorumDeadline } from "./leadership.ts";
+import { expectBacklogIfLate, leaseEnd, quorumDeadline } from "./leadership.ts";
 import type { Configuration, CoreSnapshot } from "./entry.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import { Outbox } from "./outbox.ts";
@@ -36,7 +36,7 @@ import { observeOwnStall } from "./stalls.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
 import { isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
-import { defaultLockCover, discardTicket, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
+import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
 import { runLeaderTasks, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
@@ -67,6 +67,7 @@ export class Core {
     const out = new Outbox();
     observeOwnStall(state, now);
     expire(state, now, out);
+    expectBacklogIfLate(state, now);
     this.#dispatch(input, now, out);
     changeTickets(state, now, out);
     runLeaderTasks(state, now, out);
@@ -270,7 +271,6 @@ export class Core {
         return;
       case "leave":
         state.leaving = true;
-        discardTicket(state);
         return replyToLeader(state, now, out);
       case "change":
         return changeMembers(state, input.change, now, out);

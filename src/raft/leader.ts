@@ -80,6 +80,7 @@ export function initLeadership(
     lastStretch: null,
     claimState: new ClaimState(),
     nextRoundAt: now.monotonicMs,
+    backlogUntil: now.monotonicMs,
     resignation: null,
   };
   state.leadership = leadership;
@@ -103,6 +104,8 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   progress.wantsLock = reply.wantsLock;
   progress.hasClientId = reply.hasClientId ?? false;
   progress.priority = reply.priority;
+  // The next append has a leaving voter discard its ticket, which its removal waits for (R5).
+  const needsWaiver = reply.leaving && !progress.leaving && progress.ticket !== null;
   progress.leaving = reply.leaving;
   progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
@@ -125,7 +128,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   }
   advanceCommit(state, leadership, now, out);
   const hasMoreToSend = progress.match < state.log.lastIndex && progress.match >= progress.sent;
-  if (hasMoreToSend && state.leadership !== null) sendAppend(state, progress, now, out);
+  if ((hasMoreToSend || needsWaiver) && state.leadership !== null) sendAppend(state, progress, now, out);
 }
 
 function renewLease(

@@ -4,7 +4,7 @@
  * Validity is always computed by comparing the expiry with the given time. It is never cached or left to a timer, which
  * could fire late (sofa-jraft#34). The quorum is that of the latest appended configuration.
  */
-import { type HolderMs, holderMs, type LogIndex, type Now } from "../base/types.ts";
+import { type HolderMs, holderMs, type LogIndex, monotonicMs, type Now } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
@@ -70,4 +70,17 @@ export function quorumDeadline(state: CoreState): HolderMs | null {
   const start = lease.start(state.voterIds) ?? electedAt.holderMs;
   // Followers that have received a newer, longer request would refuse to elect a successor any sooner.
   return holderMs(start + state.timing.leaseDurationMs * Math.max(stretch, lease.stretch(state.voterIds)));
+}
+
+/**
+ * Notes that the process has stalled if a round is overdue. Its members cannot have replied to heartbeats that it never
+ * sent, and earlier replies may still be in its sockets, so for a moment their silence shows nothing (R4).
+ */
+export function expectBacklogIfLate({ leadership, timing }: CoreState, now: Now): void {
+  if (leadership === null || now.monotonicMs <= leadership.nextRoundAt + timing.heartbeatIntervalMs / 4) return;
+  leadership.backlogUntil = monotonicMs(now.monotonicMs + timing.heartbeatIntervalMs / 2);
+}
+
+export function hasBacklog({ leadership }: CoreState, now: Now): boolean {
+  return leadership !== null && now.monotonicMs < leadership.backlogUntil;
 }

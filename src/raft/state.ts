@@ -132,6 +132,8 @@ export interface Leadership {
   lastStretch: { readonly index: LogIndex; readonly previous: number } | null;
   readonly claimState: ClaimState;
   nextRoundAt: MonotonicMs;
+  /** Until when replies may still be queued behind a stall of this process; see leadership.ts. */
+  backlogUntil: MonotonicMs;
   resignation: Resignation | null;
 }
 

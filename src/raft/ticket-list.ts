@@ -13,6 +13,7 @@ import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import type { MemberId, Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import type { MemberChange } from "./effect.ts";
+import { hasBacklog } from "./leadership.ts";
 import type { AppendReply, PledgeRequest } from "./message.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
 import type { TicketPlan } from "./ticket-state.ts";
@@ -36,6 +37,13 @@ const UNRESPONSIVE_HEARTBEATS = 1.9;
  * UNRESPONSIVE_HEARTBEATS at the default timing, so it matters only with more frequent heartbeats or a smaller drift.
  */
 const SYNC_REVOCATION_FRACTION = 0.45;
+/**
+ * The minimum timeout for one of three or more voters, as a fraction of the pledge. A revocation costs two log entries
+ * and two writes of the Lease, and leaves a voter that has merely paused without a ticket in the meantime.
+ */
+const PAUSE_TOLERANCE_FRACTION = 0.2;
+/** The timeout after a stall of the leader, in leases. A leader that keeps stalling must still revoke in time. */
+const BACKLOG_TIMEOUT_LEASES = 2;
 
 /** The listed tickets that may still be usable. */
 function outstandingTickets(state: CoreState, { revoked }: Leadership): readonly OwnedTicket[] {
@@ -71,23 +79,32 @@ function wantsWaiver(state: CoreState, leadership: Leadership, now: Now): boolea
   });
 }
 
-function isUnresponsive({ self, timing, log }: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
+function isUnresponsive(state: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
+  const { self, timing, log } = state;
   const ackedAt = leadership.lease.ackedAt(id) ?? leadership.electedAt.holderMs;
   const { match = 0, lastContactAt = null } = leadership.progress.get(id) ?? {};
   // The first reply after a sync acknowledges a round from before the sync, so `ackedAt` lags until the next reply.
   const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
   const isSyncing = match < log.configurationIndex || hasJustReplied;
   const syncMs = isSyncing ? SYNC_REVOCATION_FRACTION * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
-  const timeoutMs = Math.max(UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs);
+  // If the owner has never replied to this leader, the failover has already used up part of its pledge.
+  const pauseMs = lastContactAt === null ? 0 : PAUSE_TOLERANCE_FRACTION * configuredPledgeMs(state);
+  const backlogMs = hasBacklog(state, now) ? BACKLOG_TIMEOUT_LEASES * timing.leaseDurationMs : 0;
+  const timeoutMs = Math.max(UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs, pauseMs, backlogMs);
   return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
+}
+
+/** Two voters rely on their promises alone, and fail over after D. */
+function configuredPledgeMs({ voters, tickets }: CoreState): number {
+  return voters.length > 2 ? (tickets.policy?.pledgeMs ?? 0) : 0;
 }
 
 /**
  * The pledge to make and request now. It counts from the last round that a quorum acknowledged, so that the rounds
- * after a quorum loss do not delay the recovery. Two voters rely on their promises alone, and fail over after D.
+ * after a quorum loss do not delay the recovery.
  */
 function pledgeMs(state: CoreState, { lease, electedAt, stretch }: Leadership, now: Now): number {
-  const configuredMs = state.voters.length > 2 ? (state.tickets.policy?.pledgeMs ?? 0) : 0;
+  const configuredMs = configuredPledgeMs(state);
   const fullMs = configuredMs > 0 && stretch > 1 ? Math.max(configuredMs, electionPledgeMs(state)) : configuredMs;
   return Math.max(0, fullMs - (now.holderMs - (lease.start(state.voterIds) ?? electedAt.holderMs)));
 }
@@ -118,7 +135,7 @@ export function pledgeRequestFor(state: CoreState, progress: Progress, now: Now)
     const leftMs = (tickets.knownPledges.get(ticket) ?? originReceivedAt) - originReceivedAt;
     return leftMs > 0 ? [{ ticket, leftMs: Math.min(leftMs, MAX_LEASE_DURATION_MS) }] : [];
   });
-  // A leaving voter still has its ticket if the listing, or a bootstrap write, was in flight when it began to leave.
+  // A leaving voter keeps its ticket until it receives this, because its leader may be dead (R6).
   const waive = !state.isVoter(member.id) || progress.leaving || wantsWaiver(state, leadership, now);
   return { pledge: { forMs: pledgeMs(state, leadership, now), waive, origin, known } };
 }
@@ -141,7 +158,9 @@ export function reviewTickets(state: CoreState, leadership: Leadership, now: Now
   const { revoking, revoked } = leadership;
   const listed = listedTickets(state);
   // A revoked ticket may be listed and published again, and must then be revoked again.
-  for (const set of [revoking, revoked]) for (const ticket of set) if (!listed.includes(ticket)) set.delete(ticket);
+  for (const ticket of revoked) if (!listed.includes(ticket)) revoked.delete(ticket);
+  // An owner that responds again keeps its ticket, unless a write that revokes it is in flight and succeeds.
+  revoking.clear();
   if (!usesTickets(state)) return null;
   if (wantsWaiver(state, leadership, now)) discardTicket(state);
   for (const ticket of discardedTickets(state)) revoked.add(ticket);
@@ -172,17 +191,20 @@ function supportsTickets({ self, log, leadership }: CoreState, id: MemberId): bo
 }
 
 /**
- * Returns null unless this node may change the published tickets now. Its lease must be valid and its wait over (L5),
- * so that every write of an earlier leader is based on a version that this leader's first write replaces.
+ * Returns null unless this node may change the published tickets now. To publish or revoke one, its lease must be valid
+ * and its wait over (L5), so that every write of an earlier leader is based on a version that its first write replaces.
  */
 export function ticketPlanOf(state: CoreState, now: Now): TicketPlan | null {
   const { leadership, log, commitIndex, self, term, voterIds } = state;
   if (leadership === null) return null;
   const { lease, progress, revoking, waitUntil } = leadership;
-  if (now.monotonicMs < waitUntil || now.holderMs >= (lease.end(voterIds) ?? -Infinity)) return null;
+  if (now.holderMs >= (lease.end(voterIds) ?? -Infinity)) return null;
   const outstanding = outstandingTickets(state, leadership);
   const revoke = namesOf(outstanding.filter(({ ticket }) => revoking.has(ticket)));
   const keep = outstanding.filter(({ ticket }) => !revoking.has(ticket));
+  // The wait can outlast a pledge. Removing a ticket is always safe, and keeps its owner from replacing the group (R4).
+  if (now.monotonicMs < waitUntil)
+    return revoke.length > 0 ? { leadership: null, keep: namesOf(keep), publish: [], revoke, mustWrite: false } : null;
   // Every future leader has the list once it is committed, and no configuration of an earlier term can replace it.
   const isCommitted = commitIndex >= log.configurationIndex && log.termAt(commitIndex) === term;
   // The promise that came with this acknowledgement covers all deadlines that were issued without the owner's pledge.

@@ -3,13 +3,16 @@ import { type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../base/
 
 /** What the leader's next write of the Lease does with the tickets. */
 export interface TicketPlan {
-  /** Identifies the leadership that made the plan, among all leaderships of this pod. */
-  readonly leadership: string;
+  /**
+   * Identifies the leadership that made the plan, among all leaderships of this pod. Null during its wait (L5), when an
+   * earlier leader may still publish tickets, so that the write revokes nothing for good.
+   */
+  readonly leadership: string | null;
   /** The tickets that stay in the Lease if it has them. All others are removed. */
   readonly keep: readonly string[];
   /** The subset of `keep` that is added if the Lease lacks it. */
   readonly publish: readonly string[];
-  /** The tickets that are revoked once the write has succeeded. */
+  /** The tickets of unresponsive voters, which are revoked once the write has succeeded. */
   readonly revoke: readonly string[];
   /** A write is needed whatever the Lease shows, because only a new version makes writes in flight fail. */
   readonly mustWrite: boolean;

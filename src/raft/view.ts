@@ -16,7 +16,7 @@ import {
 import type { Tenure } from "../lease/register.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
-import { heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
+import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
 import type { CoreState } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
@@ -74,6 +74,8 @@ export interface CoreView extends LockView {
   readonly configuration: Configuration;
   /** The leader's view of the other members. Empty unless this node is the leader. */
   readonly peers: readonly PeerView[];
+  /** This leader has just stalled, so `peers` may lack replies that have already arrived. */
+  readonly hasBacklog: boolean;
   /** The ineligible members as reported by the leader. Null if it reports none, or if this node is the leader. */
   readonly ineligible: readonly MemberId[] | null;
   /** Newest first. */
@@ -118,6 +120,7 @@ export function viewOf(state: CoreState, now: Now): CoreView {
         return { member, matchIndex, lastContactAt, ackedRoundSentAt, hasAckedLatestRound, ...status };
       },
     ),
+    hasBacklog: hasBacklog(state, now),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
     history: state.lock.state,
   };

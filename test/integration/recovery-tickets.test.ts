@@ -2,38 +2,13 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
+import { leaderlessMs, loseAllBut, published, setApi, settled } from "./support/tickets.ts";
 
 const BLACK_HOLE: RequestTiming = { ...UNREACHABLE, timeoutMs: 20_000 };
 const TYPICAL: RequestTiming = { requestMs: 25, responseMs: 25, timeoutMs: 20_000 };
-
-const published = ({ groupLease }: NodeWorld): readonly string[] => groupLease.object?.record?.tickets ?? [];
-
-function setApi(world: NodeWorld, timing: RequestTiming, pods = world.ordinals()): void {
-  for (const pod of pods) world.setApiTiming(pod, timing);
-}
-
-async function settled(size: number, options: PodOptions = {}): Promise<NodeWorld> {
-  const world = await NodeWorld.formed(size, { ...DEFAULTS, ...options });
-  await world.run(15_000);
-  return world;
-}
-
-async function loseAllBut(world: NodeWorld, survivor: number): Promise<void> {
-  for (const pod of world.ordinals()) if (pod !== survivor) await world.kill(pod, "lost");
-}
-
-/** Runs for the duration, and returns for how long of it no pod held the default lock. */
-async function leaderlessMs(world: NodeWorld, durationMs: number): Promise<number> {
-  let totalMs = 0;
-  for (let passedMs = 0; passedMs < durationMs; passedMs += 50) {
-    await world.run(50);
-    if (world.holders().length === 0) totalMs += 50;
-  }
-  return totalMs;
-}
 
 describe.each([3, 5])("a group of %i pods", (size) => {
   it.each(["leader", "follower"] as const)("recovers if only a %s survives", async (role) => {
@@ -60,7 +35,7 @@ describe.each([3, 5])("a group of %i pods", (size) => {
   it("fails over within one lease after the tickets have been waived in an outage", async () => {
     const world = await settled(size);
     setApi(world, BLACK_HOLE);
-    expect(await leaderlessMs(world, 9_000)).toBe(0);
+    expect(await leaderlessMs(world, 12_000)).toBe(0);
     await world.kill(world.leader(), "lost");
     expect(await leaderlessMs(world, 40_000)).toBeLessThanOrEqual(2_000);
     setApi(world, IMMEDIATE);

@@ -193,7 +193,7 @@ it("turns three pods into two voters a minute after one is lost", async () => {
 });
 
 // An outage that begins before the lost pod's ticket is revoked is covered in recovery-tickets.test.ts.
-it.each([1_000, 30_000, 58_000, 61_000, 65_000, 90_000])(
+it.each([2_500, 30_000, 58_000, 61_000, 65_000, 90_000])(
   "keeps the holder during a one-minute API server outage that starts %i ms after one of three pods is lost",
   async (afterMs) => {
     const world = await NodeWorld.formed(3);

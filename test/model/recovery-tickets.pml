@@ -1,5 +1,5 @@
 /*
- * Recovery tickets: rules R1 to R5 of docs/internals/group-lease.md, and named locks that survive a recovery (N11).
+ * Recovery tickets: rules R1 to R6 of docs/internals/group-lease.md, and named locks that survive a recovery (N11).
  *
  * Properties:
  * - Once a successor group may grant the default lock or a named lock, no deadline of the old group for that lock is
@@ -14,6 +14,8 @@
  *   RELAY       A leader relays the pledge in a message that may be delayed.
  *   LEGACY      Pod 2 runs a version that ignores tickets.
  *   LONG_LEASE  Pod 1 grants longer named locks (N10).
+ *   RELEASE     Pod 0 may shut down, and release the group with its ticket (R6).
+ *   WITHDRAW    A leader removes the ticket from the Lease during its wait, while its predecessor still leads (R4).
  *   SURVIVOR    Pod 0 holds a named lock.
  *   SHORT_S     The TTL of named locks. At 6, a heartbeat fits between a renewal and the end of the wait for it.
  *   MUTANT_*    Breaks one rule. REACH_* asserts that a desired behavior is impossible. Both must be refuted.
@@ -79,6 +81,15 @@ byte hold = SHORT_S / 2, holdWait = SHORT_S;
 bit reassigned, renewedBySuccessor;
 #endif
 
+#ifdef RELEASE
+bit retired, writeRelease, released;
+#endif
+#ifdef MUTANT_REVOKED_DURING_WAIT
+bit withdrawn;
+#else
+#define withdrawn 0
+#endif
+
 #ifdef LEGACY
 #define IS_LEGACY(i) ((i) == 2)
 #else
@@ -130,7 +141,10 @@ inline clearReply() { reply = 0; replyAge = 0; replyPledge = 0; replyHasList = 0
 inline abandonWrite() { writeWithout = writeWithout | writeRevoke; writeRevoke = 0; revokeResponse = 0 }
 
 inline newVersion(duration) {
-  writeWith = 0; writeWithout = 0; writeRevoke = 0; writeBootstrap = 0; newPodWait = duration
+  writeWith = 0; writeWithout = 0; writeRevoke = 0; writeBootstrap = 0; newPodWait = duration;
+#ifdef RELEASE
+  writeRelease = 0
+#endif
 }
 
 inline renewed(withTicket) { published = withTicket; groupEnd = T / 2; newVersion(T) }
@@ -152,7 +166,7 @@ inline ownRound(length) { accept(length); acked = S / 2; knownPledge = MAX(known
   :: d_step { (possible & (1 << c)) && ELECTABLE(i, c) && (i != 0 || inGroup) -> \
        printf("pod %d leads; ticket listed: %d\n", i, c % 2); \
        leader = i; listed = c % 2; hasLegacyMember = c / 2; termCommitted = 0; longGrants = EARLIER_GRANTS; \
-       revoking = 0; revoked = 0; ownerHasList = 0; acked = 0; clearReply(); abandonWrite() }
+       revoking = 0; revoked = listed && withdrawn; ownerHasList = 0; acked = 0; clearReply(); abandonWrite() }
 #define ELECT_ANY(i) ELECT(i, 0) ELECT(i, 1) ELECT(i, 2) ELECT(i, 3)
 
 #define HEARTBEAT(length) \
@@ -164,7 +178,11 @@ inline grant() {
   oldNamed = MAX(oldNamed, NAMED_TTL)
 }
 
+#ifdef RELEASE
+#define SUCCESSOR_HOLDS (released || (recovered && pledge == 0 && promise == 0))
+#else
 #define SUCCESSOR_HOLDS (recovered && pledge == 0 && promise == 0)
+#endif
 
 inline grantAndCheck() {
   if :: leader != 0 -> grant() :: else fi;
@@ -182,6 +200,9 @@ inline grantAndCheck() {
 #endif
 #ifdef REACH_FAILOVER_WITHOUT_API
   assert(!(published && NEEDS_PLEDGE && !termCommitted && !ownerHasList && LOCK_COVER > 0));
+#endif
+#ifdef REACH_RELEASE
+  assert(!(released && groupEnd > 0));
 #endif
 #ifdef REACH_LOCK_SURVIVES
   assert(!renewedBySuccessor);
@@ -258,6 +279,17 @@ active proctype World() {
   :: d_step { writeRevoke -> printf("the revoking write succeeds\n"); renewed(0); revokeResponse = 1 }
   :: d_step { writeWithout -> printf("an abandoned write without the ticket succeeds\n"); renewed(0) }
   :: d_step { revokeResponse -> printf("the leader receives the response\n"); revokeResponse = 0; revoked = listed }
+#ifdef MUTANT_REVOCATION_OVERTAKEN
+  :: d_step { revokeResponse && !replaced -> printf("a write with the ticket overtakes the response\n"); renewed(1) }
+#endif
+  :: d_step { revoking -> printf("the owner responds, and the leader stops revoking its ticket\n"); revoking = 0 }
+#ifdef WITHDRAW
+  :: d_step { published -> printf("the next leader removes the ticket during its wait\n"); renewed(0);
+#ifdef MUTANT_REVOKED_DURING_WAIT
+       withdrawn = 1
+#endif
+     }
+#endif
 #ifdef MUTANT_REVOKED_BY_READ
   :: d_step { MANAGES && listed && !published && !replaced -> printf("the leader reads no ticket\n"); revoked = 1 }
 #endif
@@ -279,6 +311,24 @@ active proctype World() {
        owns = 0;
 #endif
      }
+
+#ifdef RELEASE
+  /* R6: release. Any pod may then bootstrap a group and hold the lock at once. Its grace period starts even later. */
+  :: d_step { inGroup -> printf("the owner ceases to be a member and erases its disk\n"); retired = owns;
+#ifndef MUTANT_RELEASE_AS_MEMBER
+       inGroup = 0
+#endif
+     }
+#ifdef MUTANT_RELEASE_BEFORE_PLEDGE
+#define MAY_RELEASE (published && promise == 0)
+#elif defined(MUTANT_RELEASE_UNPUBLISHED)
+#define MAY_RELEASE (pledge == 0 && promise == 0)
+#else
+#define MAY_RELEASE (published && pledge == 0 && promise == 0)
+#endif
+  :: d_step { retired && !replaced && MAY_RELEASE -> printf("the owner sends a release\n"); writeRelease = 1 }
+  :: d_step { writeRelease -> printf("the release succeeds\n"); replaced = 1; published = 0; released = 1; newVersion(T) }
+#endif
 
 #ifdef SURVIVOR
   /* N11: the owner's named lock. An expired hold is never resumed (N1). */

@@ -203,7 +203,7 @@ export class Machine {
     if (this.disk.identity !== null) members.markDead(this.disk.identity.id, scheduler.nowMs);
     this.disk = new Disk();
     this.incarnations += 1;
-    this.receivedSigterm = false;
+    this.receivedSigterm = this.sidecar?.leaving === true;
     return this.disk;
   }
 

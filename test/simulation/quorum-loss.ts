@@ -8,6 +8,8 @@ import type { World } from "./world.ts";
 const PUBLISH_MS = 20_000;
 /** The interval between two reads of the Lease by a pod without a leader. */
 const READ_INTERVAL_MS = 1_000;
+/** A terminated pod without a ticket waits 10 s for a leader, on a slow clock. */
+const EXIT_MS = 20_000;
 
 /** Call this when all pods are in one group and no fault is active. The same holds when it returns. */
 export function checkQuorumLoss(world: World): void {
@@ -32,6 +34,9 @@ export function checkQuorumLoss(world: World): void {
   const { id: ticket } = replica.core.ticket;
   const lost = machines.filter((machine) => machine !== survivor);
   scheduler.after(0, () => lost.forEach((machine) => machine.crash()));
+  // A survivor that is terminated releases the group instead (R6), unless its bootstrap is already under way.
+  const [isTerminated, { pods }] = [env.prng.happens(0.4), survivor];
+  if (isTerminated) scheduler.after(env.prng.between(0, leaseMs), () => survivor.terminate(0));
   // If its ticket was already being waived or revoked, the survivor must wait for the group lease to expire.
   const isWithdrawn = (): boolean => {
     const { groupId, tickets = [] } = env.groupLease.object?.record ?? {};
@@ -39,6 +44,10 @@ export function checkQuorumLoss(world: World): void {
   };
   const hasRecovered = (): boolean => {
     survivor.poll();
+    const { groupId, isReleased } = env.groupLease.object?.record ?? {};
+    if (isReleased === true && groupId === replica.groupId) env.counters.releaseWithTicket += 1;
+    // A released Lease has no tickets.
+    if (isTerminated) return groupId !== replica.groupId || isWithdrawn();
     const isAlone = survivor.sidecar?.core?.configuration.voters.length === 1;
     return (isAlone && survivor.holds) || isWithdrawn();
   };
@@ -47,7 +56,14 @@ export function checkQuorumLoss(world: World): void {
   const untilMs = scheduler.nowMs + boundMs;
   waitUntil(world, hasRecovered, { untilMs, stepMs, rule: "recovery", missing: "a recovery from quorum loss" });
   env.counters.recoveryTimed += 1;
-  scheduler.after(0, () => lost.forEach((machine) => machine.start()));
+  if (isTerminated)
+    waitUntil(world, () => survivor.pods > pods, {
+      untilMs: untilMs + EXIT_MS,
+      stepMs,
+      rule: "recovery",
+      missing: "an exit",
+    });
+  scheduler.after(0, () => machines.forEach((machine) => machine.start()));
   world.runUntil(scheduler.nowMs);
   checkRecovery(world, env);
 }

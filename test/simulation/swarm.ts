@@ -130,6 +130,7 @@ export const COVERAGE_COUNTERS = [
   "recoveryOfTwoVoters",
   "recoveryOfLargerGroup",
   "recoveryTimed",
+  "releaseWithTicket",
   "ticketRevoked",
   "ticketWaived",
   "revokedFromPoller",

@@ -19,6 +19,7 @@ import {
   type Decision,
   durationToWrite,
   type GroupLeaseAction,
+  hasPublishedTicket,
   type LocalState,
   type LocalGroup,
 } from "./policy.ts";
@@ -59,6 +60,8 @@ export type GroupLeaseOutcome =
   | { readonly kind: "planWritten"; readonly plan: TicketPlan }
   /** The latest validity of the group that the Lease names. */
   | { readonly kind: "extended"; readonly groupId: string; readonly validity: Validity }
+  /** A read has shown that the Lease is now marked as released. */
+  | { readonly kind: "released" }
   /** A request failed. Consecutive failures with the same message are reported once. */
   | { readonly kind: "requestFailed"; readonly code: ErrorCode; readonly message: string };
 
@@ -97,6 +100,8 @@ export class GroupLeaseManager {
   /** The last error for each kind of request, cleared when a request of that kind succeeds. */
   readonly #errors: { read: TenureError | null; write: TenureError | null } = { read: null, write: null };
   #lastReportedError: string | null = null;
+  /** When the first request behind the current errors was sent. */
+  #failingSince: MonotonicMs | null = null;
   /** When to read again after a failure or a write conflict. Null if the last observation is believed to be current. */
   #retryAt: MonotonicMs | null = null;
   #retryMs = MIN_RETRY_MS;
@@ -118,6 +123,10 @@ export class GroupLeaseManager {
     return this.#tracker.observed;
   }
 
+  get isReleased(): boolean {
+    return this.observed?.object?.record?.isReleased === true;
+  }
+
   /** Whether more than half of the bootstrap wait remains. */
   get isBootstrapFarOff(): boolean {
     const { observed } = this;
@@ -130,9 +139,9 @@ export class GroupLeaseManager {
     return (this.#errors.read ?? this.#errors.write)?.message ?? null;
   }
 
-  /** Whether requests fail, or the latest one has taken longer than `slowMs` (R5). */
-  isStoreUnavailable(slowMs: number, now: Now): boolean {
-    return this.lastError !== null || this.#requests.latencyMs(now.monotonicMs) > slowMs;
+  /** Whether requests have failed for longer than `slowMs`, or the latest one has taken that long (R5). */
+  isStoreUnavailable(slowMs: number, { monotonicMs: nowMs }: Now): boolean {
+    return Math.max(nowMs - (this.#failingSince ?? nowMs), this.#requests.latencyMs(nowMs)) > slowMs;
   }
 
   /** Whether a bootstrap write that uses a ticket has been sent, and its result is not known yet. */
@@ -179,20 +188,22 @@ export class GroupLeaseManager {
    * never have a holder again. Retries until the Lease no longer names the group as active, or until the timeout.
    *
    * @param inheritance What the next group takes over.
+   * @param ticket If given, the guarantee holds only while the Lease has this recovery ticket (R6).
    */
-  async release(groupId: string, inheritance: Inheritance): Promise<void> {
+  async release(groupId: string, inheritance: Inheritance, ticket: string | null = null): Promise<void> {
     await this.stop();
-    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, inheritance));
+    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, inheritance, ticket));
   }
 
-  async #release(groupId: string, inheritance: Inheritance): Promise<void> {
+  async #release(groupId: string, inheritance: Inheritance, ticket: string | null): Promise<void> {
     const untilMs = this.#options.clock.monotonic() + RELEASE_TIMEOUT_MS;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
     let hasFreshRead = false;
     while (this.#options.clock.monotonic() < untilMs) {
       const record = this.observed?.object?.record ?? null;
-      const needsRelease = record?.groupId === groupId && !record.isReleased;
-      if (needsRelease) await this.#write({ ...record, ...inheritance, isReleased: true, leader: null, holder: null });
+      const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
+      const needsRelease = isAllowed && record?.groupId === groupId && !record.isReleased;
+      if (needsRelease) await this.#write(releaseOf(record, inheritance));
       else if (hasFreshRead) return;
       if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
       await this.#read();
@@ -266,12 +277,14 @@ export class GroupLeaseManager {
       const object = await this.#requests.track(store.read());
       const now = clock.now();
       const waitMs = object?.record?.durationMs ?? localState(now).durationMs;
+      const wasReleased = this.isReleased;
       this.#tracker.onRead(object, sent, now, Math.max(waitMs / 5, MIN_GAP_MS));
+      if (this.isReleased && !wasReleased) void this.#options.onOutcome({ kind: "released" });
       this.#onSuccess("read");
       await this.#settleAttempt(object);
       this.#reportValidity(object);
     } catch (error) {
-      this.#onFailure("read", error);
+      this.#onFailure("read", sent, error);
     }
   }
 
@@ -293,7 +306,7 @@ export class GroupLeaseManager {
       this.#reportValidity({ version, record });
       return true;
     } catch (error) {
-      this.#onFailure("write", error);
+      this.#onFailure("write", sent, error);
       return false;
     }
   }
@@ -323,13 +336,15 @@ export class GroupLeaseManager {
     this.#errors[request] = null;
     if (this.lastError !== null) return;
     this.#retryMs = MIN_RETRY_MS;
+    this.#failingSince = null;
     this.#lastReportedError = null;
   }
 
-  #onFailure(request: "read" | "write", error: unknown): void {
+  #onFailure(request: "read" | "write", sent: Now, error: unknown): void {
     // Any other error is a bug.
     if (!(error instanceof TenureError)) throw error;
     this.#errors[request] = error;
+    this.#failingSince ??= sent.monotonicMs;
     const { code, message } = error;
     if (this.#lastReportedError !== message) void this.#options.onOutcome({ kind: "requestFailed", code, message });
     this.#lastReportedError = message;
@@ -339,6 +354,11 @@ export class GroupLeaseManager {
     const capMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
     this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, capMs);
   }
+}
+
+function releaseOf(record: GroupRecord, inheritance: Inheritance): GroupRecord {
+  const { tickets: _, ...withoutTickets } = record;
+  return { ...withoutTickets, ...inheritance, isReleased: true, leader: null, holder: null };
 }
 
 /** Times each request, and lets a stopping pod abandon a slow one, which continues and may still take effect. */

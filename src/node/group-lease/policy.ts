@@ -2,7 +2,7 @@
  * The group-lease policy: a pure function that decides whether a pod reads the Lease, renews it, bootstraps a group or
  * leaves a group that has ended, and when to decide again. manager.ts executes the decisions.
  *
- * It implements the group-lease rules (G1 to G8) and the Lease's side of recovery tickets (R1 to R5). Both are
+ * It implements the group-lease rules (G1 to G8) and the Lease's side of recovery tickets (R1 to R6). Both are
  * specified in docs/internals/group-lease.md.
  *
  * Invariants:
@@ -53,6 +53,8 @@ export interface LocalState {
   readonly foundNoGroup: boolean;
   /** A pod with an incompatible peer protocol may hold the lock in a group that the Lease does not show. */
   readonly incompatiblePeerMayHold: boolean;
+  /** The pod is ineligible and reaches no other pod, so a group that it bootstraps could not have a holder. */
+  readonly isStranded: boolean;
   /** The pod is shutting down. */
   readonly isLeaving: boolean;
   /** The pod is entering or leaving a group, or has failed. */
@@ -163,7 +165,13 @@ function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
     }
     if (group.role === "follower") return WAIT;
   }
+  return bootstrapIfAllowed(input, record, now);
+}
+
+function bootstrapIfAllowed(input: ObservedInput, record: GroupRecord | null, now: Now): GroupLeaseAction {
+  const { group, observed } = input;
   if (input.incompatiblePeerMayHold) return WAIT;
+  if (group?.role === "leaderless" && input.isStranded) return WAIT;
   if (mayBootstrap(input, record, now)) return { kind: "bootstrap", predecessor: observed.newest, ticket: null };
   if (group === null || !mayUseTicket(group, record, now)) return WAIT;
   return { kind: "bootstrap", predecessor: observed.newest, ticket: group.ticket };
@@ -259,14 +267,18 @@ function mayUseTicket(group: LocalGroup, record: GroupRecord | null, now: Now): 
   return hasPublishedTicket(group, record) && now.monotonicMs >= group.recoveryAt;
 }
 
-export function hasPublishedTicket({ groupId, ticket }: LocalGroup, record: GroupRecord | null): boolean {
+export function hasPublishedTicket(
+  { groupId, ticket }: Pick<LocalGroup, "groupId" | "ticket">,
+  record: GroupRecord | null,
+): boolean {
   return record?.groupId === groupId && record.tickets?.includes(ticket) === true;
 }
 
 /** Whether the plan revokes a ticket (R4), or publishes one that the record lacks (R1). */
 export function needsTicketWrite(plan: TicketPlan | null, record: GroupRecord | null): boolean {
   if (plan === null) return false;
-  return plan.mustWrite || plan.publish.some((ticket) => record?.tickets?.includes(ticket) !== true);
+  const isPublished = (ticket: string): boolean => record?.tickets?.includes(ticket) === true;
+  return plan.mustWrite || plan.revoke.some(isPublished) || !plan.publish.every(isPublished);
 }
 
 /** The fields that allow a bootstrap without the wait. A write without a plan copies them from this group's record. */

@@ -7,7 +7,7 @@ export interface RecoveryTiming {
   readonly pledgeMs: number | null;
   /** How often the Raft leader writes the Lease in order to detect an outage. */
   readonly probeIntervalMs: number;
-  /** A request that takes longer than this indicates an outage. */
+  /** Requests that fail for longer than this, or one that takes this long, indicate an outage. */
   readonly slowRequestMs: number;
 }
 
@@ -15,8 +15,8 @@ export interface RecoveryTiming {
 const MIN_PLEDGE_LEASES = 3;
 
 /**
- * The leader detects an API server outage within 70% of a pledge: one probe interval plus one slow request. That leaves
- * time to have the voters discard their tickets (R5) before the usable part of their pledges ends.
+ * The voters discard their tickets (R5) only if the API server is too slow to revoke one. Of a pledge, the drift margin
+ * takes about a fifth and the detection of a lost voter another, which leaves three fifths for the write.
  */
 export function recoveryTimingOf(options: Pick<NodeOptions, "fastRecovery" | "limits" | "timing">): RecoveryTiming {
   const { minPledgeMs } = capacityLimits(options);
@@ -24,6 +24,6 @@ export function recoveryTimingOf(options: Pick<NodeOptions, "fastRecovery" | "li
   return {
     pledgeMs: options.fastRecovery ? Math.min(pledgeMs, MAX_LEASE_DURATION_MS) : null,
     probeIntervalMs: options.fastRecovery ? pledgeMs / 2 : Infinity,
-    slowRequestMs: pledgeMs / 5,
+    slowRequestMs: (3 * pledgeMs) / 5,
   };
 }

@@ -71,12 +71,17 @@ export class IncompatiblePeers {
     this.#unprobedUntil = monotonicMs(now + PROBE_WINDOW_MS);
   }
 
-  /** Applies the probe results for all addresses that the Service lists. Null means that nothing listens there. */
-  onProbeResults(results: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs): void {
+  /**
+   * Applies the probe results for all addresses that the Service lists. Null means that nothing listens there.
+   *
+   * @param isReleased The Lease is marked as released, so a silent address is taken for that of a deleted pod (G6).
+   */
+  onProbeResults(results: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs, isReleased = false): void {
     this.#unprobedUntil = now;
     for (const address of this.#inconclusive.keys()) if (!results.has(address)) this.#inconclusive.delete(address);
     for (const [pod, address] of this.#pods) if (!results.has(address)) this.#pods.delete(pod);
     for (const [address, result] of results) this.#applyResult(address, result, now);
+    if (isReleased) this.#inconclusive.clear();
   }
 
   /**

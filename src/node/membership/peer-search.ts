@@ -24,6 +24,9 @@ const MAX_BACKOFF_MS = 1_000;
  * other, the handshakes could overload a busy machine so that none of them joins.
  */
 const LEADER_ONLY_MS_PER_ADDRESS = 2_000;
+/** How long a round waits for its probes after a release, when DNS may still list the deleted pods for a while. */
+const RELEASED_PROBE_TIMEOUT_MS = 500;
+const UNCLEAR: ProbeResult = { kind: "unclear" };
 
 export interface PeerSearchOptions {
   readonly clock: Clock;
@@ -36,6 +39,8 @@ export interface PeerSearchOptions {
   readonly isNeeded: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
+  /** Whether the Lease is marked as released. Call `onReleased` when this becomes true. */
+  readonly isReleased: () => boolean;
   /** Whether the group has missed a renewal of the Lease. `recover` then needs to know all of its running members. */
   readonly isRenewalOverdue: () => boolean;
   /** Called with the probed pods that are members of a group. */
@@ -56,6 +61,7 @@ const NO_ROUND: Round = { results: [], fullProbeAt: null };
 export class PeerSearch {
   readonly incompatiblePeers: IncompatiblePeers;
   readonly #options: PeerSearchOptions;
+  readonly #sleeper: Sleeper;
   #isStopped = false;
   #isRunning = false;
   #foundNoGroup = false;
@@ -64,9 +70,12 @@ export class PeerSearch {
   /** When all addresses were last probed, or else when the search started. */
   #probedAllAt = monotonicMs(0);
   #lastRound = NO_ROUND;
+  /** Applies the timeout after a release to the probes in flight, if there are any. */
+  #shortenRound: (() => void) | null = null;
 
   constructor(options: PeerSearchOptions) {
     this.#options = options;
+    this.#sleeper = new Sleeper(options.clock);
     this.incompatiblePeers = new IncompatiblePeers(options.leaseDurationMs);
   }
 
@@ -87,6 +96,11 @@ export class PeerSearch {
   /** Whether the Service lists this pod, and every other listed pod has responded that it is in no group. */
   get isEveryPodWaiting(): boolean {
     return this.#foundNoGroup && this.#hasEveryPodResponded;
+  }
+
+  /** Whether another pod responded to the last round of probes. */
+  get hasReachedPeer(): boolean {
+    return this.#lastRound.results.some((result) => result?.kind === "peer");
   }
 
   /**
@@ -123,6 +137,12 @@ export class PeerSearch {
     if (!this.#isRunning && !this.#isStopped && this.#options.isNeeded()) void this.#run();
   }
 
+  /** Any pod may now bootstrap a group, so a full round should complete soon. */
+  onReleased(): void {
+    this.#shortenRound?.();
+    this.#sleeper.wake();
+  }
+
   stop(): void {
     this.#isStopped = true;
   }
@@ -133,12 +153,11 @@ export class PeerSearch {
     this.incompatiblePeers.startSearch(clock.monotonic());
     this.#foundNoGroup = false;
     this.#probedAllAt = clock.monotonic();
-    const sleeper = new Sleeper(clock);
     let backoffMs = MIN_BACKOFF_MS;
     while (!this.#isStopped && isNeeded()) {
       this.#lastRound = await this.#probeRound();
       if (this.#foundNoGroup) onNoGroupFound();
-      await sleeper.sleep(backoffMs);
+      await this.#sleeper.sleep(backoffMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
     }
     this.#lastRound = NO_ROUND;
@@ -157,7 +176,24 @@ export class PeerSearch {
   async #probeLeader(): Promise<ProbeResult | null> {
     const { leaderAddress, transport } = this.#options;
     const address = parseHostPort(leaderAddress() ?? "");
-    return address === null || leaderAddress() === transport.address ? null : transport.probe(address);
+    if (address === null || leaderAddress() === transport.address) return null;
+    const [result = null] = (await this.#probe([address], 0)).values();
+    return result;
+  }
+
+  /** Resolves once every probe has a result, or once the group is released and `releasedTimeoutMs` has passed. */
+  async #probe(addresses: readonly PeerAddress[], releasedTimeoutMs: number): Promise<Map<string, ProbeResult | null>> {
+    const { clock, isReleased, transport } = this.#options;
+    const results = new Map<string, ProbeResult | null>(addresses.map((address) => [hostPort(address), UNCLEAR]));
+    const timeoutAt = monotonicMs(clock.monotonic() + releasedTimeoutMs);
+    const timeout = Promise.withResolvers<void>();
+    this.#shortenRound = () => void clock.wakeAt(timeoutAt, timeout.resolve);
+    if (isReleased()) this.#shortenRound();
+    const probe = async (address: PeerAddress): Promise<unknown> =>
+      results.set(hostPort(address), await transport.probe(address));
+    await Promise.race([Promise.all(addresses.map(probe)), timeout.promise]);
+    this.#shortenRound = null;
+    return new Map(results);
   }
 
   /**
@@ -166,7 +202,7 @@ export class PeerSearch {
    * @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow.
    */
   async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
-    const { addresses, clock, canDeferFullProbe, transport } = this.#options;
+    const { addresses, clock, canDeferFullProbe, isReleased, transport } = this.#options;
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
@@ -185,12 +221,9 @@ export class PeerSearch {
       this.incompatiblePeers.startSearch(clock.monotonic());
       return null;
     }
-    const results = new Map<string, ProbeResult | null>();
-    const probe = async (address: PeerAddress): Promise<unknown> =>
-      results.set(hostPort(address), await transport.probe(address));
-    await Promise.all(listed.map(probe));
+    const results = await this.#probe(listed, RELEASED_PROBE_TIMEOUT_MS);
     this.#probedAllAt = clock.monotonic();
-    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt);
+    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, isReleased());
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     const others = [...results].filter(([address]) => address !== transport.address);
     this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");

@@ -69,6 +69,7 @@ export function nextChange(input: MembershipInput): MemberChange | null {
  * expires. The voter is not removed, because it may return shortly.
  */
 function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | null {
+  if (view.hasBacklog) return null;
   const timeoutOf = ({ matchIndex }: PeerState): number =>
     matchIndex < view.lastIndex ? syncTimeoutMs(timing) : responseTimeoutMs(timing);
   const unresponsive = voters.filter((voter) => voter.sinceContactMs > timeoutOf(voter));

@@ -30,6 +30,8 @@ export class Pod {
   /** The number of active faults that disconnect the pod from the API server. */
   apiCuts = 0;
   #pauses = 0;
+  /** As in src/main.ts, a shutdown begins only once the startup has completed. */
+  #started = Promise.resolve();
   readonly #deferred: (() => void)[] = [];
   /** By lock: the holds that the application has not released. */
   readonly #holds = new Map<string, Hold>();
@@ -61,7 +63,7 @@ export class Pod {
     const sidecar = new Sidecar(this, this.image, this.#world);
     this.sidecar = sidecar;
     sidecar.services.application.onChange(() => this.#request(DEFAULT_LOCK));
-    sidecar.services.node.start().catch((error: unknown) => sidecar.fatal(error));
+    this.#started = sidecar.services.node.start().catch((error: unknown) => sidecar.fatal(error));
   }
 
   /** Ends the sidecar. A deleted pod also loses its disk and its application. */
@@ -89,8 +91,8 @@ export class Pod {
     this.whenAwake(sidecar, () => {
       const { node } = sidecar.services;
       this.#world.log(this.position, "receives SIGTERM");
-      node
-        .leave(swarm.drainTimeoutMs)
+      this.#started
+        .then(() => node.leave(swarm.drainTimeoutMs))
         .then(() => node.close())
         .then(exit, (error: unknown) => sidecar.fatal(error));
     });

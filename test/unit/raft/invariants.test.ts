@@ -62,6 +62,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     lastStretch: null,
     claimState,
     nextRoundAt: NOW.monotonicMs,
+    backlogUntil: NOW.monotonicMs,
     resignation: null,
   };
 }

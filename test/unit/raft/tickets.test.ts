@@ -99,7 +99,7 @@ describe("listing and publishing (R1)", () => {
     expect(node.ticketPlan).toMatchObject({ keep: ALL, publish: [] });
   });
 
-  it("changes no tickets during the wait for earlier leaders, or without a lease", () => {
+  it("publishes no tickets during the wait for earlier leaders, or without a lease", () => {
     const waiting = member();
     waiting.elect(H);
     expect(replicate(waiting).ticketPlan).toBeNull();
@@ -174,7 +174,7 @@ describe("revocation (R4)", () => {
   it("unlists an unresponsive voter's ticket only after a write of this leadership", () => {
     const node = leader();
     const earlier = present(node.ticketPlan, "the leader has a plan");
-    run(node, 2 * H, [1]);
+    run(node, W / 5, [1]);
     const plan = present(node.ticketPlan, "the leader has a plan");
     expect(plan).toMatchObject({ keep: [ticketOf(0), ticketOf(1)], revoke: [ticketOf(2)], mustWrite: true });
     node.step({ kind: "planWritten", plan: earlier });
@@ -186,9 +186,37 @@ describe("revocation (R4)", () => {
     expect(node.core.isChangeBlocked({ kind: "remove", id: memberAt(2).id })).toBe(false);
   });
 
+  it("is called off if the owner responds before the write", () => {
+    const node = leader();
+    run(node, W / 5, [1]);
+    expect(node.ticketPlan?.revoke).toEqual([ticketOf(2)]);
+    ack(node, 2);
+    expect(node.ticketPlan).toMatchObject({ keep: ALL, revoke: [], mustWrite: false });
+  });
+
+  it("does not follow from a stall of the leader, unless an owner stays silent afterwards", () => {
+    const node = leader(member({ base: baseOf({ ...votersOf(2), tickets: ALL.slice(0, 2) }) }));
+    node.after(2 * H).tick();
+    expect(node.ticketPlan?.revoke).toEqual([]);
+    run(node, H, []);
+    expect(node.ticketPlan?.revoke).toEqual([ticketOf(1)]);
+  });
+
+  it("does not count during the wait for earlier leaders, which may publish the ticket again", () => {
+    const node = member();
+    node.elect(5 * D);
+    run(replicate(node, [1]), 2 * H, [1]);
+    const plan = present(node.ticketPlan, "the leader has a plan");
+    expect(plan).toMatchObject({ keep: [ticketOf(0), ticketOf(1)], publish: [], mustWrite: false });
+    run(node, 5 * D, [1]);
+    node.step({ kind: "planWritten", plan });
+    expect(listed(node)).toEqual(ALL);
+    expect(node.ticketPlan).toMatchObject({ revoke: [ticketOf(2)], mustWrite: true });
+  });
+
   it("does not count for a ticket that has been listed again", () => {
     const node = leader();
-    run(node, 2 * H, [1]);
+    run(node, W / 5, [1]);
     node.writeLease();
     replicate(node);
     expect(listed(node)).toEqual(ALL);
@@ -207,6 +235,15 @@ describe("waivers (R5)", () => {
     expect(listed(node)).toEqual([ticketOf(1), ticketOf(2)]);
     ack(node, 1, { discarded: [ticketOf(1)] });
     expect(listed(node)).toEqual([ticketOf(2)]);
+  });
+
+  it("are requested from a leaving voter immediately, which keeps its ticket until then (R6)", () => {
+    const voter = member();
+    voter.step({ kind: "leave" });
+    expect(voter.core.ticket.id).toBe(ticketOf(0));
+    const node = leader();
+    const effects = node.receive(1, appendReply(node.view.term, { round: 0, leaving: true }));
+    expect(only(effects, "appendRequest").pledge?.waive).toBe(true);
   });
 
   it("are not requested by the leader of two voters", () => {

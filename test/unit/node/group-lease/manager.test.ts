@@ -40,6 +40,7 @@ function managerFor(store: MemoryGroupLease): GroupLeaseManager {
       incompatiblePeerMayHold: false,
       isLeaving: false,
       isBusy: false,
+      isStranded: false,
     }),
     newGroup: () => expect.fail("a member must not bootstrap"),
     onOutcome: () => undefined,

@@ -50,6 +50,7 @@ const DEFAULTS = {
   incompatiblePeerMayHold: false,
   isLeaving: false,
   isBusy: false,
+  isStranded: false,
   retryAt: null,
   random: 0,
   observedExpiry: null,

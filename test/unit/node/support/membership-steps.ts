@@ -90,6 +90,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
     lastIndex: logIndex(COMMIT),
     configuration,
     ineligible: null,
+    hasBacklog: false,
     // The core's order of peers can differ from that of the configuration.
     peers: others.toReversed().map((member): PeerView => {
       const { sinceContactMs = 0, behind = 0, ...rest } = peers[idOf(member)] ?? {};
