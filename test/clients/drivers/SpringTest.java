@@ -248,6 +248,18 @@ final class SpringTest {
     }
 
     @Test
+    void fixedRateTasksThatShareALockNameAllRun() {
+        report = FixedRateReport.class;
+        ManualScheduler pod = startPod(ProxyMethod.class, START, this::selectBean);
+        Runnable first = pod.task;
+        contexts.get(0).getAutowireCapableBeanFactory().createBean(FixedRateReport.class);
+        first.run();
+        ClockProvider.setClock(frozenAt(START.plus(DELAY)));
+        pod.task.run();
+        assertEquals(2, runs.size());
+    }
+
+    @Test
     void theOutcomeOfAnAnnotatedMethodIsRecorded() {
         ManualScheduler pod = startPod(ProxyMethod.class, START, null);
         TenureLock retry = new TenureLock("report").retryFailed(true);

@@ -18,7 +18,7 @@ public final class Occurrence {
      */
     public static void run(Instant due, Instant nextDue, Runnable task) {
         Objects.requireNonNull(due, "due");
-        Timing timing = (lock, lockAtLeastFor) -> {
+        Timing timing = (lock, name, lockAtLeastFor) -> {
             // A lockAtLeastFor that outlasts the interval is meant to suppress occurrences, which a due time prevents.
             if (nextDue == null || !due.plus(lockAtLeastFor).isAfter(nextDue)) lock.due(due);
         };

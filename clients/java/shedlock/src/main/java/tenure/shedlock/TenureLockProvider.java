@@ -27,7 +27,7 @@ public final class TenureLockProvider implements ExtensibleLockProvider {
                 .calledAt(createdAt)
                 .keep(configuration.getLockAtLeastFor())
                 .atMost(configuration.getLockAtMostFor());
-        Timing.applyCurrent(lock, configuration.getLockAtLeastFor());
+        Timing.applyCurrent(lock, configuration.getName(), configuration.getLockAtLeastFor());
         try {
             return lock.tryHold().map(hold -> new HeldLock(configuration, hold));
         } catch (LockUnknownException e) {

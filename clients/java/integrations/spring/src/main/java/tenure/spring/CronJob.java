@@ -16,8 +16,8 @@ final class CronJob extends TimedTask implements Trigger {
     private Instant previous;
     private Instant latest;
 
-    CronJob(Runnable task, CronTrigger trigger) {
-        super(task);
+    CronJob(Runnable task, LockNames names, CronTrigger trigger) {
+        super(task, names);
         this.trigger = trigger;
     }
 
@@ -33,7 +33,7 @@ final class CronJob extends TimedTask implements Trigger {
     Timing takeTiming() {
         Instant due = takeDueTime();
         if (due == null) return null;
-        return (lock, lockAtLeastFor) -> {
+        return (lock, name, lockAtLeastFor) -> {
             // A lockAtLeastFor that reaches from one occurrence to another is meant to suppress the later one.
             Instant earlier = nextAfter(due.minus(lockAtLeastFor));
             Instant next = nextAfter(due);

@@ -14,6 +14,7 @@ import org.springframework.scheduling.support.CronTrigger;
  */
 final class DueTimeScheduler implements TaskScheduler {
     private final TaskScheduler delegate;
+    private final LockNames names = new LockNames();
 
     DueTimeScheduler(TaskScheduler delegate) {
         this.delegate = delegate;
@@ -27,7 +28,7 @@ final class DueTimeScheduler implements TaskScheduler {
     @Override
     public ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
         if (!(trigger instanceof CronTrigger cron)) return delegate.schedule(task, trigger);
-        CronJob job = new CronJob(task, cron);
+        CronJob job = new CronJob(task, names, cron);
         return delegate.schedule(job, job);
     }
 
@@ -38,12 +39,13 @@ final class DueTimeScheduler implements TaskScheduler {
 
     @Override
     public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Instant startTime, Duration period) {
-        return delegate.scheduleAtFixedRate(new FixedRateJob(task, getClock(), startTime, period), startTime, period);
+        Runnable job = new FixedRateJob(task, names, getClock(), startTime, period);
+        return delegate.scheduleAtFixedRate(job, startTime, period);
     }
 
     @Override
     public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Duration period) {
-        return delegate.scheduleAtFixedRate(new FixedRateJob(task, getClock(), null, period), period);
+        return delegate.scheduleAtFixedRate(new FixedRateJob(task, names, getClock(), null, period), period);
     }
 
     @Override

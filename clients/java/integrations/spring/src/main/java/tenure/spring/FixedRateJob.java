@@ -15,8 +15,8 @@ final class FixedRateJob extends TimedTask {
     private final Duration period;
 
     /** A null start time means now. */
-    FixedRateJob(Runnable task, Clock clock, Instant start, Duration period) {
-        super(task);
+    FixedRateJob(Runnable task, LockNames names, Clock clock, Instant start, Duration period) {
+        super(task, names);
         this.clock = clock;
         this.period = period;
         startMs = start == null ? clock.millis() : Math.max(start.toEpochMilli(), clock.millis());
@@ -29,7 +29,9 @@ final class FixedRateJob extends TimedTask {
         // The actual time would not do: near the end of a period, jitter could put two runs into the same one.
         long ticks = Math.floorDiv(clock.millis() - startMs + periodMs / 10, periodMs);
         Instant tick = Instant.ofEpochMilli(startMs + ticks * periodMs);
-        return (lock, lockAtLeastFor) -> {
+        return (lock, name, lockAtLeastFor) -> {
+            // Tasks share a name in order to exclude each other. With a period, only one of them would ever run.
+            if (names.isShared(name)) return;
             // Runs in two consecutive periods can be close together, which a long lockAtLeastFor is meant to prevent.
             if (lockAtLeastFor.compareTo(period.dividedBy(2)) < 0) lock.period(period).calledAt(tick);
         };

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Collection;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
@@ -25,21 +26,6 @@ final class LockingSchedulers {
     private static final String ADVISOR = "net.javacrumbs.shedlock.spring.aop.SchedulerProxy";
     private static final String WRAPPER = "net.javacrumbs.shedlock.spring.LockableTaskScheduler";
 
-    private static final MethodInterceptor ADD_DUE_TIME = invocation -> {
-        Object[] arguments = invocation.getArguments();
-        if (arguments.length < 2 || !(arguments[0] instanceof Runnable task)) return invocation.proceed();
-        String method = invocation.getMethod().getName();
-        if (method.equals("schedule") && arguments[1] instanceof CronTrigger cron) {
-            CronJob job = new CronJob(task, cron);
-            arguments[0] = job;
-            arguments[1] = job;
-        } else if (method.equals("scheduleAtFixedRate") && arguments[arguments.length - 1] instanceof Duration period) {
-            Clock clock = ((TaskScheduler) invocation.getThis()).getClock();
-            arguments[0] = new FixedRateJob(task, clock, arguments[1] instanceof Instant start ? start : null, period);
-        }
-        return invocation.proceed();
-    };
-
     private LockingSchedulers() {}
 
     /** Whether a scheduler adds the locks, so that wrapping a task would remove its lock. */
@@ -51,12 +37,29 @@ final class LockingSchedulers {
 
     /** Adds the due times to every scheduler bean that ShedLock has proxied. */
     static void advise(ListableBeanFactory beans, TaskScheduler selected) {
+        LockNames names = new LockNames();
         for (TaskScheduler scheduler : beansOf(beans, TaskScheduler.class)) {
             Advised proxy = lockingProxyOf(scheduler);
             if (proxy == null) warnAbout(scheduler);
-            else if (proxy.indexOf(ADD_DUE_TIME) < 0) proxy.addAdvice(ADD_DUE_TIME);
+            else proxy.addAdvice((MethodInterceptor) invocation -> addTiming(invocation, names));
         }
         if (!(selected instanceof TaskSchedulerRouter) && lockingProxyOf(selected) == null) warnAbout(selected);
+    }
+
+    private static Object addTiming(MethodInvocation invocation, LockNames names) throws Throwable {
+        Object[] arguments = invocation.getArguments();
+        if (arguments.length < 2 || !(arguments[0] instanceof Runnable task)) return invocation.proceed();
+        String method = invocation.getMethod().getName();
+        if (method.equals("schedule") && arguments[1] instanceof CronTrigger cron) {
+            CronJob job = new CronJob(task, names, cron);
+            arguments[0] = job;
+            arguments[1] = job;
+        } else if (method.equals("scheduleAtFixedRate") && arguments[arguments.length - 1] instanceof Duration period) {
+            Clock clock = ((TaskScheduler) invocation.getThis()).getClock();
+            Instant start = arguments[1] instanceof Instant given ? given : null;
+            arguments[0] = new FixedRateJob(task, names, clock, start, period);
+        }
+        return invocation.proceed();
     }
 
     private static void warnAbout(TaskScheduler scheduler) {

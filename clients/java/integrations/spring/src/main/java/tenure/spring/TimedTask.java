@@ -1,14 +1,18 @@
 package tenure.spring;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.springframework.scheduling.SchedulingAwareRunnable;
 import tenure.shedlock.internal.Timing;
 
 /** Runs a scheduled task with the {@link Timing} of each occurrence. */
 abstract class TimedTask implements SchedulingAwareRunnable {
+    final LockNames names;
     private final Runnable task;
+    private final AtomicBoolean hasName = new AtomicBoolean();
 
-    TimedTask(Runnable task) {
+    TimedTask(Runnable task, LockNames names) {
         this.task = task;
+        this.names = names;
     }
 
     /** Returns the timing of the run that is starting, or null if it has none. */
@@ -17,8 +21,11 @@ abstract class TimedTask implements SchedulingAwareRunnable {
     @Override
     public final void run() {
         Timing timing = takeTiming();
-        if (timing == null) task.run();
-        else timing.run(task);
+        Timing counted = (lock, name, lockAtLeastFor) -> {
+            if (!hasName.getAndSet(true)) names.add(name);
+            if (timing != null) timing.applyTo(lock, name, lockAtLeastFor);
+        };
+        counted.run(task);
     }
 
     @Override

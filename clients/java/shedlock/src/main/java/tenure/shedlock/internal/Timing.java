@@ -9,7 +9,7 @@ public interface Timing {
     ThreadLocal<Timing> CURRENT = new ThreadLocal<>();
 
     /** Sets the lock's due time or period, unless {@code lockAtLeastFor} is meant to space out the runs. */
-    void applyTo(TenureLock lock, Duration lockAtLeastFor);
+    void applyTo(TenureLock lock, String name, Duration lockAtLeastFor);
 
     /** Runs a task with this timing, which applies only to the first lock that the task requests. */
     default void run(Runnable task) {
@@ -22,9 +22,9 @@ public interface Timing {
     }
 
     /** Applies the timing of the current task, if there is one and it has not been applied yet. */
-    static void applyCurrent(TenureLock lock, Duration lockAtLeastFor) {
+    static void applyCurrent(TenureLock lock, String name, Duration lockAtLeastFor) {
         Timing timing = CURRENT.get();
         CURRENT.remove();
-        if (timing != null) timing.applyTo(lock, lockAtLeastFor);
+        if (timing != null) timing.applyTo(lock, name, lockAtLeastFor);
     }
 }
