@@ -18,12 +18,6 @@ import { headerOf, type Line, readFakeScenarios, repetitionsOf } from "./scenari
 
 retryTimeouts();
 
-const PENDING = new Set([
-  // One entry for each author to delete.
-  "python",
-  "python asyncio",
-  // The list goes away with its last entry.
-]);
 const FAKE_COMMANDS = new Set(["denies", "grants", "revokes"]);
 
 let group: Promise<LocalGroup> | undefined;
@@ -75,9 +69,7 @@ async function play(lines: readonly Line[], driver: Driver, controls: RealContro
   }
 }
 
-const languages = LANGUAGES.filter(({ name }) => !PENDING.has(name) || process.env["PENDING"] === "none");
-
-describe.each(languages)("the client for $name", ({ name, needs, command, lacksCancellation = false }) => {
+describe.each(LANGUAGES)("the client for $name", ({ name, needs, command, lacksCancellation = false }) => {
   const missing = missingProgram(needs);
   const scenarios = [...readFakeScenarios()].filter(
     ([, lines]) => !lacksCancellation || lines.every(({ program }) => program !== "cancels"),

@@ -8,7 +8,14 @@ import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../process/suppor
 const ROOT = join(import.meta.dirname, "..", "..");
 const CONFIG = "clients/python/pyproject.toml";
 const SOURCES = "clients/python/src";
-const PACKAGES = ["ruff==0.17.8", "mypy==2.5.0", "celery==5.7.0", "apscheduler==3.11.4"];
+const PACKAGES = [
+  "ruff==0.17.8",
+  "mypy==2.5.0",
+  "celery==5.7.0",
+  "apscheduler==3.11.4",
+  "freezegun==1.5.5",
+  "time-machine==3.6.0",
+];
 const TIMEOUT_MS = 240_000;
 
 /** The files that predate the static checks. Do not add to this list. */

@@ -4,6 +4,7 @@ import asyncio
 import inspect
 import os
 import signal
+import socket
 import threading
 import time
 import unittest
@@ -11,8 +12,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from queue import Queue
+from unittest.mock import Mock, patch
 
 import tenure
+import time_machine
+from freezegun import freeze_time
+from tenure._reactor import reactor
 from tenure.testing import FakeSidecar
 
 TIMEOUT = 20
@@ -58,7 +63,7 @@ class ThreadTest(unittest.TestCase):
     def test_a_denied_lock_times_out_until_it_is_granted(self) -> None:
         self.sidecar.deny("a")
         for timeout in (0, 0.01):
-            with self.assertRaisesRegex(tenure.LockTimeoutError, "'a'.*another-pod"), tenure.lock("a", timeout=timeout):
+            with self.assertRaisesRegex(tenure.LockTimeoutError, "'a'.*other-pod"), tenure.lock("a", timeout=timeout):
                 self.fail("the block ran")
         self.sidecar.grant("a")
         with tenure.lock("a", timeout=0) as hold:
@@ -190,6 +195,91 @@ class ThreadTest(unittest.TestCase):
         self.assertEqual(calls, [(reports, "method", 3, 2)])
         self.assertEqual(list(inspect.signature(reports.send).parameters), ["month", "copies"])
 
+    def test_every_duration_can_be_a_timedelta(self) -> None:
+        short, limits = timedelta(milliseconds=1), {"max_hold": timedelta(hours=1), "stop_time": timedelta(seconds=1)}
+        with tenure.lock("a", timeout=timedelta(0), **limits) as hold, hold.step(at_least=short):
+            self.assertFalse(hold.wait(short))
+        self.assertEqual(tenure.run(lambda hold: hold.name, lock="a", **limits), "a")
+        self.assertEqual([tenure.try_run("b", id, keep=timedelta(days=1), **limits) for _ in range(2)], [True, False])
+        revoked = threading.Event()
+        with tenure.elect(None, revoked.set, max_hold=short):
+            self.assertTrue(revoked.wait(TIMEOUT))
+
+    def test_the_errors_have_a_common_base_class(self) -> None:
+        for error in (tenure.LockLostError, tenure.LockTimeoutError, tenure.LockUnknownError):
+            self.assertTrue(issubclass(error, tenure.TenureError))
+        self.assertTrue(issubclass(tenure.LockTimeoutError, TimeoutError))
+
+    def test_a_timeout_names_a_holder_in_this_process(self) -> None:
+        def enter() -> None:
+            with tenure.lock("a", timeout=0.01):
+                self.fail("the block ran")
+
+        with tenure.lock("a"), ThreadPoolExecutor(1) as pool:
+            self.assertRaisesRegex(tenure.LockTimeoutError, "this thread already holds it.*not reentrant", enter)
+            self.assertIn("another thread or task of this process", str(pool.submit(enter).exception()))
+
+    def test_waiting_for_the_callers_own_lock_without_a_timeout_is_logged(self) -> None:
+        with self.assertLogs("tenure") as logs, self.assertRaises(tenure.LockLostError):  # noqa: SIM117
+            with tenure.lock("a", max_hold=1), tenure.lock("a"):
+                wait_until(lambda: logs.output)
+        self.assertIn("possible deadlock on lock 'a': this thread already holds it", logs.output[0])
+
+    def test_a_second_election_for_one_lock_is_logged(self) -> None:
+        with self.assertLogs("tenure") as logs, tenure.elect(lock="a"), tenure.elect(), tenure.elect():
+            wait_until(lambda: logs.output)
+        self.assertEqual(len(logs.output), 1)
+        self.assertIn("already called elect() or run() for the default lock", logs.output[0])
+
+    def test_a_job_whose_code_never_runs_is_logged(self) -> None:
+        with self.assertLogs("tenure") as logs:
+            tenure.try_run("generator", lambda hold: (yield))
+        self.assertIn("whose code does not run", logs.output[0])
+
+    def test_a_decorator_that_reuses_its_due_time_is_logged(self) -> None:
+        job = tenure.try_run("fixed", due=datetime.now(UTC))(id)
+        with self.assertNoLogs("tenure"):
+            self.assertTrue(job())
+        with self.assertLogs("tenure", "WARNING") as logs:
+            self.assertFalse(job())
+        self.assertIn("decorated with one due time", logs.output[0])
+
+    def test_a_job_is_retried_only_after_a_failure(self) -> None:
+        endings = {KeyError(): True, SystemExit(3): True, SystemExit(0): False, KeyboardInterrupt(): False}
+        for ending, is_retried in endings.items():
+            with self.subTest(repr(ending)):
+                job = tenure.try_run(repr(ending), keep=3600, retry_failed=True)
+                self.assertRaises(type(ending), job(Mock(side_effect=ending)))
+                self.assertEqual(job(id)(), is_retried)
+
+    def test_jobs_follow_a_frozen_clock_and_timeouts_do_not(self) -> None:
+        report = tenure.try_run("report", period=3600)(id)
+        self.sidecar.deny("busy")
+
+        async def enter() -> None:
+            async with tenure.lock("busy", timeout=0.01):
+                self.fail("the block ran")
+
+        for frozen in (freeze_time("2031-05-06"), time_machine.travel(datetime(2032, 1, 1, tzinfo=UTC), tick=False)):
+            with frozen as clock, tenure.lock("a") as hold:
+                self.assertEqual([report(), report()], [True, False])
+                (getattr(clock, "shift", None) or clock.tick)(3600)
+                self.assertEqual([report(), hold.wait(0.01)], [True, False])
+                self.assertRaises(tenure.LockTimeoutError, tenure.lock("busy", timeout=0.01).__enter__)
+                self.assertRaises(tenure.LockTimeoutError, asyncio.run, enter())
+
+    def test_a_failure_of_the_background_thread_is_not_blamed_on_the_sidecar(self) -> None:
+        self.sidecar.close()
+        with socket.create_server(("127.0.0.1", 0)) as server, self.assertLogs("tenure") as logs:
+            url = f"127.0.0.1:{server.getsockname()[1]}"
+            with patch("selectors.PollSelector", side_effect=OSError("broken")):
+                reactor.start()
+                reactor.call_soon(lambda: None)
+                wait_until(lambda: logs.output)
+                with self.assertRaisesRegex(tenure.LockTimeoutError, "background thread has failed.*broken"):
+                    tenure.lock("a", timeout=0.3, url=url).__enter__()
+        self.assertEqual(len(logs.output), 1)
+
     def test_invalid_arguments_raise_immediately(self) -> None:
         calls: list[Callable[[], object]] = [
             lambda: tenure.lock("\ud800"),
@@ -197,6 +287,7 @@ class ThreadTest(unittest.TestCase):
             lambda: tenure.lock("a", timeout="2s"),  # type: ignore[arg-type]
             lambda: tenure.lock("a", permits=0),
             lambda: tenure.lock("a", max_hold=0),
+            lambda: tenure.lock("a", stop_time=timedelta(seconds=-1)),
             lambda: tenure.elect(lock=""),
             lambda: tenure.run(id, share="a" * 126, of=64),
             lambda: tenure.try_run("a", keep=32 * 86400),

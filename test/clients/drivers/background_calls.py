@@ -13,11 +13,17 @@ from threading import Event, Semaphore, Thread
 from typing import Any
 
 import tenure
+from tenure.testing import FakeSidecar
 
 Command = dict[str, Any]
 
 #: The commands with which a driver starts in this mode.
-STARTING_COMMANDS = ("locks", "elects")
+STARTING_COMMANDS = ("locks", "elects", "schedules", "denies", "grants", "revokes")
+
+fake = FakeSidecar()
+if os.environ.get("DRIVER_FAKE") == "1":
+    fake.install()
+FAKE_COMMANDS = {"denies": fake.deny, "grants": fake.grant, "revokes": fake.revoke}
 
 
 class BodyError(Exception):
@@ -37,7 +43,12 @@ def job_options(command: Command) -> dict[str, Any]:
         "keep": seconds(command, "keepMs"),
         "period": seconds(command, "periodMs"),
         "due": datetime.fromtimestamp(command["dueAt"] / 1000, UTC) if "dueAt" in command else None,
+        "retry_failed": command.get("retryFailed", False),
     }
+
+
+def make_job(command: Command) -> Any:
+    return tenure.try_run(command["lock"], **job_options(command), max_hold=seconds(command, "maxHoldMs"))
 
 
 def make_lock(command: Command) -> tenure.Lock:
@@ -60,14 +71,12 @@ OUTCOMES: dict[type[BaseException], str] = {
 
 
 @contextmanager
-def reporting_outcome(call: str) -> Iterator[None]:
+def reporting_errors(call: str) -> Iterator[None]:
     try:
         yield
     except tuple(OUTCOMES) as error:
         print(repr(error), file=sys.stderr, flush=True)
         emit(OUTCOMES[type(error)], call=call)
-    else:
-        emit("returned", call=call)
 
 
 class ThreadedCalls:
@@ -80,10 +89,12 @@ class ThreadedCalls:
     def execute(self, command: Command) -> None:
         call = command.get("call", "a")
         match command["program"]:
-            case "locks":
-                Thread(target=self.lock, args=(command, call, self.endings[call]), daemon=True).start()
+            case "locks" | "schedules":
+                Thread(target=self.call, args=(command, call, self.endings[call]), daemon=True).start()
             case "returns" | "fails":
                 self.endings[call].put(command["program"])
+            case "denies" | "grants" | "revokes":
+                FAKE_COMMANDS[command["program"]](command.get("lock"))
             case "elects":
                 self.elect(command)
             case "continues":
@@ -93,20 +104,27 @@ class ThreadedCalls:
             case "closes":
                 Thread(target=self.close, daemon=True).start()
 
-    def lock(self, command: Command, call: str, endings: Queue[str]) -> None:
+    def call(self, command: Command, call: str, endings: Queue[str]) -> None:
         has_ended = Event()
 
-        def report_loss() -> None:
+        def report_loss(hold: tenure.Hold) -> None:
             if hold.wait() and not has_ended.is_set():
                 emit("lost", call=call, lock=hold.name)
 
-        with reporting_outcome(call), make_lock(command) as hold:
+        def body(hold: tenure.Hold) -> None:
             emit("held", call=call, token=hold.token, lock=hold.name)
-            Thread(target=report_loss, daemon=True).start()
+            Thread(target=report_loss, args=(hold,), daemon=True).start()
             ending = endings.get()
             has_ended.set()
             if ending == "fails":
                 raise BodyError
+
+        with reporting_errors(call):
+            if command["program"] == "schedules":
+                return emit("ran" if make_job(command)(body)() else "skipped", call=call)
+            with make_lock(command) as hold:
+                body(hold)
+            emit("returned", call=call)
 
     def elect(self, command: Command) -> None:
         def on_revoked() -> None:
@@ -137,12 +155,14 @@ class AsyncCalls:
     def execute(self, command: Command) -> None:
         call = command.get("call", "a")
         match command["program"]:
-            case "locks":
-                self.tasks[call] = asyncio.create_task(self.lock(command, call))
+            case "locks" | "schedules":
+                self.tasks[call] = asyncio.create_task(self.call(command, call))
             case "returns" | "fails":
                 self.endings[call].put_nowait(command["program"])
             case "cancels":
                 self.tasks[call].cancel()
+            case "denies" | "grants" | "revokes":
+                FAKE_COMMANDS[command["program"]](command.get("lock"))
             case "elects":
                 self.elect(command)
             case "continues":
@@ -152,19 +172,25 @@ class AsyncCalls:
             case "closes":
                 self.closing = asyncio.create_task(self.close())
 
-    async def lock(self, command: Command, call: str) -> None:
-        async def report_loss() -> None:
+    async def call(self, command: Command, call: str) -> None:
+        async def report_loss(hold: tenure.AsyncHold) -> None:
             await hold.wait()
             emit("lost", call=call, lock=hold.name)
 
-        with reporting_outcome(call):
+        async def body(hold: tenure.AsyncHold) -> None:
+            emit("held", call=call, token=hold.token, lock=hold.name)
+            reporter = asyncio.create_task(report_loss(hold))
+            ending = await self.endings[call].get()
+            reporter.cancel()
+            if ending == "fails":
+                raise BodyError
+
+        with reporting_errors(call):
+            if command["program"] == "schedules":
+                return emit("ran" if await make_job(command)(body)() else "skipped", call=call)
             async with make_lock(command) as hold:
-                emit("held", call=call, token=hold.token, lock=hold.name)
-                reporter = asyncio.create_task(report_loss())
-                ending = await self.endings[call].get()
-                reporter.cancel()
-                if ending == "fails":
-                    raise BodyError
+                await body(hold)
+            emit("returned", call=call)
 
     def elect(self, command: Command) -> None:
         async def on_elected(hold: tenure.AsyncHold) -> None:

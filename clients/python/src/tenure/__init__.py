@@ -9,7 +9,7 @@ tenure.run(work)
 """
 
 from ._election import Election, elect
-from ._errors import LockLostError, LockTimeoutError, LockUnknownError
+from ._errors import LockLostError, LockTimeoutError, LockUnknownError, TenureError
 from ._hold import AsyncHold, Hold, Step
 from ._jobs import try_run
 from ._leader_loop import run, run_async, stop
@@ -25,6 +25,7 @@ __all__ = [
     "LockTimeoutError",
     "LockUnknownError",
     "Step",
+    "TenureError",
     "elect",
     "lock",
     "run",

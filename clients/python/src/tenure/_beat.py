@@ -41,6 +41,20 @@ class Scheduler(CeleryScheduler):
             # Celery reserves the entry before it connects to the broker, so a broker stall does not shift this time.
             with scheduled_as(occurrence_of(entry, self.schedule[entry.name].last_run_at)):
                 name = fit_name(f"celery-beat/{entry.name}")
-                try_run(name, lambda _: super(Scheduler, self).apply_entry(entry, producer))
+                try_run(name, lambda _: self._send(entry, producer))
         except Exception as error:  # without it, the beat would end
             logger.error("not sending the task %s: %s", entry.name, error)
+
+    def apply_async(self, *args: Any, **kwargs: Any) -> Any:
+        try:
+            return super().apply_async(*args, **kwargs)
+        except Exception as error:
+            self._send_error = error
+            raise
+
+    def _send(self, entry: Entry, producer: Any) -> None:
+        """Celery only logs a failure to send. It is raised again here, so that the run is recorded as failed."""
+        self._send_error: Exception | None = None
+        super().apply_entry(entry, producer)
+        if self._send_error:
+            raise self._send_error

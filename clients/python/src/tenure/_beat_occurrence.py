@@ -13,7 +13,7 @@ def occurrence_of(entry: Any, fired_at: datetime) -> Occurrence:
     """Returns the latest occurrence up to `fired_at`. Schedules other than intervals and crontabs have no due time."""
     fired = fired_at.timestamp()
     if entry.interval:
-        return Occurrence(round(fired // entry.interval * entry.interval * 1000), entry.interval)
+        return Occurrence(round(fired // entry.interval * entry.interval * 1000), entry.interval, is_rounded=True)
     if not isinstance(entry.schedule, crontab):
         return Occurrence()
     due_at_ms, previous = None, entry.last_run_at.timestamp()

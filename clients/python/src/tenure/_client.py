@@ -1,15 +1,20 @@
 """Validates requests and routes each one to a transport."""
 
+import logging
 import os
 from collections.abc import Callable
+from typing import Any
 
-from ._endpoint import DEFAULT_PORT, Endpoint, parse_address
-from ._names import check_name
+from ._durations import Duration, check_duration
+from ._endpoint import DEFAULT_PORT, RESPONSE_TIMEOUT, Endpoint, parse_address
+from ._fork import fork_handlers, notice_fork
+from ._names import check_name, describe_lock
 from ._polling import PollingChannel
-from ._reactor import mutex, reactor
+from ._reactor import log_later, mutex, reactor
 from ._request import Request, Spec, open_requests
+from ._runtime import are_threads_disabled, has_green_threads, is_uwsgi_loading
 from ._session import Session
-from ._waiting import Notifier
+from ._waiting import Notifier, block
 
 MAX_PARTITIONS = 1024
 
@@ -18,28 +23,38 @@ _sessions: dict[tuple[str, int], Session] = {}
 interceptors: list[Callable[[Request], None]] = []
 
 
-def check_spec(spec: Spec) -> None:
-    if spec.name is not None:
-        check_name(spec.name)
+def make_spec(name: str | None, stop_time: Duration | None, max_hold: Duration | None, **options: Any) -> Spec:
+    """Validates the options that all calls have in common."""
+    spec = Spec(
+        name,
+        stop_time=check_duration("stop_time", stop_time),
+        max_hold=check_duration("max_hold", max_hold, may_be_zero=False),
+        **options,
+    )
+    if name is not None:
+        check_name(name)
     if spec.of is not None:
         if not isinstance(spec.of, int) or not 1 <= spec.of <= MAX_PARTITIONS:
             raise ValueError(f"of must be an integer from 1 to {MAX_PARTITIONS}, not {spec.of!r}")
-        check_name(f"{spec.name}/{spec.of - 1}")
-    if spec.stop_time is not None and not spec.stop_time >= 0:
-        raise ValueError(f"stop_time must be 0 or more seconds, not {spec.stop_time!r}")
-    if spec.max_hold is not None and not spec.max_hold > 0:
-        raise ValueError(f"max_hold must be more than 0 seconds, not {spec.max_hold!r}")
+        check_name(f"{name}/{spec.of - 1}")
+    return spec
 
 
 def endpoint_for(url: str | None) -> Endpoint:
+    notice_fork()
     return _session_for(url).endpoint
 
 
 def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -> Request:
-    """Starts acquiring. The caller must have checked the spec, and must close the request."""
+    """Starts acquiring. The caller must close the request."""
+    notice_fork()
     with mutex:
+        if reactor.is_green != has_green_threads() and not open_requests:
+            _disconnect()  # The process has been monkey-patched since its last request.
         session = _session_for(url)
         reactor.start()
+        if spec.repeats:
+            _warn_of_obstacles(spec, session.endpoint)
         request = Request(spec, session.endpoint, changed)
         if interceptors:
             interceptors[-1](request)
@@ -50,6 +65,43 @@ def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -
         return request
 
 
+def close_blocking(request: Request, *, confirm: bool) -> None:
+    """Closes the request, and leaves no thread behind in a uWSGI master.
+
+    uWSGI forks without regard to Python's interpreter lock, so a worker hangs if another thread held or awaited it.
+    """
+    must_disconnect = is_uwsgi_loading()
+    block(request.close(confirm=confirm or must_disconnect))
+    if must_disconnect:
+        with mutex:
+            if open_requests:
+                return
+            _disconnect()
+            running = reactor.running
+        if running.acquire(timeout=RESPONSE_TIMEOUT):
+            running.release()
+
+
+def _warn_of_obstacles(spec: Spec, endpoint: Endpoint) -> None:
+    """Logs why an election or a `run` will not work as its caller expects."""
+    if are_threads_disabled():
+        log_later(
+            logging.WARNING,
+            f"uWSGI suspends all threads between requests, so {describe_lock(spec.name)} cannot be renewed. "
+            "Start uWSGI with --enable-threads.",
+        )
+    if spec.of is None and any(
+        other.spec.repeats and (other.spec.name, other.spec.of, other.endpoint) == (spec.name, None, endpoint)
+        for other in open_requests
+        if not other.is_stopping
+    ):
+        log_later(
+            logging.WARNING,
+            f"this process has already called elect() or run() for {describe_lock(spec.name)}. The calls compete, so "
+            'only one of them leads at a time. Start all components from one call, or give each its own lock="name".',
+        )
+
+
 def _session_for(url: str | None) -> Session:
     address = parse_address(url or os.environ.get("TENURE_URL") or f"127.0.0.1:{DEFAULT_PORT}")
     with mutex:
@@ -58,10 +110,16 @@ def _session_for(url: str | None) -> Session:
         return _sessions[address]
 
 
-def _after_fork_in_child() -> None:
-    _sessions.clear()
+def _disconnect() -> None:
+    reactor.stop()
+    _forget_everything()
+
+
+def _forget_everything() -> None:
+    while _sessions:
+        _sessions.popitem()[1].forget()
     while open_requests:
         open_requests.pop().forget()
 
 
-os.register_at_fork(after_in_child=_after_fork_in_child)
+fork_handlers.append(_forget_everything)

@@ -1,23 +1,31 @@
 """`elect`: leader callbacks for a service that keeps serving while it is not the leader."""
 
 import asyncio
+import os
+import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
-from threading import current_thread
-from time import monotonic
 from types import TracebackType
 from typing import Any, Self
 
-from ._client import check_spec, open_request
+from ._client import make_spec, open_request
+from ._durations import Duration
+from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
-from ._reactor import logger, mutex, spawn
-from ._request import Request, Spec
+from ._names import describe_lock
+from ._reactor import logger, mutex
+from ._request import Request
+from ._runtime import is_preloading, monotonic, spawn
 from ._waiting import Operation, block, suspend, until
 
 #: The pause after a callback has raised an exception, in seconds, so that a persistent fault causes no busy loop.
 _FAILURE_DELAY = 1.0
+_FORK_REMEDY = (
+    "Call elect() in each worker: in gunicorn's post_worker_init hook, uWSGI's postfork hook or Celery's "
+    "worker_process_init signal."
+)
 
 
 def elect(
@@ -25,8 +33,8 @@ def elect(
     on_revoked: Callable[[], object] | None = None,
     *,
     lock: str | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     url: str | None = None,
 ) -> "Election":
     """Joins the leader election in the background, and returns immediately.
@@ -38,16 +46,21 @@ def elect(
     :param on_elected: receives a Hold, or an AsyncHold if it is a coroutine function, when leadership begins
     :param on_revoked: called when leadership ends
     :param lock: the name of the lock; by default, the default lock is used
-    :param stop_time: how many seconds before the deadline leadership is revoked; by default a quarter of the lease
-    :param max_hold: the longest term of leadership, in seconds
+    :param stop_time: how long before the deadline leadership is revoked; by default a quarter of the lease
+    :param max_hold: the longest term of leadership
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     log_overrun = partial(logger.warning, "leadership expired before on_revoked returned; another leader may start")
-    spec = Spec(lock, repeats=True, stop_time=stop_time, max_hold=max_hold, on_overrun=log_overrun)
-    check_spec(spec)
+    spec = make_spec(lock, stop_time, max_hold, repeats=True, on_overrun=log_overrun)
     loop = _running_loop()
     if loop is None and (iscoroutinefunction(on_elected) or iscoroutinefunction(on_revoked)):
         raise RuntimeError("elect() must be called from a running event loop if a callback is a coroutine function")
+    if is_preloading():
+        logger.warning(
+            "elect() was called in the server's master process, which is about to fork its workers. The workers do not "
+            "inherit the election, so none of them will lead. %s",
+            _FORK_REMEDY,
+        )
     return Election(open_request(spec, url), on_elected, on_revoked, loop)
 
 
@@ -68,12 +81,22 @@ class Election:
         self._needs_loop = iscoroutinefunction(on_elected) or iscoroutinefunction(on_revoked)
         self._callback_task: asyncio.Task[Any] | None = None
         self._hold: Hold | None = None
-        with mutex:  # The thread starts by acquiring the mutex, so no callback runs before this assignment.
-            self._thread = spawn("tenure-election", self._run)
+        #: The process in which `is_leader` can be read without a warning.
+        self._pid = os.getpid()
+        self._thread_id: int | None = None
+        spawn("tenure-election", self._run)
 
     @property
     def is_leader(self) -> bool:
         """Whether this process is the leader. Every read compares the clock with the deadline."""
+        if os.getpid() != self._pid:
+            notice_fork()
+            self._pid = os.getpid()
+            logger.warning(
+                "the election for %s was started before this process was forked, so this process never leads. %s",
+                describe_lock(self._request.spec.name),
+                _FORK_REMEDY,
+            )
         hold = self._hold
         return hold is not None and monotonic() < hold._stop_at
 
@@ -83,7 +106,7 @@ class Election:
         It does not wait if that would deadlock: in a callback, or in the event loop that has to run a callback.
         """
         is_callback_loop = self._needs_loop and _running_loop() is self._loop
-        block(self._close(wait=current_thread() is not self._thread and not is_callback_loop))
+        block(self._close(wait=threading.get_ident() != self._thread_id and not is_callback_loop))
 
     async def aclose(self) -> None:
         """Like `close`, without blocking the event loop."""
@@ -114,6 +137,7 @@ class Election:
 
     def _run(self) -> None:
         request = self._request
+        self._thread_id = threading.get_ident()
         try:
             while hold := block(request.next_hold()):
                 if not self._lead(hold):

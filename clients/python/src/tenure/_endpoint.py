@@ -6,10 +6,14 @@ import socket
 from contextlib import suppress
 from functools import lru_cache
 from math import inf
-from time import monotonic
+from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from ._reactor import log_later, mutex, reactor
+from ._runtime import monotonic
+
+if TYPE_CHECKING:
+    from ._hold import Hold
 
 DEFAULT_PORT = 4040
 #: How long the sidecar may take for a response that it can send immediately, in seconds.
@@ -67,6 +71,8 @@ class Endpoint:
         self.url = f"http://{self.authority}"
         #: Why the sidecar is currently unreachable.
         self.failure: str | None = None
+        #: The holds whose work is running in this process, by lock name.
+        self.local_holds: dict[str | None, Hold] = {}
         self._log_failure_at = inf
         self._rejected_at: dict[str, float] = {}
 

@@ -1,13 +1,17 @@
 """The exceptions of the public API."""
 
 
-class LockLostError(Exception):
+class TenureError(Exception):
+    """The base class of this package's exceptions. An invalid argument raises ValueError or TypeError instead."""
+
+
+class LockLostError(TenureError):
     """This process has lost the lock, or is about to."""
 
 
-class LockTimeoutError(TimeoutError):
+class LockTimeoutError(TenureError, TimeoutError):
     """The lock was not acquired within the timeout, so the protected code did not run."""
 
 
-class LockUnknownError(Exception):
+class LockUnknownError(TenureError):
     """The lock's state is unknown or the sidecar has reached a limit, so a job may not have run in any pod."""

@@ -7,17 +7,19 @@ from __future__ import annotations
 
 import asyncio
 import signal
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from math import inf
-from threading import get_ident
-from time import monotonic
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+from ._durations import Duration, to_seconds
 from ._errors import LockLostError
-from ._reactor import Timer, mutex, reactor, spawn
-from ._waiting import Notifier, Operation, Wait, block, suspend, until
+from ._fork import FORKS_WITHOUT_HOOKS, notice_fork
+from ._reactor import Timer, mutex, reactor
+from ._runtime import monotonic, spawn
+from ._waiting import Notifier, Operation, Wait, block, running_task, suspend, until
 
 if TYPE_CHECKING:
     from ._request import Request
@@ -63,29 +65,34 @@ class Hold:
         self._interruptible_thread = 0
         self._has_alarm_handler = False
         self._latest_step: Step | None = None
+        #: The thread and the task that acquired the lock.
+        self._thread = 0
+        self._task: object = None
 
     @property
     def lost(self) -> bool:
         """Whether the work must stop. Every read compares the clock, and a True result is final."""
+        if FORKS_WITHOUT_HOOKS:
+            notice_fork()
         if monotonic() < self._stop_at:
             return False
         with mutex:
             if monotonic() >= self._stop_at:
-                self._signal_loss()
+                self._lapse()
             return not self._stop_at
 
-    def wait(self, seconds: float | None = None) -> bool:
+    def wait(self, seconds: Duration | None = None) -> bool:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
-        return block(self._wait(seconds))
+        return block(self._wait(to_seconds(seconds)))
 
-    def step(self, *, at_least: float = 0) -> Step:
+    def step(self, *, at_least: Duration = 0) -> Step:
         """Returns a context manager for one unit of work, which raises LockLostError if the lock is lost.
 
-        :param at_least: waits for a renewal if the step would have less than this many seconds
+        :param at_least: waits for a renewal if the step would have less than this much time
         """
-        step = self._latest_step
-        if step is None or step.end - monotonic() <= at_least:
-            return block(self._next_step(at_least))
+        step, seconds = self._latest_step, to_seconds(at_least)
+        if step is None or step.end - monotonic() <= seconds:
+            return block(self._next_step(seconds))
         return step
 
     def _wait(self, seconds: float | None) -> Operation[bool]:
@@ -111,7 +118,11 @@ class Hold:
                 yield Wait(self._changed)
         return self._is_expired
 
+    def _is_held_by_caller(self) -> bool:
+        return self._thread == threading.get_ident() and self._task in (None, running_task())
+
     def _start(self) -> None:
+        self._thread, self._task = threading.get_ident(), running_task()
         max_hold = self._request.spec.max_hold
         self._abandon_at = inf if max_hold is None else monotonic() + max_hold
         self._schedule_check()
@@ -129,6 +140,12 @@ class Hold:
     def _signal_loss(self) -> None:
         self._stop_at = 0
         self._changed.notify()
+
+    def _lapse(self) -> None:
+        """Signals the loss of a hold that has reached its stop time, unless the work is stopping for another reason."""
+        if self._stop_at:
+            self._request.lapsed_token = self.token
+        self._signal_loss()
 
     def _revoke(self) -> None:
         self._is_revoked = True
@@ -155,7 +172,7 @@ class Hold:
                 self._grace_until = grace_until
                 self._request.channel.renew()
             if self._is_revoked or now >= self._grace_until:
-                self._signal_loss()
+                self._lapse()
                 if now >= self._deadline:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
@@ -192,8 +209,12 @@ class Step:
         return max(0, self.end - monotonic())
 
     def __enter__(self) -> Step:
+        if FORKS_WITHOUT_HOOKS:
+            notice_fork()
         hold = self._hold
-        (hold._interruptible_steps if get_ident() == hold._interruptible_thread else hold._steps).append(self.end)
+        (hold._interruptible_steps if threading.get_ident() == hold._interruptible_thread else hold._steps).append(
+            self.end
+        )
         # The step is registered before this check, so that the lock cannot be released in between.
         if not hold._stop_at:
             self.__exit__(None, None, None)
@@ -204,7 +225,7 @@ class Step:
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         hold = self._hold
-        (hold._interruptible_steps if get_ident() == hold._interruptible_thread else hold._steps).pop()
+        (hold._interruptible_steps if threading.get_ident() == hold._interruptible_thread else hold._steps).pop()
         if not hold._stop_at:
             with mutex:
                 hold._changed.notify()
@@ -235,14 +256,14 @@ class AsyncHold:
         """In a share: whether this partition should move to another process. Return when it is convenient."""
         return self._hold.wanted
 
-    async def wait(self, seconds: float | None = None) -> bool:
+    async def wait(self, seconds: Duration | None = None) -> bool:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
         await asyncio.sleep(0)  # A loop around this call must let other tasks run, even if it never has to wait.
-        return await suspend(self._hold._wait(seconds))
+        return await suspend(self._hold._wait(to_seconds(seconds)))
 
     @asynccontextmanager
-    async def step(self, *, at_least: float = 0) -> AsyncIterator[Step]:
+    async def step(self, *, at_least: Duration = 0) -> AsyncIterator[Step]:
         """Like `Hold.step`. A step that times out is cancelled and raises TimeoutError."""
-        with await suspend(self._hold._next_step(at_least)) as step:
+        with await suspend(self._hold._next_step(to_seconds(at_least))) as step:
             async with asyncio.timeout(step.left):
                 yield step

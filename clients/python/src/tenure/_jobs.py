@@ -1,22 +1,27 @@
 """`try_run`: a job that every pod schedules and one pod runs."""
 
 import inspect
+import logging
+import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from datetime import datetime, timedelta
-from functools import partial, wraps
+from datetime import datetime
+from functools import lru_cache, partial, wraps
+from itertools import count
 from secrets import token_hex
-from time import monotonic, time
 from typing import Any, NamedTuple, Protocol, overload
 
-from ._client import check_spec, open_request
+from ._client import close_blocking, make_spec, open_request
+from ._durations import Duration, check_duration, to_seconds
 from ._errors import LockUnknownError
 from ._hold import AsyncHold, Hold
 from ._names import check_name
+from ._polling import MAX_POLLING_KEEP_MS, PollingChannel
 from ._reactor import logger
-from ._request import Job, Request, Spec
+from ._request import Job, Outcome, Request
+from ._runtime import monotonic
 from ._signals import call_interruptibly
 from ._waiting import Operation, Wait, block, suspend
 
@@ -24,12 +29,23 @@ DEFAULT_KEEP = 20.0
 MAX_KEEP = 31 * 24 * 3600
 #: With `period`, a scheduler may fire early by a tenth of the period, but at most by this many milliseconds.
 _MAX_EARLY_MS = 5000
+#: The attribute in which a decorated function has the name of its job.
+JOB_NAME_ATTRIBUTE = "_tenure_job"
 
 
 class Occurrence(NamedTuple):
     due_at_ms: int | None = None
     #: The time between two occurrences in seconds, which limits the default keep time.
     period: float | None = None
+    #: Whether the due time is the start of a period, rather than a time that the schedule names.
+    is_rounded: bool = False
+    #: Whether the run is outside the schedule. It then has no due time, even if the job has a period.
+    is_manual: bool = False
+
+    @staticmethod
+    def of_period(time_ms: int, period: float) -> "Occurrence":
+        period_ms = max(1, round(period * 1000))
+        return Occurrence(time_ms // period_ms * period_ms, period, is_rounded=True)
 
 
 _scheduled: ContextVar[Occurrence | None] = ContextVar("tenure_occurrence", default=None)
@@ -43,6 +59,11 @@ def scheduled_as(occurrence: Occurrence | None) -> Iterator[None]:
         yield
     finally:
         _scheduled.reset(token)
+
+
+@lru_cache(maxsize=1024)
+def warn_once(message: str) -> None:
+    logger.warning("%s", message)
 
 
 class JobDecorator(Protocol):
@@ -61,10 +82,11 @@ def try_run(
     work: None = None,
     *,
     due: datetime | None = None,
-    period: float | timedelta | None = None,
-    keep: float | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    period: Duration | None = None,
+    keep: Duration | None = None,
+    retry_failed: bool = False,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
     url: str | None = None,
 ) -> JobDecorator: ...
@@ -76,10 +98,11 @@ def try_run(
     work: Callable[..., Any],
     *,
     due: datetime | None = None,
-    period: float | timedelta | None = None,
-    keep: float | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    period: Duration | None = None,
+    keep: Duration | None = None,
+    retry_failed: bool = False,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
     url: str | None = None,
 ) -> Any: ...
@@ -90,10 +113,11 @@ def try_run(
     work: Callable[..., Any] | None = None,
     *,
     due: datetime | None = None,
-    period: float | timedelta | None = None,
-    keep: float | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    period: Duration | None = None,
+    keep: Duration | None = None,
+    retry_failed: bool = False,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
     url: str | None = None,
 ) -> Any:
@@ -109,10 +133,11 @@ def try_run(
     :param due: the time at which this occurrence was due, which must be the same in all pods
     :param period: the time between occurrences, in seconds or as a timedelta. The due time is then the current time,
         rounded down to a multiple of the period since the Unix epoch
-    :param keep: without a due time, a call is skipped for this many seconds after the last run was started. The default
+    :param keep: without a due time, a call is skipped for this long after the last run was started. The default
         is 20 s or half of the period, whichever is shorter, and the maximum is 31 days
-    :param stop_time: how many seconds before the deadline `hold.lost` becomes true; by default a quarter of the lease
-    :param max_hold: the number of seconds after which the lock is no longer renewed, even if `work` is still running
+    :param retry_failed: whether to run an occurrence again if its last run is recorded as failed
+    :param stop_time: how long before the deadline `hold.lost` becomes true; by default a quarter of the lease
+    :param max_hold: the time after which the lock is no longer renewed, even if `work` is still running
     :param on_overrun: called if `work` is still running at the deadline; by default, a warning is logged
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
@@ -120,13 +145,21 @@ def try_run(
     log_overrun = partial(
         logger.warning, "job %r is still running after losing its lock; another pod may start it", lock
     )
-    spec = Spec(lock, is_try=True, stop_time=stop_time, max_hold=max_hold, on_overrun=on_overrun or log_overrun)
-    check_spec(spec)
-    seconds = period.total_seconds() if isinstance(period, timedelta) else period
-    _check_schedule(due, seconds, keep)
+    spec = make_spec(lock, stop_time, max_hold, is_try=True, on_overrun=on_overrun or log_overrun)
+    seconds, keep_seconds = check_duration("period", period, may_be_zero=False), to_seconds(keep)
+    _check_schedule(due, seconds, keep_seconds)
+    if keep_seconds is not None and keep_seconds < 0:
+        warn_once(f'the keep time of job "{lock}" is negative, and is treated as 0')
+
+    calls = count()
 
     def open_job() -> Request:
-        return open_request(replace(spec, job=_describe_job(due, seconds, keep)), url)
+        if due is not None and next(calls) and not retry_failed:
+            warn_once(
+                f'job "{lock}" was decorated with one due time, so every call after the first is skipped. '
+                "Pass each run's due time to try_run(name, function, due=...), or use a period."
+            )
+        return open_request(replace(spec, job=_describe_job(due, seconds, keep_seconds, retry_failed)), url)
 
     def decorate(function: Callable[..., Any]) -> Callable[..., Any]:
         position, signature = _locate_hold(function)
@@ -138,6 +171,7 @@ def try_run(
             return await _run_job_async(open_job(), partial(function, *args[:position]), args[position:], kwargs)
 
         wrapper: Callable[..., Any] = wraps(function)(async_job if inspect.iscoroutinefunction(function) else job)
+        vars(wrapper)[JOB_NAME_ATTRIBUTE] = lock
         if signature is not None:
             # Celery and APScheduler validate a job's arguments against its signature.
             vars(wrapper)["__signature__"] = signature
@@ -155,18 +189,19 @@ def _check_schedule(due: datetime | None, period: float | None, keep: float | No
         raise ValueError(f"keep must be at most 31 days ({MAX_KEEP} s), not {keep!r} s")
 
 
-def _describe_job(due: datetime | None, period: float | None, keep: float | None) -> Job:
-    now_ms = int(time() * 1000)
+def _describe_job(due: datetime | None, period: float | None, keep: float | None, retry_failed: bool) -> Job:
+    now_ms = int(time.time() * 1000)
+    occurrence = _scheduled.get() or Occurrence()
     if due is not None:
         occurrence = Occurrence(round(due.timestamp() * 1000), period)
+    elif period is not None and occurrence.is_manual:
+        occurrence = Occurrence(period=period)
     elif period is not None:
-        period_ms = round(period * 1000)
-        occurrence = Occurrence((now_ms + min(period_ms // 10, _MAX_EARLY_MS)) // period_ms * period_ms, period)
-    else:
-        occurrence = _scheduled.get() or Occurrence()
+        occurrence = Occurrence.of_period(now_ms + min(round(period * 1000) // 10, _MAX_EARLY_MS), period)
     if keep is None:
         keep = min(DEFAULT_KEEP, occurrence.period / 2) if occurrence.period else DEFAULT_KEEP
-    return Job(token_hex(16), now_ms, int(max(0, keep) * 1000), occurrence.due_at_ms)
+    period_ms = max(1, round(occurrence.period * 1000)) if occurrence.period and occurrence.is_rounded else None
+    return Job(token_hex(16), now_ms, int(max(0, keep) * 1000), occurrence.due_at_ms, period_ms, bool(retry_failed))
 
 
 def _locate_hold(function: Callable[..., Any]) -> tuple[int, inspect.Signature | None]:
@@ -185,29 +220,82 @@ def _locate_hold(function: Callable[..., Any]) -> tuple[int, inspect.Signature |
 
 def _run_job(request: Request, function: Callable[..., object], args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
     try:
-        if hold := block(_claim(request)):
-            with scheduled_as(None):  # The occurrence does not apply to other jobs that this one starts.
-                call_interruptibly(function, hold, *args, **kwargs)
-        return hold is not None
+        hold = block(_claim(request))
+        if hold is None:
+            _log_skip(request)
+            return False
+        with _running(hold):
+            result = call_interruptibly(function, hold, *args, **kwargs)
+        if inspect.iscoroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+            warn_once(
+                f'job "{hold.name}" returned a coroutine or a generator, whose code does not run. '
+                "Pass try_run a function that does the work itself, or one that is defined with async def."
+            )
+        return True
     finally:
-        block(request.close(confirm=True))
+        close_blocking(request, confirm=True)
 
 
 async def _run_job_async(
     request: Request, function: Callable[..., Awaitable[object]], args: tuple[Any, ...], kwargs: dict[str, Any]
 ) -> bool:
     try:
-        if hold := await suspend(_claim(request)):
-            with scheduled_as(None):
-                await function(AsyncHold(hold), *args, **kwargs)
-        return hold is not None
+        hold = await suspend(_claim(request))
+        if hold is None:
+            _log_skip(request)
+            return False
+        with _running(hold):
+            await function(AsyncHold(hold), *args, **kwargs)
+        return True
     finally:
         await suspend(request.close(confirm=True), shield=True)
 
 
+@contextmanager
+def _running(hold: Hold) -> Iterator[None]:
+    """Determines the outcome of the job's function, which the release then reports."""
+    request, job = hold._request, hold._request.spec.job
+    assert job is not None
+    if job.retries_failed and not request.records_outcome:
+        warn_once(f'job "{hold.name}" cannot be retried if it fails: retrying needs tenure 0.7.0 in every sidecar')
+    if (job.due_at_ms is not None or job.keep_ms > MAX_POLLING_KEEP_MS) and isinstance(request.channel, PollingChannel):
+        warn_once(
+            f'only a keep time of at most 1 hour prevents a second run of job "{hold.name}": '
+            "due times and longer keep times need tenure 0.6.0 in every sidecar"
+        )
+    outcome: Outcome = "interrupted"  # by a cancellation or a KeyboardInterrupt
+    try:
+        with scheduled_as(None):  # The occurrence does not apply to other jobs that this one starts.
+            yield
+        outcome = "succeeded"
+    except SystemExit as error:
+        outcome = "succeeded" if error.code in (None, 0) else "failed"
+        raise
+    except Exception:
+        outcome = "failed"
+        raise
+    finally:
+        request.outcome = outcome if hold._stop_at else "interrupted"
+
+
+def _log_skip(request: Request) -> None:
+    job, denial = request.spec.job, request.denial
+    assert job is not None
+    if denial is None:
+        is_routine, message = False, "the process is stopping"
+    elif denial.is_routine is None:
+        is_routine = denial.reason == "already-ran" and job.due_at_ms is not None and not job.retries_failed
+        has_run = denial.reason in ("already-ran", "kept")
+        last_run = f"it has already run{f' in {denial.holder}' if denial.holder else ''} (reason: {denial.reason})"
+        message = last_run if has_run else request.describe_status()
+    else:
+        is_routine, message = denial.is_routine, denial.message or request.describe_status()
+    logger.log(logging.INFO if is_routine else logging.WARNING, 'skipped job "%s": %s', request.spec.name, message)
+
+
 def _claim(request: Request) -> Operation[Hold | None]:
     """Returns None if the job must be skipped."""
-    while not request.is_denied and not request.is_stopping:
+    while not request.denial and not request.is_stopping:
         if hold := request.take():
             return hold
         deadline = request.created_at + request.channel.job_timeout()

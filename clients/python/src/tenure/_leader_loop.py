@@ -10,10 +10,13 @@ from functools import partial
 from inspect import iscoroutinefunction
 from typing import TypeVar
 
-from ._client import check_spec, endpoint_for, open_request
+from ._client import endpoint_for, make_spec, open_request
+from ._durations import Duration
+from ._fork import fork_handlers, notice_fork
 from ._hold import AsyncHold, Hold
-from ._reactor import mutex, reactor, spawn
+from ._reactor import mutex, reactor
 from ._request import Request, Spec, open_requests
+from ._runtime import spawn
 from ._signals import SharedHandler, call_interruptibly
 from ._waiting import block, checking_signals, suspend
 
@@ -21,7 +24,7 @@ T = TypeVar("T")
 
 #: The active calls, by sidecar address, name, and whether the name is that of a set.
 _runs: dict[tuple[str, str | None, bool], Request] = {}
-os.register_at_fork(after_in_child=_runs.clear)
+fork_handlers.append(_runs.clear)
 
 
 def run(
@@ -30,8 +33,8 @@ def run(
     lock: str | None = None,
     share: str | None = None,
     of: int | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
     url: str | None = None,
 ) -> T | None:
@@ -47,14 +50,14 @@ def run(
         `work` runs in one thread per partition, which is released when `work` returns. `run` ends when the process is
         stopping, or with the first exception
     :param of: the number of partitions in the set, which must be the same in all pods
-    :param stop_time: how many seconds before the deadline `hold.lost` becomes true; by default a quarter of the lease
-    :param max_hold: the number of seconds after which the lock is no longer renewed, even if `work` is still running
+    :param stop_time: how long before the deadline `hold.lost` becomes true; by default a quarter of the lease
+    :param max_hold: the time after which the lock is no longer renewed, even if `work` is still running
     :param on_overrun: called instead of exiting the process if `work` is still running at the deadline
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     if iscoroutinefunction(work):
         raise TypeError("run() does not accept an async function: use asyncio.run(tenure.run_async(work))")
-    with _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+    with _open_run(_run_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
         if share is not None:
             _serve_share(request, work)
             return None
@@ -80,13 +83,13 @@ async def run_async(
     lock: str | None = None,
     share: str | None = None,
     of: int | None = None,
-    stop_time: float | None = None,
-    max_hold: float | None = None,
+    stop_time: Duration | None = None,
+    max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
     url: str | None = None,
 ) -> T | None:
     """Like `run`, for a coroutine function. Cancelling it cancels `work`, waits for `work`, and releases the lock."""
-    with checking_signals(), _open_run(_make_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+    with checking_signals(), _open_run(_run_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
         if share is not None:
             await _serve_share_async(request, work)
             return None
@@ -108,6 +111,7 @@ async def run_async(
 
 def stop() -> None:
     """Stops every `run` and `try_run` of this process. It can be called from any thread or from a signal handler."""
+    notice_fork()
     _stop([*_runs.values(), *(request for request in list(open_requests) if request.spec.job)])
 
 
@@ -125,20 +129,18 @@ def _stop(requests: list[Request]) -> None:
 _sigterm = SharedHandler(signal.SIGTERM, lambda _number, _frame: _stop(list(_runs.values())))
 
 
-def _make_spec(
+def _run_spec(
     lock: str | None,
     share: str | None,
     of: int | None,
-    stop_time: float | None,
-    max_hold: float | None,
+    stop_time: Duration | None,
+    max_hold: Duration | None,
     on_overrun: Callable[[], None] | None,
 ) -> Spec:
     if (share is None) != (of is None) or (share is not None and lock is not None):
         raise ValueError('share and of must be used together, and without lock: for example, share="orders", of=64')
     name = lock if share is None else share
-    spec = Spec(name, of, repeats=True, stop_time=stop_time, max_hold=max_hold, on_overrun=on_overrun or _exit_process)
-    check_spec(spec)
-    return spec
+    return make_spec(name, stop_time, max_hold, of=of, repeats=True, on_overrun=on_overrun or _exit_process)
 
 
 @contextmanager
@@ -149,6 +151,7 @@ def _open_run(spec: Spec, url: str | None) -> Iterator[Request]:
             if key in _runs:
                 raise RuntimeError("run() is already active for this lock; a process can run one function per lock")
             request = _runs[key] = open_request(spec, url)
+            request.warn_if_held_by_caller()
         try:
             yield request
         finally:

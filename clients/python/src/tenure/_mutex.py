@@ -1,17 +1,20 @@
 """`tenure.lock`: a distributed mutex or semaphore for a block of code."""
 
 import asyncio
+import threading
+from dataclasses import replace
 from math import inf
-from threading import get_ident
-from time import monotonic
 from types import TracebackType
 
-from ._client import check_spec, open_request
+from ._client import close_blocking, make_spec, open_request
+from ._durations import Duration, check_duration
 from ._errors import LockLostError, LockTimeoutError
+from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
 from ._names import check_name
 from ._reactor import mutex
-from ._request import TRY_TIMEOUT, Request, Spec
+from ._request import OLD_VERSION, TRY_TIMEOUT, Request, Spec
+from ._runtime import monotonic
 from ._waiting import Notifier, Operation, Wait, block, suspend
 
 MAX_PERMITS = 64
@@ -20,15 +23,15 @@ MAX_PERMITS = 64
 def lock(
     name: str,
     *,
-    timeout: float | None = None,
+    timeout: Duration | None = None,
     permits: int = 1,
-    max_hold: float | None = None,
-    stop_time: float | None = None,
+    max_hold: Duration | None = None,
+    stop_time: Duration | None = None,
     url: str | None = None,
 ) -> "Lock":
     """Returns a context manager that holds the named lock, for `with` or `async with`.
 
-        with tenure.lock(f"orders/{order_id}", timeout=2) as hold:
+        with tenure.lock(f"orders/{order_id}", timeout=10) as hold:
             charge(order_id, hold.token)
 
     The block runs at most once, and the lock is not reentrant. Entering raises LockTimeoutError after the timeout, and
@@ -36,30 +39,28 @@ def lock(
     unless the block raised an exception of its own.
 
     :param name: 1 to 128 bytes of UTF-8 without control characters
-    :param timeout: how long to wait for the lock, in seconds. None waits indefinitely, and 0 does not queue
+    :param timeout: how long to wait for the lock. None waits indefinitely, and 0 does not queue
     :param permits: how many callers may hold the lock at once, from 1 to 64. `hold.name` identifies the slot
-    :param max_hold: the number of seconds after which the lock is no longer renewed, even if the block is still running
-    :param stop_time: how many seconds before the deadline `hold.lost` becomes true; by default a quarter of the lease
+    :param max_hold: the time after which the lock is no longer renewed, even if the block is still running
+    :param stop_time: how long before the deadline `hold.lost` becomes true; by default a quarter of the lease
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     check_name(name)
     if not isinstance(permits, int) or not 1 <= permits <= MAX_PERMITS:
         raise ValueError(f"permits must be an integer from 1 to {MAX_PERMITS}, not {permits!r}")
-    if timeout is not None and not (isinstance(timeout, (int, float)) and timeout >= 0):
-        raise ValueError(f"timeout must be None or a number of seconds, at least 0, not {timeout!r}")
-    names = [name] if permits == 1 else [f"{name}/{slot}" for slot in range(permits)]
-    is_try = timeout == 0
-    slots = [Spec(slot, is_try=is_try, is_fifo=not is_try, stop_time=stop_time, max_hold=max_hold) for slot in names]
-    check_spec(slots[-1])
-    return Lock(name, slots, inf if timeout is None else timeout, url)
+    seconds = check_duration("timeout", timeout)
+    if permits > 1:
+        check_name(f"{name}/{permits - 1}")
+    spec = make_spec(name, stop_time, max_hold, permits=permits, is_try=seconds == 0, is_fifo=seconds != 0)
+    return Lock(spec, inf if seconds is None else seconds, url)
 
 
 class Lock:
     """The context manager that `tenure.lock` returns. Several threads or tasks can share one instance."""
 
-    def __init__(self, name: str, slots: list[Spec], timeout: float, url: str | None) -> None:
-        self._name = name
-        self._slots = slots
+    def __init__(self, spec: Spec, timeout: float, url: str | None) -> None:
+        self._name = spec.name
+        self._spec = spec
         self._timeout = timeout
         self._url = url
         #: The blocks in progress, each with the thread or task that entered it.
@@ -68,7 +69,7 @@ class Lock:
     def __enter__(self) -> Hold:
         requests: list[Request] = []
         try:
-            return block(self._acquire(get_ident(), requests))
+            return block(self._acquire(threading.get_ident(), requests))
         except BaseException:
             block(_cancel(requests))
             raise
@@ -76,12 +77,12 @@ class Lock:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        hold = self._leave(get_ident())
+        hold = self._leave(threading.get_ident())
         try:
             if error is None:
                 block(_check_deadline(hold))
         finally:
-            block(hold._request.close(confirm=False))
+            close_blocking(hold._request, confirm=False)
 
     async def __aenter__(self) -> AsyncHold:
         requests: list[Request] = []
@@ -102,12 +103,16 @@ class Lock:
             await suspend(hold._request.close(confirm=False), shield=True)
 
     def _acquire(self, owner: object, requests: list[Request]) -> Operation[Hold]:
-        """Adds every request that it opens to `requests`, so that the caller can close them after an error."""
+        """Adds every request that it opens to `requests`, so that the caller can close them after an error.
+
+        A semaphore needs one request for each slot if the sidecar or the Raft leader is older than 0.7.0.
+        """
         changed = Notifier()
         deadline = monotonic() + (self._timeout or TRY_TIMEOUT)
-        # A try visits the slots one after another, so that it does not make a concurrent try fail.
-        for slot in self._slots if self._timeout else self._slots[:1]:
-            requests.append(open_request(slot, self._url, changed))
+        requests.append(open_request(self._spec, self._url, changed))
+        if deadline == inf:
+            requests[0].warn_if_held_by_caller()
+        slots: list[Spec] = []
         while True:
             for request in requests:
                 if hold := request.take():
@@ -117,9 +122,13 @@ class Lock:
                     self._entered.append((owner, hold))
                     return hold
             last = requests[-1]
-            if last.is_denied and len(requests) < len(self._slots):
-                requests.append(open_request(self._slots[len(requests)], self._url, changed))
-            elif last.is_denied or monotonic() >= deadline:
+            if last.denial and last.spec.permits > 1 and last.denial.reason == OLD_VERSION:
+                slots = [replace(self._spec, name=slot, permits=1) for slot in self._spec.lock_names]
+            if last.denial and slots:
+                # A try visits the slots one after another, so that it does not make a concurrent try fail.
+                for _ in range(len(slots) if self._timeout else 1):
+                    requests.append(open_request(slots.pop(0), self._url, changed))
+            elif last.denial or monotonic() >= deadline:
                 raise LockTimeoutError(
                     f"could not acquire lock {self._name!r} within {self._timeout:g} s: {last.describe_status()}"
                 )
@@ -127,6 +136,7 @@ class Lock:
                 yield Wait(changed, deadline)
 
     def _leave(self, owner: object) -> Hold:
+        notice_fork()
         with mutex:
             for index in reversed(range(len(self._entered))):
                 # Frameworks may leave a context manager in another thread or task than the one that entered it.

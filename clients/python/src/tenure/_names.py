@@ -26,6 +26,10 @@ def check_name(name: str) -> None:
         )
 
 
+def describe_lock(name: str | None) -> str:
+    return "the default lock" if name is None else f"lock {name!r}"
+
+
 def fit_name(name: str) -> str:
     """Returns a generated name unchanged if it is valid, and otherwise a readable prefix with a hash of the name."""
     if is_valid_name(name):

@@ -10,7 +10,6 @@ import socket
 from contextlib import closing, suppress
 from http.client import HTTPConnection
 from math import inf
-from time import monotonic
 from typing import Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
@@ -18,8 +17,9 @@ from weakref import WeakValueDictionary
 from ._endpoint import RESPONSE_TIMEOUT, RETRY_DELAY, Endpoint, RejectedError, response_error
 from ._hold import Hold
 from ._names import new_client_id
-from ._reactor import log_later, mutex, spawn
-from ._request import TRY_TIMEOUT, UNREACHABLE_JOB_TIMEOUT, Channel, Request
+from ._reactor import log_later, mutex
+from ._request import TRY_TIMEOUT, UNREACHABLE_JOB_TIMEOUT, Channel, Denial, Request
+from ._runtime import are_threads_disabled, has_green_threads, monotonic, spawn
 from ._waiting import Notifier, Operation, block, until
 
 Body = dict[str, Any]
@@ -27,7 +27,7 @@ Body = dict[str, Any]
 #: The sidecar rounds the remaining time down by less than this many seconds.
 _ROUNDING = 0.0015
 #: The longest keep time that the HTTP API accepts.
-_MAX_KEEP_MS = 3_600_000
+MAX_POLLING_KEEP_MS = 3_600_000
 #: The timeout of a long poll while no lock is held, in seconds.
 _IDLE_WAIT = 10.0
 
@@ -67,6 +67,13 @@ class PollingChannel(Channel):
         self._connection = _Connection(request.endpoint)
         path = f"{_lock_path(spec.name)}/leader" if spec.of is None else f"/shares/{quote(spec.name or '', safe='')}"
         self._target = f"{path}?client={self._client_id}"
+        if spec.name is None:
+            self._target += "&stretch=true"
+            # The application can keep a green thread from polling, so only a native thread promises to poll at once.
+            if not has_green_threads() and not are_threads_disabled():
+                self._target += "&continuous=true"
+        #: The configured lease of the default lock, if the sidecar announces it.
+        self._lease: float | None = None
         self._changed = Notifier()
         self._index: int | None = None
         self._reason = ""
@@ -86,6 +93,7 @@ class PollingChannel(Channel):
         self._has_logged_other_process = False
         self._is_queued = False
         self._is_closed = False
+        self._is_forgotten = False
         self._predecessor = _newest.get((request.endpoint, spec.name))
         _newest[request.endpoint, spec.name] = self
         spawn("tenure-poll", self._run)
@@ -110,6 +118,10 @@ class PollingChannel(Channel):
         self._abandoned.discard(hold)
         self._changed.notify()
 
+    def forget(self) -> None:
+        self._is_forgotten = self._is_closed = True
+        self._changed.notify()
+
     def release(self, confirm: bool) -> None:
         self._is_closed = True
         self._interrupt_poll()
@@ -125,7 +137,7 @@ class PollingChannel(Channel):
 
     def _should_poll(self) -> bool:
         request = self.request
-        if self._is_closed or self._abandoned or request.is_denied or request.error:
+        if self._is_closed or self._abandoned or request.denial or request.error:
             return False
         if request.spec.is_try and not request.has_started and self._try_time_left() <= 0:
             return False
@@ -138,6 +150,8 @@ class PollingChannel(Channel):
             delay = self._poll()
         self._connection.close()
         block(until(self._changed, lambda: not self._releases_in_flight))
+        if self._is_forgotten:
+            return
         with suppress(Exception):  # Without a release, the lock moves on at its deadline.
             self._release_everything()
         with mutex:
@@ -192,8 +206,10 @@ class PollingChannel(Channel):
         if self._index is None:
             return "", 0
         wait = _IDLE_WAIT
-        if self._deadline is not None:
-            # Without a common clock, the deadline counts from the start of the poll, so the poll uses up the lease.
+        # Without a common clock, the deadline counts from the start of the poll, so the poll uses up the lease.
+        if self._deadline is not None and self._lease:
+            wait = max(0.001, min(0.5, self._lease / (8 if self._shares_clock else 16)))
+        elif self._deadline is not None:
             wait = max(0.1, min(0.5, (self._deadline - monotonic()) / (4 if self._shares_clock else 8)))
         return f"&index={self._index}&wait={int(wait * 1000)}ms", wait
 
@@ -228,6 +244,10 @@ class PollingChannel(Channel):
         self._index, self._reason = int(response["index"]), response["reason"]
         self._deadline = self._read_deadline(response, sent_at, ttl) if rows else None
         request.endpoint.record_response()
+        lease_ms = response.get("leaseMs") if spec.name is None else None
+        if isinstance(lease_ms, int | float) and lease_ms > 0:
+            self._lease = lease_ms / 1000
+            request.on_lease(self._lease)
 
         # A draining sidecar lists no locks, but still waits for their release.
         if self._reason != "draining":
@@ -249,7 +269,7 @@ class PollingChannel(Channel):
         holder = response.get("name")
         if is_try and (holder or self._reason == "kept"):
             self._may_be_granted = False
-            return request.on_denied(holder, self._reason)
+            return request.on_denied(Denial(self._reason, holder))
         request.on_waiting(holder, self._reason)
         if self._reason == "other-process" and spec.repeats and not self._has_logged_other_process:
             self._has_logged_other_process = True
@@ -292,7 +312,7 @@ class PollingChannel(Channel):
             return
         keep_ms = 0
         if spec.job and request.has_started:
-            keep_ms = min(_MAX_KEEP_MS, spec.job.keep_ms - int((monotonic() - request.created_at) * 1000))
+            keep_ms = min(MAX_POLLING_KEEP_MS, spec.job.keep_ms - int((monotonic() - request.created_at) * 1000))
         known_token = self._unreleased.get(spec.name)
         if known_token is not None and self._resign(spec.name, known_token, keep_ms):
             return
@@ -314,7 +334,10 @@ class PollingChannel(Channel):
         body: Body = {} if token is None else {"token": token}
         if keep_ms > 0:
             body["keepMs"] = keep_ms
-        query = "" if name is None else f"?client={self._client_id}"
+        if name is not None:
+            query = f"?client={self._client_id}"
+        else:
+            query = "?expiring=true" if token == self.request.lapsed_token else ""
         try:
             self._exchange_once("POST", f"{_lock_path(name)}/resign{query}", body)
         except RejectedError:

@@ -1,25 +1,29 @@
 """The client's background thread, which runs all timers and reads all session sockets.
 
 One mutex guards all state of the client. Code that holds it never blocks and never calls the application, not even a
-log handler, so one lock cannot delay the deadlines of another.
+log handler, so one lock cannot delay the deadlines of another. Such code must not yield to another green thread either:
+a mutex that was created before monkey patching does not exclude the green threads of one native thread.
 """
 
+import _thread
 import logging
 import os
-import select
+import selectors
 import socket
+import threading
+import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from heapq import heapify, heappop, heappush
 from itertools import count
 from math import inf
-from threading import RLock, Thread
-from time import monotonic
 from weakref import WeakSet
 
+from ._runtime import has_green_threads, monotonic, spawn
+
 logger = logging.getLogger("tenure")
-mutex = RLock()
+mutex = threading.RLock()
 
 #: While timers are pending, the thread wakes at least this often, in seconds, so that it detects process pauses.
 _HEARTBEAT = 0.5
@@ -28,12 +32,8 @@ _MIN_PAUSE = 0.25
 #: The longest time for which a renewal is awaited after a pause, in seconds.
 _MAX_GRACE = 1.0
 _MIN_TIMERS_TO_COMPACT = 1024
-
-
-def spawn(name: str, target: Callable[[], object]) -> Thread:
-    thread = Thread(target=target, name=name, daemon=True)
-    thread.start()
-    return thread
+#: The pause after an unexpected error, in seconds, so that a persistent fault cannot starve the application.
+_FAILURE_DELAY = 0.1
 
 
 def log_later(level: int, message: str) -> None:
@@ -59,28 +59,65 @@ class Reactor:
     def __init__(self) -> None:
         self._sockets: WeakSet[socket.socket] = WeakSet()
         self._sequence = count()
+        #: Held until the latest background thread has ended.
+        self.running = threading.Lock()
+        self.is_green = False
+        self._timers: list[tuple[float, int, Timer]] = []
         self.reset()
 
     def reset(self) -> None:
-        """Restores the initial state. In a forked child, this closes the copies of the parent's sockets."""
+        """Restores the initial state, and closes all sockets without shutting them down, as a forked child must."""
         for sock in list(self._sockets):
             with suppress(OSError):
-                os.close(sock.detach())
+                if sock.fileno() >= 0:
+                    os.close(sock.detach())
+        self._sockets.clear()
         self._waker: socket.socket | None = None
-        self._timers: list[tuple[float, int, Timer]] = []
+        while self._timers:
+            self._timers.pop()[2].cancel()
         self._compact_at = _MIN_TIMERS_TO_COMPACT
         self._ready: deque[Callable[[], None]] = deque()
         self._watched: dict[int, tuple[int, Callable[[], None]]] = {}
         self._wakes_by = inf
         self._grace_until = 0.0
+        self._failure: str | None = None
 
     def start(self) -> None:
         if self._waker is None:
             reader, writer = socket.socketpair()
             self._sockets.update((reader, writer))
             writer.setblocking(False)
-            spawn("tenure", lambda: self._run(reader))
-            self._waker = writer
+            self._waker, self.is_green = writer, has_green_threads()
+            self.running = running = threading.Lock()
+            running.acquire()
+
+            def run() -> None:
+                self._run(reader, writer)
+                running.release()
+
+            try:
+                _thread.start_new_thread(run, ())  # A threading.Thread fails if it ends after monkey patching.
+            except BaseException:
+                self._waker = None
+                raise
+
+    def stop(self) -> None:
+        """Ends the thread, and discards all sockets and timers."""
+        waker, self._waker = self._waker, None
+        if waker:
+            with suppress(BlockingIOError):
+                waker.send(b"\0")
+        self.reset()
+
+    def describe_fault(self) -> str | None:
+        """Explains why the thread is not processing the sidecar's messages, if that is the case."""
+        if self._failure:
+            return f"the client's background thread has failed: {self._failure}"
+        if self.pause_grace() > monotonic():
+            return (
+                "the client's background thread could not run, because this process was paused, blocked or overloaded"
+            )
+        return None
 
     def new_socket(self, family: int) -> socket.socket:
         """Returns a TCP socket that a forked child does not keep open."""
@@ -108,7 +145,7 @@ class Reactor:
         return timer
 
     def watch(self, sock: socket.socket, on_ready: Callable[[], None], *, for_writing: bool) -> None:
-        self._watched[sock.fileno()] = (select.POLLIN | (select.POLLOUT if for_writing else 0), on_ready)
+        self._watched[sock.fileno()] = (selectors.EVENT_READ | (selectors.EVENT_WRITE if for_writing else 0), on_ready)
         self._wake()
 
     def unwatch(self, sock: socket.socket) -> None:
@@ -127,48 +164,57 @@ class Reactor:
             with suppress(BlockingIOError):
                 self._waker.send(b"\0")
 
-    def _run(self, waker: socket.socket) -> None:
-        while True:
+    def _run(self, reader: socket.socket, writer: socket.socket) -> None:
+        """Runs until the next reset. A green thread survives a fork, and must end in the child."""
+        while self._waker is writer:
             try:
-                self._run_once(waker)
-            except Exception:
-                logger.exception("unexpected error in the background thread")
+                # poll() needs no descriptor of its own, and has no limit on their numbers. eventlet removes it.
+                with getattr(selectors, "PollSelector", selectors.DefaultSelector)() as selector:
+                    with mutex:
+                        if self._waker is not writer:
+                            return
+                        timeout = self._prepare(selector, reader)
+                    ready = selector.select(timeout)
+                if self._waker is not writer:
+                    return  # After eventlet has replaced the mutex, a native thread must not wait for it.
+                with mutex:
+                    if self._waker is writer:
+                        self._dispatch([key.fd for key, _ in ready], reader)
+                        self._failure = None
+            except Exception as error:
+                if self._waker is not writer:
+                    return
+                if repr(error) != self._failure:
+                    self._failure = repr(error)
+                    logger.exception("unexpected error in the background thread")
+                time.sleep(_FAILURE_DELAY)
 
-    def _run_once(self, waker: socket.socket) -> None:
-        poll = select.poll()
-        poll.register(waker, select.POLLIN)
-        with mutex:
-            for descriptor, (events, _) in self._watched.items():
-                poll.register(descriptor, events)
-            self.pause_grace()
-            now = monotonic()
-            self._wakes_by = max(now, min(self._timers[0][0], now + _HEARTBEAT)) if self._timers else inf
-            timeout_ms = 0 if self._ready else (self._wakes_by - now) * 1000 if self._timers else None
-        ready = poll.poll(timeout_ms)
-        with mutex:
-            self.pause_grace()
-            self._wakes_by = now = monotonic()
-            # Sockets come before timers, because a buffered renewal may extend a deadline that is due.
-            for descriptor, _ in ready:
-                if descriptor == waker.fileno():
-                    waker.recv(4096)
-                elif watched := self._watched.get(descriptor):
-                    watched[1]()
-            while self._ready:
-                self._ready.popleft()()
-            while self._timers and self._timers[0][0] <= now:
-                timer = heappop(self._timers)[2]
-                if action := timer.action:
-                    timer.cancel()
-                    action()
+    def _prepare(self, selector: selectors.BaseSelector, waker: socket.socket) -> float | None:
+        """Registers the sockets, and returns how long to wait for them."""
+        selector.register(waker.fileno(), selectors.EVENT_READ)
+        for descriptor, (events, _) in self._watched.items():
+            selector.register(descriptor, events)
+        self.pause_grace()
+        now = monotonic()
+        self._wakes_by = max(now, min(self._timers[0][0], now + _HEARTBEAT)) if self._timers else inf
+        return 0 if self._ready else self._wakes_by - now if self._timers else None
+
+    def _dispatch(self, ready: list[int], waker: socket.socket) -> None:
+        self.pause_grace()
+        self._wakes_by = now = monotonic()
+        # Sockets come before timers, because a buffered renewal may extend a deadline that is due.
+        for descriptor in ready:
+            if descriptor == waker.fileno():
+                waker.recv(4096)
+            elif watched := self._watched.get(descriptor):
+                watched[1]()
+        while self._ready:
+            self._ready.popleft()()
+        while self._timers and self._timers[0][0] <= now:
+            timer = heappop(self._timers)[2]
+            if action := timer.action:
+                timer.cancel()
+                action()
 
 
 reactor = Reactor()
-
-
-def _after_fork_in_child() -> None:
-    reactor.reset()
-    mutex.release()
-
-
-os.register_at_fork(before=mutex.acquire, after_in_parent=mutex.release, after_in_child=_after_fork_in_child)

@@ -4,14 +4,18 @@ A `Request` holds the state that is independent of the transport. Its `Channel` 
 back through the `on_*` methods. All methods require the mutex.
 """
 
+import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
-from time import monotonic
+from typing import Literal
 
 from ._endpoint import RESPONSE_TIMEOUT, Endpoint, RejectedError
 from ._errors import LockUnknownError
 from ._hold import Hold
+from ._names import describe_lock
+from ._reactor import log_later, reactor
+from ._runtime import monotonic
 from ._waiting import Notifier, Operation, Wait, until
 
 #: How long a caller that never started its work waits for the release, in seconds.
@@ -20,6 +24,11 @@ _CANCEL_TIMEOUT = 0.5
 UNREACHABLE_JOB_TIMEOUT = 10.0
 #: How long a mutex with a timeout of 0 waits for the lock's state to be known, in seconds.
 TRY_TIMEOUT = 2.0
+
+#: The reason of a denial that means that the sidecar or the Raft leader cannot serve a semaphore as one request.
+OLD_VERSION = "old-version"
+
+Outcome = Literal["succeeded", "failed", "interrupted"]
 
 open_requests: set["Request"] = set()
 
@@ -30,6 +39,18 @@ class Job:
     called_at_ms: int
     keep_ms: int
     due_at_ms: int | None
+    #: The period to which the due time was rounded down, if it was.
+    period_ms: int | None
+    retries_failed: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Denial:
+    reason: str
+    holder: str | None = None
+    #: Why a job was skipped, and whether another process has simply run it. Sidecars before 0.7.0 send neither.
+    message: str | None = None
+    is_routine: bool | None = None
 
 
 @dataclass(slots=True)
@@ -38,6 +59,8 @@ class Spec:
     name: str | None
     #: The number of partitions, if the request is for a share.
     of: int | None = None
+    #: With more than one permit, the request is for any one slot of a semaphore.
+    permits: int = 1
     #: Whether the request is denied rather than queued if the lock is unavailable. This is true for every job.
     is_try: bool = False
     #: Whether a queued request is exempt from balancing, so that no later request passes it. Requires a session.
@@ -49,6 +72,13 @@ class Spec:
     max_hold: float | None = None
     #: Called in a new thread if the work is still running at the deadline.
     on_overrun: Callable[[], None] | None = None
+
+    @property
+    def lock_names(self) -> list[str | None]:
+        """The names of the locks that the request can be granted."""
+        if self.of is None and self.permits == 1:
+            return [self.name]
+        return [f"{self.name}/{index}" for index in range(self.of or self.permits)]
 
 
 class Channel:
@@ -73,6 +103,9 @@ class Channel:
     def give_back(self, hold: Hold) -> None:
         """Releases one hold whose work has stopped, and continues the request."""
 
+    def forget(self) -> None:
+        """In a forked child: stops any green thread that has survived the fork, without releasing the lock."""
+
     def release(self, confirm: bool) -> None:
         """Ends the request and calls `on_released`. With `confirm`, that call waits for the sidecar's response."""
         self.request.on_released()
@@ -91,8 +124,13 @@ class Request:
         self.running: dict[str | None, Hold] = {}
         #: The last token under which work has finished, for each lock. Work never starts twice under one token.
         self.spent_tokens: dict[str | None, int] = {}
+        #: The token of the last hold that was lost because it was not renewed in time.
+        self.lapsed_token: int | None = None
         self.has_started = False
-        self.is_denied = False
+        self.denial: Denial | None = None
+        #: Whether the sidecar will record the outcome of the job, and that outcome once the job has ended.
+        self.records_outcome = False
+        self.outcome: Outcome | None = None
         self.is_stopping = False
         self.error: Exception | None = None
         self.stop_time = spec.stop_time or 0.0
@@ -120,11 +158,14 @@ class Request:
         if hold is None or hold.token != token:
             if hold:
                 hold._revoke()
+            while self.spec.permits > 1 and self.holds:  # A new slot replaces the previous one.
+                self.holds.popitem()[1]._revoke()
             hold = self.holds[name] = Hold(self, name, token, deadline)
             if self.spent_tokens.get(name) == token:
                 hold._revoke()
         # The first grant may be the tail of a lease. Only a renewal after its deadline proves how long a lease is.
-        if ttl > 0 and deadline - ttl > hold._first_deadline:
+        # Grants of the default lock can be stretched, so they prove nothing once its lease has been announced.
+        if ttl > 0 and deadline - ttl > hold._first_deadline and not (name is None and self._has_announced_lease):
             self._lease = self._longest_ttl
         hold._extend(deadline)
         if name not in self.running:
@@ -139,9 +180,9 @@ class Request:
         detail = "" if reason == "follower" else f" (reason: {reason})"
         self._status = f"it is held by {holder}{detail}" if holder else f"the sidecar reports {reason!r}"
 
-    def on_denied(self, holder: str | None, reason: str) -> None:
-        self.on_waiting(holder, reason)
-        self.is_denied = True
+    def on_denied(self, denial: Denial) -> None:
+        self.on_waiting(denial.holder, denial.reason)
+        self.denial = denial
         self.changed.notify()
 
     def on_rejected(self, error: RejectedError) -> bool:
@@ -163,11 +204,24 @@ class Request:
 
     def describe_status(self) -> str:
         """Explains why the lock has not been acquired."""
+        if holds := self._local_holds():
+            if all(hold._is_held_by_caller() for hold in holds):
+                return f"this {'task' if holds[0]._task else 'thread'} already holds it, and locks are not reentrant"
+            return "it is held by another thread or task of this process"
         if self.endpoint.failure:
             return f"the sidecar at {self.endpoint.url} is unreachable: {self.endpoint.failure}"
         if self.holds:
             return "it was granted with too little time left"
-        return self._status or f"the sidecar at {self.endpoint.url} is unreachable or has not responded yet"
+        silence = f"the sidecar at {self.endpoint.url} is unreachable or has not responded yet"
+        return self._status or reactor.describe_fault() or silence
+
+    def warn_if_held_by_caller(self) -> None:
+        """For a request without a timeout, which would otherwise wait for its own caller without a trace."""
+        holds = self._local_holds()
+        if holds and all(hold._is_held_by_caller() for hold in holds):
+            log_later(
+                logging.WARNING, f"possible deadlock on {describe_lock(self.spec.name)}: {self.describe_status()}"
+            )
 
     def has_time(self, hold: Hold, seconds: float) -> bool:
         """Returns whether the hold has more than `seconds` for work. Raises ValueError if it never will."""
@@ -193,7 +247,7 @@ class Request:
                 self._give_back(hold)
             elif self.has_time(hold, self.stop_time):
                 self.has_started = True
-                self.running[hold.name] = hold
+                self.running[hold.name] = self.endpoint.local_holds[hold.name] = hold
                 hold._start()
                 return hold
         return None
@@ -246,15 +300,25 @@ class Request:
         yield from until(self.changed, lambda: self._is_released, monotonic() + timeout)
 
     def forget(self) -> None:
-        """In a forked child: the locks stay with the parent, and so do the threads that were waiting or working."""
+        """In a forked child: the locks stay with the parent. Green threads survive a fork, and see the loss."""
+        self.channel.forget()
         self.channel = Channel(self)
         self.is_stopping = self._is_closing = self._is_released = True
-        self.changed.clear()
-        for hold in self.running.values():
-            hold._changed.clear()
+        for hold in list(self.running.values()):
             hold._has_returned = True
             hold._expire()
         self.running.clear()
+        self.changed.notify()
+
+    def _local_holds(self) -> list[Hold]:
+        """Returns the holds of this process that keep the request waiting, if no other process has a part in that."""
+        holds = []
+        for name in self.spec.lock_names:
+            hold = self.endpoint.local_holds.get(name)
+            if hold is None or hold._is_revoked or hold._is_expired:
+                return []
+            holds.append(hold)
+        return holds
 
     def _check_lease(self, lease: float, seconds: float) -> None:
         if lease - self.stop_time <= seconds:
@@ -265,7 +329,9 @@ class Request:
 
     def _on_work_stopped(self, hold: Hold) -> None:
         hold._timer.cancel()
-        del self.running[hold.name]
+        self.running.pop(hold.name, None)
+        if self.endpoint.local_holds.get(hold.name) is hold:
+            del self.endpoint.local_holds[hold.name]
         self.spent_tokens[hold.name] = hold.token
         # A stopping request for a single lock must not queue again. Its final release covers the hold.
         if self.spec.of is not None or not self.is_stopping:

@@ -5,21 +5,22 @@ See docs/reference/session-protocol.md. All methods require the mutex unless not
 
 import json
 import socket
+import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import closing, suppress
 from http.client import HTTPResponse
 from itertools import count
 from math import inf
-from time import monotonic, sleep
 from typing import Any
 
 from ._endpoint import RESPONSE_TIMEOUT, RETRY_DELAY, Endpoint, RejectedError, response_error
 from ._hold import Hold
 from ._names import new_client_id
 from ._polling import PollingChannel
-from ._reactor import Timer, mutex, reactor, spawn
-from ._request import UNREACHABLE_JOB_TIMEOUT, Channel, Request
+from ._reactor import Timer, mutex, reactor
+from ._request import OLD_VERSION, UNREACHABLE_JOB_TIMEOUT, Channel, Denial, Request
+from ._runtime import monotonic, spawn
 
 Message = dict[str, Any]
 
@@ -38,15 +39,28 @@ def _now_ms() -> float:
     return monotonic() * 1000
 
 
+def _poll(request: Request) -> None:
+    if request.spec.permits > 1:
+        request.channel = Channel(request)
+        request.on_denied(Denial(OLD_VERSION))
+    else:
+        request.channel = PollingChannel(request)
+
+
 class Session:
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
         #: The open requests by ID, in the order in which they must be queued.
         self.channels: dict[int, SessionChannel] = {}
+        #: The channels that a renewal covers. Waiters are left out, because there can be thousands.
+        self.holders: set[SessionChannel] = set()
+        #: The features of the sidecar, or None until `hello` has arrived on the current connection.
+        self.features: list[str] | None = None
         self.ids = count(1)
         self._client_id = new_client_id()
         self._sock: socket.socket | None = None
         self._is_connecting = False
+        self._is_forgotten = False
         self._probe_at = -inf
         self._input = b""
         self._output = bytearray()
@@ -63,10 +77,15 @@ class Session:
 
     def submit(self, request: Request) -> None:
         if monotonic() < self._probe_at:
-            request.channel = PollingChannel(request)
+            _poll(request)
         else:
             request.channel = channel = SessionChannel(request, self)
             channel.enqueue()
+
+    def forget(self) -> None:
+        """Prevents a green thread that has survived a fork from connecting with the parent's client ID."""
+        self._is_forgotten = True
+        self.channels.clear()
 
     def connect(self) -> None:
         if not self._is_connecting:
@@ -124,7 +143,7 @@ class Session:
                 with mutex:
                     self._is_connecting = False
                     return self._on_open(*upgraded) if upgraded else self._fall_back_to_polling()
-            sleep(RETRY_DELAY)
+            time.sleep(RETRY_DELAY)
             with mutex:
                 if not self.channels:
                     self._is_connecting = False
@@ -134,6 +153,8 @@ class Session:
         """Returns the socket and the bytes that followed the response, or None if the sidecar has no sessions."""
         sock = self.endpoint.connect()
         try:
+            if self._is_forgotten:
+                raise ConnectionAbortedError("the session has been discarded")
             sock.sendall(
                 f"GET /session?client={self._client_id} HTTP/1.1\r\nHost: {self.endpoint.authority}\r\n"
                 "Connection: Upgrade\r\nUpgrade: tenure-session\r\n\r\n".encode()
@@ -165,7 +186,7 @@ class Session:
         channels, self.channels = self.channels, {}
         for channel in channels.values():
             channel.revoke_holds()
-            channel.request.channel = PollingChannel(channel.request)
+            _poll(channel.request)
             channel.request.changed.notify()
 
     def _on_open(self, sock: socket.socket, received: bytes) -> None:
@@ -210,6 +231,7 @@ class Session:
         reactor.unwatch(sock)
         sock.close()
         self._sock, self._input, self._lease, self._awaits_renewal_since = None, b"", None, inf
+        self.features = None
         self._output.clear()
         self._pass_barriers(inf)
         for channel in self.channels.values():
@@ -237,6 +259,9 @@ class Session:
         event = message.get("event")
         if event == "hello":
             self._lease = message["leaseMs"] / 1000
+            self.features = list(message.get("features") or ())
+            for waiting in [channel for channel in self.channels.values() if channel.awaits_hello]:
+                waiting.send_request()
         elif event == "renewed":
             self._on_renewed(message["at"], message["ttlMs"])
         elif channel := self.channels.get(message.get("id", 0)):
@@ -248,7 +273,7 @@ class Session:
     def _on_renewed(self, at: float, ttl_ms: float) -> None:
         self._awaits_renewal_since = inf
         deadline, ttl = (at + ttl_ms) / 1000, ttl_ms / 1000
-        stop_at = min((channel.on_renewed(deadline, ttl) for channel in list(self.channels.values())), default=inf)
+        stop_at = min((channel.on_renewed(deadline, ttl) for channel in list(self.holders)), default=inf)
         self.renew_by((monotonic() + stop_at) / 2)
         self._pass_barriers(at)
 
@@ -261,6 +286,7 @@ class SessionChannel(Channel):
     def __init__(self, request: Request, session: Session) -> None:
         super().__init__(request)
         self.id = 0
+        self.awaits_hello = False
         self._session = session
         #: Whether the request is open on the current connection.
         self._is_sent = False
@@ -291,13 +317,23 @@ class SessionChannel(Channel):
             if self._has_declined:
                 message["more"] = False
         elif held:
-            message["token"] = held[spec.name]
+            [(message["name"], message["token"])] = held.items()  # A semaphore's slot is resumed as a plain lock.
         elif request.holds:
             return  # The lock is lost. It is requested again only after its work has stopped.
         elif job := spec.job:
             message["job"] = {"run": job.run_id, "calledAt": job.called_at_ms, "keepMs": job.keep_ms}
             if job.due_at_ms is not None:
                 message["job"]["dueAt"] = job.due_at_ms
+            if job.period_ms is not None:
+                message["job"]["periodMs"] = job.period_ms
+            if job.retries_failed:
+                message["job"]["retryFailed"] = True
+        elif spec.permits > 1:
+            if not self._can_request_permit():
+                return
+            message["permits"] = spec.permits
+            if spec.is_try:
+                message["try"] = True
         elif spec.is_try:
             message["try"] = True
         elif spec.is_fifo:
@@ -307,15 +343,20 @@ class SessionChannel(Channel):
         self._session.renew_by(monotonic() + _MAX_RENEW_INTERVAL)
 
     def on_disconnected(self) -> None:
-        self._is_sent = False
+        self._is_sent = self.awaits_hello = False
         self._renewable.clear()
+        self._session.holders.discard(self)
 
     def on_message(self, event: object, message: Message) -> None:
         request = self.request
         if event == "granted":
             name, ttl = message["name"], message["ttlMs"] / 1000
             granted = request.on_granted(name, int(message["token"]), message["at"] / 1000 + ttl, ttl)
+            request.records_outcome |= message.get("recordsOutcome") is True
+            if request.spec.of is None:
+                self._renewable.clear()
             self._renewable[name] = granted
+            self._session.holders.add(self)
             self._session.renew_by((monotonic() + granted._deadline - request.stop_time) / 2)
         elif event == "lost":
             hold = request.holds.get(message["name"])
@@ -328,7 +369,8 @@ class SessionChannel(Channel):
         elif event == "waiting":
             request.on_waiting(message.get("holder"), message["reason"])
         elif event == "denied":
-            request.on_denied(message.get("holder"), message["reason"])
+            denial = Denial(message["reason"], message.get("holder"), message.get("message"), message.get("routine"))
+            request.on_denied(denial)
             self._remove()
         elif event == "error":
             self._on_error(RejectedError(message["code"], message.get("message", "")))
@@ -381,6 +423,15 @@ class SessionChannel(Channel):
             self.request.on_released()
         self._remove()
 
+    def _can_request_permit(self) -> bool:
+        """An older sidecar would ignore the number of permits, and grant the plain lock."""
+        features = self._session.features
+        self.awaits_hello = features is None
+        if features is not None and "permits" not in features:
+            self.request.on_denied(Denial(OLD_VERSION))
+            self._remove()
+        return "permits" in (features or ())
+
     def _on_error(self, error: RejectedError) -> None:
         self.on_disconnected()
         self.revoke_holds()
@@ -396,6 +447,8 @@ class SessionChannel(Channel):
     def _send_release(self) -> None:
         if self.request.spec.job and not self.request.has_started:
             self._send("release", keepMs=0)
+        elif self.request.outcome:
+            self._send("release", outcome=self.request.outcome)
         else:
             self._send("release")
 

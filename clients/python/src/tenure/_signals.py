@@ -1,17 +1,17 @@
 """Signal handlers, which are installed only in the main thread and only for signals that the program does not use."""
 
-import os
 import signal
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from math import inf
-from threading import current_thread, get_ident, main_thread
-from time import monotonic
 from types import FrameType
 from typing import TypeVar
 
+from ._fork import fork_handlers
 from ._hold import Hold, StepInterrupt
 from ._reactor import mutex
+from ._runtime import has_green_threads, monotonic
 
 T = TypeVar("T")
 
@@ -30,7 +30,7 @@ class SharedHandler:
     @contextmanager
     def installed(self) -> Iterator[bool]:
         """Yields whether the handler is installed."""
-        if current_thread() is not main_thread() or signal.getsignal(self._number) not in (
+        if threading.current_thread() is not threading.main_thread() or signal.getsignal(self._number) not in (
             signal.SIG_DFL,
             self._handler,
         ):
@@ -57,10 +57,12 @@ _interruptible: list[Hold] = []
 
 def call_interruptibly(function: Callable[..., T], hold: Hold, /, *args: object, **kwargs: object) -> T:
     """Calls the function. In the main thread, a step that times out is interrupted with SIGALRM."""
+    if has_green_threads():  # A signal cannot be directed at a green thread.
+        return function(hold, *args, **kwargs)
     with _alarm.installed() as is_installed:
         if not is_installed:
             return function(hold, *args, **kwargs)
-        hold._interruptible_thread = get_ident()
+        hold._interruptible_thread = threading.get_ident()
         hold._has_alarm_handler = True
         _interruptible.append(hold)
         try:
@@ -94,4 +96,4 @@ def _after_fork_in_child() -> None:
         handler.uninstall()
 
 
-os.register_at_fork(after_in_child=_after_fork_in_child)
+fork_handlers.append(_after_fork_in_child)

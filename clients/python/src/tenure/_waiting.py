@@ -6,15 +6,16 @@ operation is discarded, so its caller is responsible for cleaning up.
 """
 
 import asyncio
+import threading
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from math import inf
-from threading import TIMEOUT_MAX, Lock, current_thread, main_thread
-from time import monotonic
 from typing import NamedTuple, TypeVar, cast
 
-from ._reactor import mutex
+from ._fork import notice_fork
+from ._reactor import mutex, reactor
+from ._runtime import monotonic
 
 T = TypeVar("T")
 Condition = Callable[[], object]
@@ -46,9 +47,6 @@ class Notifier:
             if condition() and self._subscriptions.pop(action, None):
                 action()
 
-    def clear(self) -> None:
-        self._subscriptions.clear()
-
 
 class Wait(NamedTuple):
     """Without a condition, any notification ends the wait."""
@@ -75,8 +73,8 @@ def until(notifier: Notifier, condition: Condition, deadline: float = inf) -> Op
 _SIGNAL_CHECK_INTERVAL = 0.2
 
 
-def _acquire_by(gate: Lock, deadline: float) -> bool:
-    longest = _SIGNAL_CHECK_INTERVAL if current_thread() is main_thread() else TIMEOUT_MAX
+def _acquire_by(gate: "threading.Lock", deadline: float) -> bool:
+    longest = _SIGNAL_CHECK_INTERVAL if threading.current_thread() is threading.main_thread() else threading.TIMEOUT_MAX
     while not gate.acquire(timeout=max(0, min(deadline - monotonic(), longest))):
         if monotonic() >= deadline:
             return False
@@ -93,7 +91,7 @@ def checking_signals() -> Iterator[None]:
         nonlocal timer
         timer = loop.call_later(_SIGNAL_CHECK_INTERVAL, schedule)
 
-    if current_thread() is main_thread():
+    if threading.current_thread() is threading.main_thread():
         schedule()
     try:
         yield
@@ -102,14 +100,20 @@ def checking_signals() -> Iterator[None]:
             timer.cancel()
 
 
+def running_task() -> object:
+    """Returns the caller's asyncio task, or None outside of one."""
+    return asyncio.current_task() if asyncio._get_running_loop() else None
+
+
 def block(operation: Operation[T]) -> T:
+    notice_fork()
     while True:
         with mutex:
             try:
                 notifier, deadline, condition = next(operation)
             except StopIteration as done:
                 return cast(T, done.value)
-            gate = Lock()
+            gate = threading.Lock()
             gate.acquire()
             notifier.subscribe(condition, gate.release)
         is_notified = False
@@ -123,6 +127,7 @@ def block(operation: Operation[T]) -> T:
 
 async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
     """With `shield`, a cancellation is raised only after the operation has completed."""
+    notice_fork()
     loop = asyncio.get_running_loop()
     cancellation: asyncio.CancelledError | None = None
     while True:
@@ -136,7 +141,10 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
             future: asyncio.Future[None] = loop.create_future()
             wake = partial(_resolve_threadsafe, future)
             notifier.subscribe(condition, wake)
-        timer = None if deadline == inf else loop.call_later(deadline - monotonic(), _resolve, future)
+            timer = None
+            if deadline < inf:  # The event loop's own timers stop when a test freezes time.
+                reactor.start()
+                timer = reactor.call_at(deadline, wake)
         try:
             await future
         except asyncio.CancelledError as error:
@@ -144,9 +152,9 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
                 raise
             cancellation = error
         finally:
-            if timer:
-                timer.cancel()
             with mutex:
+                if timer:
+                    timer.cancel()
                 notifier.unsubscribe(wake)
 
 

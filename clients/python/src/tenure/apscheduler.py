@@ -7,14 +7,14 @@ jobs still run in every pod.
 """
 
 from collections.abc import Iterator
-from copy import copy
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 from typing import Any
 
+from apscheduler import events
 from apscheduler.executors import asyncio, base, pool
-from apscheduler.triggers.interval import IntervalTrigger
 
-from ._jobs import Occurrence, scheduled_as
+from ._jobs import JOB_NAME_ATTRIBUTE, Occurrence, scheduled_as, warn_once
+from ._run_times import occurrence_of
 
 __all__ = ["AsyncIOExecutor", "ExecutorMixin", "ProcessPoolExecutor", "ThreadPoolExecutor"]
 
@@ -22,8 +22,36 @@ __all__ = ["AsyncIOExecutor", "ExecutorMixin", "ProcessPoolExecutor", "ThreadPoo
 class ExecutorMixin(base.BaseExecutor):
     """Adds the behavior to any other executor: `class Executor(ExecutorMixin, GeventExecutor)`."""
 
+    def start(self, scheduler: Any, alias: str) -> None:
+        super().start(scheduler, alias)
+        #: By job ID: the last run time, or the first one. A manual run of an interval job is out of step with it.
+        self._anchors: dict[str, datetime | None] = {}
+        #: By the name passed to `try_run`: the ID of the first job that uses it, and the call that this job makes.
+        self._calls: dict[str, tuple[str, object]] = {}
+        scheduler.add_listener(self._on_job_added, events.EVENT_JOB_ADDED)
+        scheduler.add_listener(self._on_job_removed, events.EVENT_JOB_REMOVED)
+
     def submit_job(self, job: Any, run_times: list[datetime]) -> None:
-        super().submit_job(job, _RunTimes([(time, _occurrence_of(job.trigger, time)) for time in run_times]))
+        runs = []
+        for time in run_times:
+            runs.append((time, occurrence_of(job.trigger, time, self._anchors.get(job.id))))
+            self._anchors[job.id] = time
+        super().submit_job(job, _RunTimes(runs))
+
+    def _on_job_added(self, event: Any) -> None:
+        job = self._scheduler.get_job(event.job_id, event.jobstore)
+        if job is None:
+            return
+        self._anchors[job.id] = job.next_run_time
+        if name := getattr(job.func, JOB_NAME_ATTRIBUTE, None):
+            call = (job.func, job.args, job.kwargs)
+            first_id, first_call = self._calls.setdefault(name, (job.id, call))
+            if first_id != job.id and first_call != call:
+                warn_once(f'several jobs are named "{name}" and suppress each other\'s runs; give each its own name')
+
+    def _on_job_removed(self, event: Any) -> None:
+        self._anchors.pop(event.job_id, None)
+        self._calls = {name: first for name, first in list(self._calls.items()) if first[0] != event.job_id}
 
 
 class ThreadPoolExecutor(ExecutorMixin, pool.ThreadPoolExecutor):
@@ -48,23 +76,3 @@ class _RunTimes:
         for run_time, occurrence in self._runs:
             with scheduled_as(occurrence):
                 yield run_time
-
-
-def _occurrence_of(trigger: Any, run_time: datetime) -> Occurrence:
-    """Returns a due time on which all pods agree, if there is one."""
-    if isinstance(trigger, IntervalTrigger):
-        # Each pod counts intervals from its own start, but has one run in every interval since the Unix epoch.
-        period_ms = max(1, round(trigger.interval_length * 1000))
-        return Occurrence(round(run_time.timestamp() * 1000) // period_ms * period_ms, trigger.interval_length)
-    due = run_time
-    if jitter := getattr(trigger, "jitter", None):
-        trigger = copy(trigger)
-        trigger.jitter = None
-        earliest = run_time.astimezone(UTC) - timedelta(seconds=jitter)
-        candidate = trigger.get_next_fire_time(None, earliest.astimezone(run_time.tzinfo))
-        while candidate is not None and candidate.timestamp() <= run_time.timestamp():
-            due, candidate = candidate, trigger.get_next_fire_time(candidate, run_time + timedelta(microseconds=1))
-    if due.microsecond:
-        return Occurrence()  # The time comes from this pod's clock, as for a job that is added to run immediately.
-    following = trigger.get_next_fire_time(due, due + timedelta(microseconds=1))
-    return Occurrence(round(due.timestamp() * 1000), following.timestamp() - due.timestamp() if following else None)

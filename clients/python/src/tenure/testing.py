@@ -6,28 +6,54 @@ with FakeSidecar() as sidecar:
         charge_order(7)
 """
 
+import re
+from dataclasses import dataclass
 from itertools import count
 from math import inf
-from time import monotonic
 from types import TracebackType
 from typing import Self
 
 from ._client import interceptors
+from ._endpoint import RejectedError
 from ._hold import Hold
 from ._reactor import Timer, mutex, reactor
-from ._request import Channel, Job, Request
+from ._request import Channel, Denial, Job, Outcome, Request
+from ._runtime import monotonic
 
 __all__ = ["FakeSidecar"]
 
 _LEASE = 60.0
 _RENEW_INTERVAL = 1.0
+#: How long a job with a due time waits for a lock that is held, in seconds, as with a real sidecar.
+_JOB_WAIT = 7.0
+#: How many due times the record of a job lists, as in a real sidecar.
+_MAX_OCCURRENCES = 8
+_RESULTS: dict[Outcome | None, str] = {
+    None: "is already running",
+    "succeeded": "has already succeeded",
+    "failed": "has already failed; set retry_failed=True to run it again",
+    "interrupted": "has already started, and was interrupted",
+}
+
+
+@dataclass
+class _Run:
+    job: Job
+    #: None while the job is running.
+    outcome: Outcome | None = None
+
+
+def _selects(name: str | None, lock: str | None) -> bool:
+    """Whether a name that is passed to the fake refers to the lock, which may be one of its slots or partitions."""
+    return lock == name or (name is not None and re.fullmatch(f"{re.escape(name)}/[0-9]+", lock or "") is not None)
 
 
 class FakeSidecar:
     """While it is installed, every new tenure call in this process uses it instead of a sidecar.
 
     It grants every free lock, with increasing tokens. Callers exclude each other and queue as they do with a real
-    sidecar. The name None, which is the default, refers to the default lock, and "orders/5" to a partition of a share.
+    sidecar. The name None, which is the default, refers to the default lock. The name of a semaphore or a set
+    refers to all of its slots or partitions, and a name such as "orders/5" to one of them.
     """
 
     def __init__(self) -> None:
@@ -35,8 +61,9 @@ class FakeSidecar:
         #: The open requests, in the order in which they are served.
         self._channels: list[_FakeChannel] = []
         self._holds: dict[str | None, Hold] = {}
-        self._denied: set[str | None] = set()
-        self._runs: dict[str | None, list[Job]] = {}
+        #: The calls of `deny` and `grant`, oldest first. The last one that selects a lock decides.
+        self._denials: list[tuple[str | None, bool]] = []
+        self._runs: dict[str | None, list[_Run]] = {}
         self._timer = Timer(inf, None)
 
     def install(self) -> Self:
@@ -67,12 +94,13 @@ class FakeSidecar:
     def deny(self, name: str | None = None) -> None:
         """Makes the lock unavailable, as if another pod held it, until `grant`. A current holder is not affected."""
         with mutex:
-            self._denied.add(name)
+            self._denials.append((name, True))
+            self._assign()
 
     def grant(self, name: str | None = None) -> None:
         """Makes a denied lock available again."""
         with mutex:
-            self._denied.discard(name)
+            self._denials.append((name, False))
             self._assign()
 
     def revoke(self, name: str | None = None) -> None:
@@ -81,48 +109,94 @@ class FakeSidecar:
         The next waiter acquires the lock immediately. Call `deny` first to prevent that.
         """
         with mutex:
-            if name not in self._holds:
+            holds = [hold for hold in self._holds.values() if _selects(name, hold.name)]
+            if not holds:
                 raise LookupError(f"cannot revoke lock {name!r}, because it is not held")
-            hold = self._holds.pop(name)
+            self._expire(holds)
+
+    def _expire(self, holds: list[Hold]) -> None:
+        for hold in holds:
+            self._free(hold, "interrupted")
             hold._expire()
             hold._request.on_lost(hold)
-            self._assign()
+        self._assign()
 
     def _submit(self, request: Request) -> None:
         request.on_lease(_LEASE)
         request.channel = channel = _FakeChannel(request, self)
         self._channels.append(channel)
+        if request.spec.job:
+            channel.timer = reactor.call_at(request.created_at + _JOB_WAIT, self._assign)
         self._assign()
 
     def _assign(self) -> None:
         for channel in list(self._channels):
-            request, spec = channel.request, channel.request.spec
-            if request.is_stopping or request.is_denied:
+            request = channel.request
+            if request.is_stopping or request.denial or request.error:
                 continue
-            for name in [spec.name] if spec.of is None else [f"{spec.name}/{index}" for index in range(spec.of)]:
-                if name not in request.holds:
-                    self._offer(request, name)
+            if request.spec.of is not None:
+                for name in request.spec.lock_names:
+                    if name not in request.holds and self._is_free(name):
+                        self._grant(request, name)
+            elif not request.holds:
+                self._offer(request)
 
-    def _offer(self, request: Request, name: str | None) -> None:
-        job = request.spec.job
-        if name in self._denied or name in self._holds:
-            holder, reason = ("another-pod", "follower") if name in self._denied else ("this-pod", "other-process")
-            (request.on_denied if request.spec.is_try else request.on_waiting)(holder, reason)
-        elif job and self._has_run(name, job):
-            request.on_denied(None, "already-ran")
+    def _is_denied(self, lock: str | None) -> bool:
+        return next((is_denied for name, is_denied in reversed(self._denials) if _selects(name, lock)), False)
+
+    def _is_free(self, lock: str | None) -> bool:
+        return lock not in self._holds and not self._is_denied(lock)
+
+    def _offer(self, request: Request) -> None:
+        job, names = request.spec.job, request.spec.lock_names
+        if job and self._is_too_old(request.spec.name, job):
+            explanation = (
+                f"cannot determine whether this occurrence has run: {_MAX_OCCURRENCES} later ones have started"
+            )
+            request.on_rejected(RejectedError("job_unrecorded", explanation))
+            return None
+        if job and (duplicate := self._find_duplicate(request.spec.name, job)):
+            return request.on_denied(duplicate)
+        for name in names:
+            if self._is_free(name):
+                return self._grant(request, name)
+        is_denied = any(map(self._is_denied, names))
+        holder, reason = ("other-pod", "follower") if is_denied else ("this-pod", "other-process")
+        is_occurrence = job is not None and job.due_at_ms is not None
+        if not request.spec.is_try or (
+            is_occurrence and not is_denied and monotonic() < request.created_at + _JOB_WAIT
+        ):
+            request.on_waiting(holder, reason)
         else:
-            if job:
-                self._runs.setdefault(name, []).append(job)
-            self._holds[name] = request.on_granted(name, next(self._tokens), monotonic() + _LEASE, _LEASE)
-            self._schedule_renewal()
+            request.on_denied(Denial(reason, holder, is_routine=False))
 
-    def _has_run(self, name: str | None, job: Job) -> bool:
-        return any(
-            run.due_at_ms == job.due_at_ms
-            if run.due_at_ms is not None and job.due_at_ms is not None
-            else job.called_at_ms < run.called_at_ms + run.keep_ms
-            for run in self._runs.get(name, [])
-        )
+    def _grant(self, request: Request, name: str | None) -> None:
+        if job := request.spec.job:
+            self._runs.setdefault(name, []).append(_Run(job))
+            request.records_outcome = True
+        self._holds[name] = request.on_granted(name, next(self._tokens), monotonic() + _LEASE, _LEASE)
+        self._schedule_renewal()
+
+    def _is_too_old(self, name: str | None, job: Job) -> bool:
+        due_times = sorted({run.job.due_at_ms for run in self._runs.get(name, []) if run.job.due_at_ms is not None})
+        dropped = due_times[:-_MAX_OCCURRENCES]
+        return job.due_at_ms is not None and bool(dropped) and job.due_at_ms <= dropped[-1]
+
+    def _find_duplicate(self, name: str | None, job: Job) -> Denial | None:
+        runs = self._runs.get(name, [])
+        if job.due_at_ms is not None:
+            runs = [run for run in runs if run.job.due_at_ms == job.due_at_ms]
+        if not runs:
+            return None
+        last = runs[-1]
+        if job.retries_failed and last.outcome == "failed" and last.job.due_at_ms == job.due_at_ms:
+            return None
+        if job.due_at_ms is not None:
+            message = f"this occurrence {_RESULTS[last.outcome]}"
+            return Denial("already-ran", "this-pod", message, is_routine=last.outcome in (None, "succeeded"))
+        if last.job.keep_ms and job.called_at_ms < last.job.called_at_ms + last.job.keep_ms:
+            return Denial("already-ran", "this-pod", "the keep time of the last run has not ended", is_routine=False)
+        return None
 
     def _schedule_renewal(self) -> None:
         if self._holds and self._timer.action is None:
@@ -133,25 +207,29 @@ class FakeSidecar:
             hold._request.on_granted(name, hold.token, monotonic() + _LEASE, _LEASE)
         self._schedule_renewal()
 
-    def _free(self, hold: Hold) -> None:
-        if self._holds.get(hold.name) is hold:
-            del self._holds[hold.name]
-        job = hold._request.spec.job
-        if job and not hold._request.has_started:
-            self._runs[hold.name].remove(job)
+    def _free(self, hold: Hold, outcome: Outcome | None = None) -> None:
+        if self._holds.get(hold.name) is not hold:
+            return
+        del self._holds[hold.name]
+        if hold._request.spec.job:
+            runs = self._runs[hold.name]
+            if hold._request.has_started:
+                runs[-1].outcome = outcome or hold._request.outcome
+            else:
+                runs.pop()
 
 
 class _FakeChannel(Channel):
     def __init__(self, request: Request, fake: FakeSidecar) -> None:
         super().__init__(request)
+        self.timer = Timer(inf, None)
         self._fake = fake
 
     def renew(self) -> None:
         reactor.call_soon(self._fake._renew)
 
     def abandon(self, hold: Hold) -> None:
-        if self._fake._holds.get(hold.name) is hold:
-            self._fake.revoke(hold.name)
+        self._fake._expire([hold])
 
     def give_back(self, hold: Hold) -> None:
         self._fake._free(hold)
@@ -160,6 +238,7 @@ class _FakeChannel(Channel):
         self._fake._assign()
 
     def release(self, confirm: bool) -> None:
+        self.timer.cancel()
         self._fake._channels.remove(self)
         for hold in self.request.holds.values():
             self._fake._free(hold)

@@ -1,0 +1,53 @@
+"""Adapts to the program's runtime: green threads, preforking servers, and test libraries that freeze time.
+
+gevent and eventlet replace the blocking functions of the standard library, possibly after this package was imported.
+The package therefore looks up such functions, as in `threading.Lock()` and `time.sleep()`, each time that it uses them.
+"""
+
+import _thread
+import inspect
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from types import BuiltinFunctionType
+
+#: The clock of `time.monotonic()`, read in a way that freezegun does not replace, so that timeouts still elapse.
+monotonic: Callable[[], float] = partial(time.clock_gettime, getattr(time, "CLOCK_UPTIME_RAW", time.CLOCK_MONOTONIC))
+
+
+def has_green_threads() -> bool:
+    return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
+
+
+def spawn(name: str, target: Callable[[], object]) -> None:
+    """Starts a daemon thread."""
+    if has_green_threads():
+        # Thread.start() would yield in the caller's critical section, and a green Thread fails if it ends after a fork.
+        _thread.start_new_thread(target, ())
+    else:
+        threading.Thread(target=target, name=name, daemon=True).start()
+
+
+def is_uwsgi_loading() -> bool:
+    """Whether uWSGI has yet to turn this process into a worker, or to fork workers from it."""
+    uwsgi = sys.modules.get("uwsgi")
+    return uwsgi is not None and hasattr(uwsgi, "worker_id") and uwsgi.worker_id() == 0 and uwsgi.mule_id() == 0
+
+
+def are_threads_disabled() -> bool:
+    """Whether threads are suspended between requests, which is the default of uWSGI before 2.0.27."""
+    return getattr(sys.modules.get("uwsgi"), "has_threads", True) in (False, 0)
+
+
+def is_preloading() -> bool:
+    """Whether the caller is a server's master process that loads the application before it forks the workers."""
+    if is_uwsgi_loading():
+        uwsgi = sys.modules["uwsgi"]
+        return bool(uwsgi.masterpid() == os.getpid() or uwsgi.numproc > 1)
+    frame = inspect.currentframe()
+    while frame and (frame.f_globals.get("__name__"), frame.f_code.co_name) != ("gunicorn.arbiter", "setup"):
+        frame = frame.f_back
+    return frame is not None
