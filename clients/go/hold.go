@@ -394,8 +394,9 @@ func (h *Hold) stopAt() time.Time { return h.deadline.Add(-h.stopTime()) }
 // checkLease returns an error if it is known that no renewal will leave more than needed for work.
 func (h *Hold) checkLease(needed time.Duration) error {
 	most := h.lease
-	// The renewals of the default lock stretch and shrink, so only its announced lease counts.
-	if h.hasWholeLease && (most == 0 || h.longest < most && h.grant.Name != "") {
+	// A stretched renewal is temporary, so it never raises the announced lease. Renewals that always fall short of that
+	// lease do lower it, or the caller would wait forever.
+	if h.hasWholeLease && (most == 0 || h.longest < most) {
 		most = h.longest
 	}
 	if available := most - h.stopTime(); most > 0 && available <= needed {

@@ -10,7 +10,7 @@ import (
 
 // A degraded group renews a grant with much less than the announced lease.
 func holdWithShortRenewals(stopTime time.Duration) *Hold {
-	hold := &Hold{grant: backend.Grant{Name: "a"}, configuredStopTime: stopTime}
+	hold := &Hold{configuredStopTime: stopTime}
 	event := backend.Event{Kind: backend.Granted, SentAt: time.Now(), Remaining: time.Second, Lease: 4 * time.Minute}
 	hold.apply(event)
 	event.Kind, event.SentAt = backend.Renewed, event.SentAt.Add(2*time.Second)
