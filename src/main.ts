@@ -9,6 +9,7 @@ import { hostname } from "node:os";
 import { type LockApi, type LockApiOptions, startLockApi } from "./api/server.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
+import { VERSION } from "./base/version.ts";
 import { platformProblem } from "./config/platform.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { readSettings } from "./config/read-settings.ts";
@@ -34,10 +35,6 @@ import type { Observer } from "./ports/observer.ts";
 import type { Storage } from "./ports/storage.ts";
 import { openDiskStorage } from "./storage/disk-storage.ts";
 import { PeerTransport } from "./transport/peer-transport.ts";
-
-/** Defined by the bundler. */
-declare const TENURE_VERSION: string | undefined;
-const VERSION = typeof TENURE_VERSION === "string" ? TENURE_VERSION : "0.0.0-dev";
 
 const EXIT_FAILURE = 1;
 const EXIT_CONFIGURATION = 2;

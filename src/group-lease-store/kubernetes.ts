@@ -165,8 +165,8 @@ export class KubernetesGroupLease implements GroupLeaseStore {
   #bodyOf(record: GroupRecord, version: string | null): object {
     const { holder } = record;
     const [uid, resourceVersion] = version?.split("/") ?? [];
-    const now = new Date().toISOString().replace("Z", "000Z");
     const previous = version === null ? null : this.#lastSeen;
+    const now = renewTimeAfter(previous?.spec.renewTime ?? "");
     const isNewTenure = holder !== null && String(holder.token) !== previous?.metadata.annotations["tenure/token"];
     return {
       apiVersion: "coordination.k8s.io/v1",
@@ -187,6 +187,12 @@ export class KubernetesGroupLease implements GroupLeaseStore {
       },
     };
   }
+}
+
+/** Differs from the previous time even if the wall clock stands still. A patch without a change keeps the version. */
+function renewTimeAfter(previous: string): string {
+  const nowMs = Date.now();
+  return new Date(nowMs === Date.parse(previous) ? nowMs + 1 : nowMs).toISOString().replace("Z", "000Z");
 }
 
 function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean): object {

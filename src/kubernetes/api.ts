@@ -13,6 +13,7 @@ import {
   MAX_KUBERNETES_RESPONSE_BYTES,
   MAX_LOG_TEXT_LENGTH,
 } from "../base/limits.ts";
+import { VERSION } from "../base/version.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
 import { sendHedged, type Send } from "./hedged-request.ts";
 
@@ -63,7 +64,7 @@ export async function connectToKubernetes({
     try {
       const config = readConfig();
       const options: RequestOptions = {
-        headers: { accept: "application/json", "content-type": type },
+        headers: { accept: "application/json", "content-type": type, "user-agent": `tenure/${VERSION}` },
         // Like client-go, trust every certificate in ca.crt, even an intermediate CA whose root is not in the file.
         allowPartialTrustChain: true,
       };

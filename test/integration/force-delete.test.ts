@@ -59,6 +59,16 @@ function cacheToken(world: NodeWorld, pod: number, isDeleted: () => boolean): ()
   return () => cachedUntilMs - world.clock.nowMs;
 }
 
+async function startWithTokenCaches(size: number, isDeleted: () => boolean) {
+  const world = new NodeWorld();
+  const caches: (() => number)[] = [];
+  for (let pod = 0; pod < size; pod += 1) {
+    await world.add(pod, DEFAULTS, () => void caches.push(cacheToken(world, pod, isDeleted)));
+    await world.run(1_300);
+  }
+  return { world, caches };
+}
+
 describe.each([2, 3])("%i force-deleted pods", (size) => {
   it.each([
     { resigns: true, spreadMs: 100, syncMs: 5 },
@@ -80,9 +90,8 @@ describe.each([2, 3])("%i force-deleted pods", (size) => {
   });
 
   it("release the group with pod-bound tokens, which work only while they are cached", async () => {
-    const world = await NodeWorld.formed(size, DEFAULTS);
     let isDeleted = false;
-    const caches = world.ordinals().map((pod) => cacheToken(world, pod, () => isDeleted));
+    const { world, caches } = await startWithTokenCaches(size, () => isDeleted);
     // By then, the group lease has the duration that suits the size of the group.
     await world.run(70_000, 1_000);
     const samples: (readonly number[])[] = [];
@@ -90,15 +99,25 @@ describe.each([2, 3])("%i force-deleted pods", (size) => {
       await world.run(POLL_MS, POLL_MS);
       samples.push(caches.map((leftMs) => leftMs()));
     }
-    // Any pod may be the last one. The leader of two voters has gaps, because its writes postpone its reads.
+    // Any pod may be the last one.
     for (const pod of world.ordinals()) {
       const cachedShare = samples.filter((leftMs) => (leftMs[pod] ?? 0) > 0).length / samples.length;
-      expect(cachedShare).toBeGreaterThan(size === 2 && pod === world.leader() ? 0.85 : 0.98);
+      expect(cachedShare).toBeGreaterThan(0.98);
     }
     await world.until("all tokens stay cached for a second", () => caches.every((leftMs) => leftMs() > 1_000));
     isDeleted = true;
     expect(await forceDelete(world, { resigns: true, spreadMs: 100 }, new Prng(0))).toBe(true);
   });
+});
+
+it("keeps the tokens of new pods cached, despite the additional requests with which they form a group", async () => {
+  const { world, caches } = await startWithTokenCaches(3, () => false);
+  let uncachedMs = 0;
+  for (let passedMs = 0; passedMs < 25_000; passedMs += 20) {
+    await world.run(20);
+    if (caches.some((leftMs) => leftMs() <= 0)) uncachedMs += 20;
+  }
+  expect(uncachedMs).toBeLessThanOrEqual(200);
 });
 
 it("a leader that resigned steps down if it cannot remove a leaving member", async () => {

@@ -40,6 +40,7 @@ const MIN_GAP_MS = 1_000;
 const RELEASE_TIMEOUT_MS = 10_000;
 /** How long a stopping pod waits for the response to a request in flight. */
 const STOP_TIMEOUT_MS = 3_000;
+const UNCHANGED_MESSAGE = "a write left the Lease unchanged; check whether an admission webhook modifies Leases";
 const CANCELLED_MESSAGE = "the request was cancelled because the sidecar is shutting down";
 
 export interface Bootstrap {
@@ -293,12 +294,15 @@ export class GroupLeaseManager {
     const { clock, store } = this.#options;
     const sent = clock.now();
     try {
-      const version = await this.#requests.track(store.write(record, this.observed?.object?.version ?? null));
+      const expectedVersion = this.observed?.object?.version ?? null;
+      const version = await this.#requests.track(store.write(record, expectedVersion));
       if (version === null) {
         // The write conflicted with another. Read the new version immediately.
         this.#retryAt = clock.monotonic();
         return false;
       }
+      // Only a new version restarts the wait of other pods (G2), and makes the writes in flight fail (R4).
+      if (version === expectedVersion) throw new TenureError("group_lease_unavailable", UNCHANGED_MESSAGE);
       const now = clock.now();
       this.#tracker.onWrite(version, record, sent, now);
       this.#onSuccess("write");

@@ -97,12 +97,6 @@ const READ: GroupLeaseAction = { kind: "read" };
 /** The read interval without a Raft leader, when a group may be released or bootstrapped at any moment. */
 const LEADERLESS_READ_INTERVAL_MS = 1_000;
 /**
- * How long the API server caches a verified token. A force-deleted pod's token works only until then, and any voter may
- * be the one to release the group (G7). A request does not extend the cache entry, so a voter reads just after the
- * entry has expired, and a slightly shorter interval would leave the token uncached for half of the time.
- */
-const TOKEN_CACHE_MS = 10_000;
-/**
  * The minimum age of the Lease before a write that is not urgent: a new holder, a longer duration or a higher token
  * ceiling.
  */
@@ -125,15 +119,15 @@ export function decide(input: PolicyInput, now: Now): Decision {
 
 /**
  * A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader. A voter
- * also reads often enough to keep its token cached (G1).
+ * also reads as soon as its token has left the API server's cache, because it may have to release the group (G1).
  */
 function nextReadAt({ group, durationMs, random, observed }: ObservedInput): MonotonicMs {
   const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
   const isLeaderless = group === null || group.role === "leaderless";
-  if (!isLeaderless && group.isVoter && tenthMs >= TOKEN_CACHE_MS)
-    return monotonicMs(observed.lastResponseAt + TOKEN_CACHE_MS);
+  const refreshAt = group?.isVoter === true ? observed.tokenCachedUntil : Infinity;
+  if (!isLeaderless && refreshAt <= observed.lastResponseAt + tenthMs) return monotonicMs(refreshAt);
   const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
-  return monotonicMs(observed.lastResponseAt + intervalMs * (0.75 + random / 4));
+  return monotonicMs(Math.min(refreshAt, observed.lastResponseAt + intervalMs * (0.75 + random / 4)));
 }
 
 /** The future times at which a write of the leader may become due, or a ticket becomes usable. */
@@ -217,6 +211,8 @@ function isRenewalDue(
     leftMs <= usableMs / 2 ||
     group.leader !== record.leader ||
     ageMs >= renewalIntervalMs(group, record, clockDrift) ||
+    // An early probe refreshes the token as well as a read would, and saves that request.
+    (now.monotonicMs >= observed.tokenCachedUntil && ageMs >= group.probeIntervalMs / 2) ||
     ((isNewHolder || durationMs > record.durationMs) && ageMs >= MIN_WRITE_INTERVAL_MS)
   );
 }

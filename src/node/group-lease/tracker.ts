@@ -5,10 +5,13 @@
  *
  * Invariants: an expiry is measured from a time that precedes the write that it is based on, and nothing is persisted.
  */
-import { type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
+import { type HolderMs, holderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
 import { ceilingOf } from "../../lease/token.ts";
 import type { VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
+
+/** How long the API server caches a verified token. A force-deleted pod's token works only until then (G1). */
+const TOKEN_CACHE_MS = 10_000;
 
 export interface ObservedLease {
   /** Null if the Lease does not exist. */
@@ -25,6 +28,8 @@ export interface ObservedLease {
   readonly lastResponseAt: MonotonicMs;
   /** When the latest request that returned this version was sent. */
   readonly lastRequestAt: HolderMs;
+  /** By when the API server's cache entry for this pod's token expires. Requests before then do not extend it. */
+  readonly tokenCachedUntil: MonotonicMs;
 }
 
 /** What the Lease allows a group: to have holders until `end`, and to issue tokens up to `tokenCeiling`. */
@@ -85,16 +90,26 @@ export class GroupLeaseTracker {
     return { end, tokenCeiling };
   }
 
-  #observationOf(
-    object: VersionedGroupRecord | null,
-    sent: Now,
-    { monotonicMs, holderMs: firstSeenAt }: Now,
-  ): ObservedLease {
+  #observationOf(object: VersionedGroupRecord | null, sent: Now, now: Now): ObservedLease {
     const record = object?.record ?? null;
     const previous = this.#observed?.newest ?? null;
     const newest = record !== null && record.tokenBase >= (previous?.tokenBase ?? 0) ? record : previous;
-    const [unchangedSince, lastResponseAt, lastRequestAt] = [monotonicMs, monotonicMs, sent.holderMs];
-    return { object, newest, firstSeenAt, unchangedSince, lastResponseAt, lastRequestAt };
+    const [unchangedSince, lastResponseAt, lastRequestAt] = [now.monotonicMs, now.monotonicMs, sent.holderMs];
+    const cachedUntil = this.#observed?.tokenCachedUntil ?? -Infinity;
+    // A request that overlaps the expiry may have been the one to fill the cache, and then the next refresh comes late
+    // by its duration. That is better than an early refresh, which would have no effect.
+    const tokenCachedUntil = monotonicMs(
+      sent.monotonicMs < cachedUntil ? cachedUntil : lastResponseAt + TOKEN_CACHE_MS,
+    );
+    return {
+      object,
+      newest,
+      firstSeenAt: now.holderMs,
+      unchangedSince,
+      lastResponseAt,
+      lastRequestAt,
+      tokenCachedUntil,
+    };
   }
 
   #extendValidity(record: GroupRecord, from: HolderMs): void {

@@ -1,5 +1,5 @@
 /** Tests how the group lease maps to a Lease object, and how external changes to that object are handled. */
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { messageOf } from "../../../src/base/errors.ts";
 import { MAX_LOG_TEXT_LENGTH } from "../../../src/base/limits.ts";
 import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
@@ -41,6 +41,17 @@ describe("KubernetesGroupLease", () => {
     vi.unstubAllEnvs();
     await server.close();
     await directory.remove();
+  });
+
+  it("changes the Lease with every renewal, even if the wall clock stands still", async () => {
+    vi.useFakeTimers({ toFake: ["Date"] });
+    onTestFinished(() => void vi.useRealTimers());
+    let version = await lease.write(RECORD, null);
+    for (let renewals = 0; renewals < 3; renewals += 1) {
+      const before = server.objects.get(PATH)?.["spec"];
+      version = await lease.write(RECORD, version);
+      expect(server.objects.get(PATH)?.["spec"]).not.toEqual(before);
+    }
   });
 
   it("writes a standard Lease with the label of the group's pods", async () => {

@@ -46,6 +46,14 @@ describe("KubernetesApi", () => {
     expect(server.connections()).toBe(1);
   });
 
+  it("identifies itself in the User-Agent header", async () => {
+    server.intercept = ({ headers }, response) => {
+      response.end(JSON.stringify([headers["user-agent"]]));
+      return true;
+    };
+    expect(await api.get(SECRETS)).toEqual(["tenure/0.0.0-dev"]);
+  });
+
   it("distinguishes not found, conflict and forbidden", async () => {
     await expect(api.get(`${SECRETS}/app`)).rejects.toMatchObject({ code: "kubernetes_not_found" });
     await api.create(SECRETS, SECRET);

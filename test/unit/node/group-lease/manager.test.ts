@@ -1,6 +1,6 @@
 /** The requests that the group-lease manager sends to its store. */
 import { setImmediate as turn } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { holderMs, monotonicMs } from "../../../../src/base/types.ts";
 import { GroupLeaseManager } from "../../../../src/node/group-lease/manager.ts";
 import type { LocalGroup } from "../../../../src/node/group-lease/policy.ts";
@@ -54,6 +54,17 @@ it("renews only once, even if the core has not yet processed the new expiry", as
   manager.start();
   for (let turns = 0; turns < 100; turns += 1) await turn();
   expect(store.object?.version).toBe("2");
+  void manager.stop();
+});
+
+it("does not count a write that leaves the version unchanged as a renewal (G2)", async () => {
+  const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
+  const manager = managerFor(store);
+  vi.spyOn(store, "put").mockReturnValue("1");
+  manager.start();
+  for (let turns = 0; turns < 100; turns += 1) await turn();
+  expect(manager.validityOf(GROUP.groupId)).toBeNull();
+  expect(manager.lastError).toContain("left the Lease unchanged");
   void manager.stop();
 });
 

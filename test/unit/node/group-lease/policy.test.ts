@@ -78,6 +78,7 @@ function action(
     firstSeenAt,
     lastResponseAt: now.monotonicMs,
     lastRequestAt: now.holderMs,
+    tokenCachedUntil: monotonicMs(1_000_000),
   };
   return decide({ ...DEFAULTS, observed, group, ...overrides }, now).action;
 }
@@ -94,6 +95,7 @@ describe("decide: reading (G1)", () => {
     firstSeenAt: holderMs(0),
     lastResponseAt: monotonicMs(0),
     lastRequestAt: holderMs(0),
+    tokenCachedUntil: monotonicMs(1_000_000),
   };
   const at = (ms: number): Now => ({ monotonicMs: monotonicMs(ms), holderMs: holderMs(ms) });
 
@@ -132,7 +134,7 @@ describe("decide: renewal (G3)", () => {
   it("measures the age from the first observation, even if an outage restarted the bootstrap wait", () => {
     const [object, at] = [{ version: "1", record: CURRENT }, U / 4];
     const times = { unchangedSince: monotonicMs(at), lastResponseAt: monotonicMs(at), lastRequestAt: holderMs(at) };
-    const observed = { object, newest: CURRENT, firstSeenAt: holderMs(0), ...times };
+    const observed = { object, newest: CURRENT, firstSeenAt: holderMs(0), tokenCachedUntil: monotonicMs(T), ...times };
     expect(kindOf(LEADER, CURRENT, at, { observed })).toBe("renew");
   });
 
@@ -250,6 +252,7 @@ describe("decide: bootstrap (G6)", () => {
       firstSeenAt: holderMs(0),
       lastResponseAt: monotonicMs(T),
       lastRequestAt: holderMs(T),
+      tokenCachedUntil: monotonicMs(1_000_000),
     };
     const observed = { object: null, newest: CURRENT, ...times };
     expect(action(null, null, T, { observed })).toEqual({ kind: "bootstrap", predecessor: CURRENT, ticket: null });
