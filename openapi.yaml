@@ -600,7 +600,7 @@ paths:
     get:
       operationId: getJobs
       tags: [group]
-      summary: List when and where each scheduled job last started
+      summary: List the last run of each scheduled job
       responses:
         "200":
           description: The job records in this pod's replica, most recently started first.
@@ -619,6 +619,40 @@ paths:
         "200": { $ref: "#/components/responses/NoBody" }
         "403": { $ref: "#/components/responses/NoBody" }
         "500": { $ref: "#/components/responses/NoBody" }
+  /jobs/forget:
+    post:
+      operationId: forgetJob
+      tags: [group]
+      summary: Reset the record of a scheduled job
+      description: |
+        Works in any pod. Discards the job's occurrences, outcomes and keep time, so that an occurrence that has already
+        run can run again. A run that is in progress keeps its lock.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ForgetJobRequest" }
+            example: { name: nightly-report }
+      responses:
+        "200":
+          description: The group has committed the change.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/JobForgotten" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404":
+          description: The group has no record of this job (`job_not_found`).
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/OperatorUnavailable" }
   /init:
     post:
       operationId: init
@@ -1573,6 +1607,19 @@ components:
             end: current
             firstSeenMs: 3723000
             lastSeenMs: 17
+    ForgetJobRequest:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: { type: string, minLength: 1 }
+    JobForgotten:
+      type: object
+      additionalProperties: false
+      required: [forgotten, name]
+      properties:
+        forgotten: { type: boolean, description: Always true. }
+        name: { type: string }
     Jobs:
       type: object
       additionalProperties: false
@@ -1604,6 +1651,15 @@ components:
                 type: [integer, "null"]
                 format: int64
                 description: The end of the keep time, if there is one. It may have passed.
+              outcome:
+                type: [string, "null"]
+                description: |
+                  The outcome of the last run: `running`, `succeeded`, `failed`, `interrupted` or `unknown`. Null for the
+                  keep time of a lock.
+              durationMs:
+                type: [integer, "null"]
+                format: int64
+                description: The duration of the last run. Null while it runs, and if its process did not report its end.
       example:
         group: app
         self: app-1
@@ -1614,6 +1670,8 @@ components:
             startedAt: 1767225600012
             dueAt: 1767225600000
             keepUntil: 1767225620003
+            outcome: succeeded
+            durationMs: 95000
     Tenure:
       type: object
       additionalProperties: false
@@ -1670,6 +1728,7 @@ components:
                 - upgrade_required
                 - message_invalid
                 - too_many_jobs
+                - job_not_found
                 - job_unrecorded
                 - init_refused
                 - rescue_refused

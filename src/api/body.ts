@@ -28,6 +28,7 @@ const Revocation = v.strictObject({
   name: v.pipe(v.string(), v.check(isLockName)),
   token: v.optional(v.nullable(Token), null),
 });
+const JobName = v.strictObject({ name: v.pipe(v.string(), v.check(isLockName)) });
 const Eligibility = v.strictObject({ eligible: v.boolean() });
 
 /** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
@@ -61,6 +62,11 @@ export function parseTarget(body: unknown): string | null {
 /** A null `token` means the current hold. Throws `body_invalid`. */
 export function parseRevocation(body: unknown): { readonly name: string; readonly token: FencingToken | null } {
   return parse(Revocation, body, 'an object with "name" (a lock name) and optionally "token" (positive integer)');
+}
+
+/** Throws `body_invalid`. */
+export function parseJobName(body: unknown): string {
+  return parse(JobName, body, 'an object with "name" (a job name)').name;
 }
 
 /** Throws `body_invalid`. */

@@ -8,7 +8,7 @@ import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import type { Operator } from "../ports/operator.ts";
-import { parseEligibility, parseResignation, parseRevocation, parseTarget, readJson } from "./body.ts";
+import { parseEligibility, parseJobName, parseResignation, parseRevocation, parseTarget, readJson } from "./body.ts";
 import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
 import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
@@ -105,6 +105,11 @@ function addOperatorRoutes(app: Express, operator: Operator): void {
   route(app, "/cluster/revoke", "POST").post(async (req, res) => {
     const { name, token } = parseRevocation(await readJson(req));
     sendJson(res, 200, await operator.revoke(name, token));
+  });
+  route(app, "/jobs/forget", "POST").post(async (req, res) => {
+    const name = parseJobName(await readJson(req));
+    await operator.forgetJob(name);
+    sendJson(res, 200, { forgotten: true, name });
   });
   route(app, "/cluster/transfer", "POST").post(async (req, res) => {
     sendJson(res, 200, await operator.transfer(parseTarget(await readJson(req))));

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
 import { MAX_JOB_KEEP_MS, MAX_SHARED_LOCKS } from "../base/limits.ts";
-import type { ClientMessage } from "../ports/session.ts";
+import { type ClientMessage, REPORTED_OUTCOMES } from "../ports/session.ts";
 import { token } from "../schemas/state.ts";
 
 const id = v.custom<number>((value) => Number.isSafeInteger(value) && Number(value) > 0, "must be a positive integer");
@@ -18,12 +18,15 @@ const partitionCount = v.custom<number>(
   `must be an integer from 1 to ${MAX_SHARED_LOCKS}`,
 );
 const held = v.pipe(v.record(v.string(), token), v.maxEntries(MAX_SHARED_LOCKS));
+const periodMs = v.custom<number>((value) => typeof value === "number" && value > 0, "must be a positive number");
 const job = v.object({
   run: v.pipe(v.string(), v.regex(/^[A-Za-z\d]{1,32}$/u, "must be 1 to 32 letters and digits")),
   calledAt: time,
   keepMs,
   dueAt: v.exactOptional(time),
   name: v.exactOptional(name),
+  periodMs: v.exactOptional(periodMs),
+  retryFailed: flag,
 });
 
 const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
@@ -45,6 +48,7 @@ const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
       name: v.exactOptional(name),
       token: v.exactOptional(token),
       keepMs: v.exactOptional(keepMs),
+      outcome: v.exactOptional(v.picklist(REPORTED_OUTCOMES, "must be succeeded, failed or interrupted")),
     }),
     v.object({ op: v.literal("renew"), at: time }),
     v.object({

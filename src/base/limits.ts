@@ -151,7 +151,7 @@ export const HTTP_CLOSE_GRACE_MS = 1_000;
 
 /** Timeout of a non-blocking CLI request; far longer than any pause of a healthy sidecar. */
 export const COMMAND_TIMEOUT_MS = 5_000;
-/** Maximum response size that the CLI reads. `/jobs` with MAX_JOB_RECORDS long names takes 5 MiB. */
+/** Maximum response size that the CLI reads. `/jobs` with MAX_JOB_RECORDS long names takes 6 MiB. */
 export const MAX_COMMAND_RESPONSE_BYTES = 8_388_608;
 /** How long the CLI waits for the next holder after a release, in addition to three lease durations. */
 export const SUCCESSOR_WATCH_MS = 5_000;
@@ -297,7 +297,7 @@ export const MAX_RETAINED_KEEP_MS = 20_000;
 
 /** Maximum job records per group. With the longest names, a snapshot of all of them still fits in one WAL record. */
 export const MAX_JOB_RECORDS = 8_192;
-/** Occurrences that a record lists, and therefore how far out of order they may start. Older ones count as started. */
+/** Occurrences that a record lists, and therefore how far out of order they may start. Older ones never start. */
 export const MAX_JOB_OCCURRENCES = 8;
 /** Maximum keep time of a job, and how long its occurrences are retained. It covers a monthly schedule. */
 export const MAX_JOB_KEEP_MS = 31 * 86_400_000;
@@ -305,6 +305,8 @@ export const MAX_JOB_KEEP_MS = 31 * 86_400_000;
 export const MAX_JOB_TIME_MS = 253_402_300_799_999;
 /** A record that is dated further ahead than this was written under a wrong clock, and is ignored. */
 export const MAX_JOB_CLOCK_ERROR_MS = 86_400_000;
+/** The same for a time that is ahead of the group's clocks too. Synchronized clocks never differ by this much. */
+export const MAX_JOB_CLOCK_LEAD_MS = 300_000;
 /** Maximum operations on job records per message. The resulting entries fit in one append. */
 export const MAX_JOB_OPERATIONS = 64;
 /** Job records per message of a snapshot: at most an eighth of a frame, so that heartbeats are not delayed. */
@@ -329,10 +331,10 @@ export const MAX_QUOTED_VALUE_LENGTH = 120;
 export const WAL_REWRITE_BYTES = 1_048_576;
 export const WAL_REWRITE_FACTOR = 4;
 /**
- * Maximum size of a WAL record: the entries of one frame as JSON, with every character escaped in the worst case. A
- * longer record is treated as corruption.
+ * Maximum size of a WAL record: the entries of one frame as JSON, or a snapshot of MAX_JOB_RECORDS, with every
+ * character escaped in the worst case. A longer record is treated as corruption.
  */
-export const MAX_WAL_RECORD_BYTES = 8 * MAX_FRAME_BYTES;
+export const MAX_WAL_RECORD_BYTES = 10 * MAX_FRAME_BYTES;
 
 /** Maximum response size from the Kubernetes API server. Only single objects of a few KiB are requested. */
 export const MAX_KUBERNETES_RESPONSE_BYTES = 1_048_576;

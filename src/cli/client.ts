@@ -20,6 +20,7 @@ interface Responses {
   readonly "/cluster/transfer": TransferResponse;
   readonly "/history": HistoryResponse;
   readonly "/jobs": JobListResponse;
+  readonly "/jobs/forget": { readonly forgotten: true; readonly name: string };
   readonly "/locks": LockListResponse;
   readonly "/transfer": { readonly released: true };
   readonly "/resign": { readonly released: true };
@@ -35,6 +36,7 @@ const MARKER_FIELDS = {
   "/cluster/transfer": "released",
   "/history": "tenures",
   "/jobs": "jobs",
+  "/jobs/forget": "forgotten",
   "/locks": "held",
   "/transfer": "released",
   "/resign": "released",

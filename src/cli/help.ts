@@ -15,7 +15,8 @@ usage: tenure            run the sidecar with the settings below
 In a clone of the repository, run "node_modules/.bin/node dist/main.js" instead of "tenure".
 
   status [--json]      show the leader, the members and any problems
-  jobs [PREFIX]        show when and where each scheduled job last started; accepts --json
+  jobs [PREFIX]        show the last run of each scheduled job and its outcome; accepts --json
+  jobs forget NAME     reset the record of a job; explains the risk and how to --confirm
   locks [PREFIX]       list the group's named locks with their holders and waiters; accepts --json
   revoke NAME          take a named lock from its holder, after the holder's last deadline;
                        accepts --token TOKEN and --json

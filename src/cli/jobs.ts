@@ -1,14 +1,14 @@
-/** The table of scheduled jobs, for the CLI and the status page: when and where each job last started. */
+/** The table of scheduled jobs, for the CLI and the status page: the last run of each job. */
 import type { JobListResponse, JobListing } from "../ports/application.ts";
 import { formatElapsed, printable, renderTable } from "./format.ts";
 
-const JOB_HEADERS = ["JOB", "LAST START", "POD", "DUE", "KEPT FOR"];
+const JOB_HEADERS = ["JOB", "LAST START", "POD", "DUE", "KEPT FOR", "OUTCOME", "DURATION"];
 
 /** Returns the header, followed by one row for each of the first `limit` jobs. */
 export function jobRows({ now, jobs }: JobListResponse, limit = Infinity): readonly (readonly string[])[] {
   const rows = jobs.slice(0, limit).map((job) => rowOf(job, now));
   const more = jobs.length - rows.length;
-  return [JOB_HEADERS, ...rows, ...(more > 0 ? [[`and ${more} more`, "", "", "", ""]] : [])];
+  return [JOB_HEADERS, ...rows, ...(more > 0 ? [[`and ${more} more`, ...JOB_HEADERS.slice(1).fill("")]] : [])];
 }
 
 export function renderJobs(response: JobListResponse): string {
@@ -16,13 +16,26 @@ export function renderJobs(response: JobListResponse): string {
   return renderTable(jobRows(response).map((row) => row.map(printable))).join("\n");
 }
 
-function rowOf({ name, pod, startedAt, dueAt, keepUntil }: JobListing, now: number): readonly string[] {
+export function forgetWarning(name: string): string {
+  const quoted = /^[\w./:@-]+$/u.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`;
+  return [
+    "Forgetting this job discards its occurrences, outcomes and keep time. A pod that calls it for an occurrence",
+    "that has already run will then run it again. A run that is in progress keeps its lock.",
+    printable(`To proceed, repeat the command with --confirm ${quoted}`),
+  ].join("\n");
+}
+
+/** A sidecar older than 0.7.0 sends neither an outcome nor a duration. */
+function rowOf(job: JobListing, now: number): readonly string[] {
+  const { name, pod, startedAt, dueAt, keepUntil, outcome, durationMs } = job;
   return [
     name,
     `${formatTime(startedAt)} (${formatElapsed(Math.max(0, now - startedAt))} ago)`,
     pod,
     dueAt === null ? "-" : formatTime(dueAt),
     keepUntil === null || keepUntil <= now ? "-" : formatElapsed(keepUntil - now),
+    outcome ?? "-",
+    typeof durationMs === "number" ? formatElapsed(durationMs) : "-",
   ];
 }
 

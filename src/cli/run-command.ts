@@ -13,7 +13,7 @@ import { renderConfigErrors } from "./config-errors.ts";
 import { copyRun } from "./copy-run.ts";
 import { renderHelp } from "./help.ts";
 import { type Holder, holderOf } from "./holder.ts";
-import { renderJobs } from "./jobs.ts";
+import { forgetWarning, renderJobs } from "./jobs.ts";
 import { lockWarnings, renderLocks } from "./lock-list.ts";
 import { recover } from "./recover.ts";
 import { renderStatus } from "./status.ts";
@@ -37,7 +37,7 @@ interface Flags {
   readonly json?: boolean;
 }
 
-const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "locks", "revoke"]);
+const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "jobs forget", "locks", "revoke"]);
 
 /** The delay before a progress message. A rejected request returns sooner than this. */
 const PROGRESS_DELAY_MS = 500;
@@ -47,14 +47,21 @@ const POLL_INTERVAL_MS = 50;
 export function runCommand(args: readonly string[], env: Environment, version: string): Promise<number> {
   return reportErrors(() => {
     const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
-    const [command = "help", ...operands] = positionals;
+    const [command = "help", ...operands] = withSubcommand(positionals);
     const extra = COMMANDS_WITH_OPERAND.has(command) ? operands[1] : operands[0];
     if (extra !== undefined) return usageError(`unexpected argument "${extra}" for ${command}`);
     if (values.token !== undefined && command !== "revoke") return usageError("--token applies only to revoke");
-    if (values.confirm !== undefined && command !== "recover") return usageError("--confirm applies only to recover");
+    if (values.confirm !== undefined && command !== "recover" && command !== "jobs forget") {
+      return usageError("--confirm applies only to recover and jobs forget NAME");
+    }
     if (values.version === true) return print(`tenure ${version}`);
     return dispatch(values.help === true ? "help" : command, operands[0], values, env);
   });
+}
+
+/** Without a name, `forget` is a prefix like any other. */
+function withSubcommand(words: readonly string[]): readonly string[] {
+  return words[0] === "jobs" && words[1] === "forget" && words.length > 2 ? ["jobs forget", ...words.slice(2)] : words;
 }
 
 /** Runs `work` and prints any error to standard error. Resolves to the exit status. */
@@ -82,6 +89,8 @@ async function dispatch(
       return showStatus(env, json);
     case "jobs":
       return showJobs(env, operand ?? "", json);
+    case "jobs forget":
+      return forgetJob(env, operand ?? "", confirm, json);
     case "locks":
       return showLocks(env, operand ?? "", json);
     case "revoke":
@@ -125,7 +134,26 @@ async function showStatus(env: Environment, asJson: boolean): Promise<number> {
 async function showJobs(env: Environment, prefix: string, asJson: boolean): Promise<number> {
   const all = await callSidecar(env, "/jobs");
   const response = { ...all, jobs: all.jobs.filter(({ name }) => name.startsWith(prefix)) };
+  if (prefix === "forget" && response.jobs.length === 0) return usageError("jobs forget requires the name of a job");
   return print(asJson ? formatJson(response) : renderJobs(response));
+}
+
+async function forgetJob(
+  env: Environment,
+  name: string,
+  confirm: string | undefined,
+  asJson: boolean,
+): Promise<number> {
+  if (confirm === name) {
+    const response = await callSidecar(env, "/jobs/forget", { name });
+    return print(asJson ? formatJson(response) : printable(`forgot the job ${name}`));
+  }
+  if (confirm !== undefined) return usageError("--confirm must repeat the name of the job");
+  const all = await callSidecar(env, "/jobs");
+  const jobs = all.jobs.filter((job) => job.name === name);
+  if (jobs.length === 0) throw new TenureError("job_not_found", `no job is named ${JSON.stringify(name)}`);
+  console.error(`${renderJobs({ ...all, jobs })}\n\n${forgetWarning(name)}`);
+  return EXIT.usage;
 }
 
 async function showLocks(env: Environment, prefix: string, asJson: boolean): Promise<number> {

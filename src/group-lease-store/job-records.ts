@@ -4,24 +4,31 @@
  */
 import * as v from "valibot";
 import type { GroupRecord } from "../ports/group-lease.ts";
-import type { JobRecord } from "../job-records/table.ts";
+import { historyOf, trimmed, withHistory } from "../job-records/history.ts";
+import { type JobRecord, withoutDetails } from "../job-records/table.ts";
 import { jobRecord } from "../schemas/state.ts";
 
 /**
- * Returns undefined if there are no records. The records at the end of the list have priority.
+ * Returns undefined if there are no records. The records at the end of the list have priority. Outcomes and other
+ * details use only the space that is left, because a lost record can repeat a run.
  *
  * @param maxBytes the limit on the result when it is itself encoded as a JSON string.
  */
 export function encodeJobs({ jobs = [] }: Pick<GroupRecord, "jobs">, maxBytes: number): string | undefined {
-  const encoded: string[] = [];
+  const fitting: JobRecord[] = [];
   let bytes = 4;
-  for (const record of jobs.toReversed()) {
-    const text = JSON.stringify(withLastOccurrence(record));
-    bytes += Buffer.byteLength(JSON.stringify(text));
-    if (bytes > maxBytes) break;
-    encoded.push(text);
+  for (const job of jobs.toReversed()) {
+    const record = withHistory(job, trimmed(historyOf(job), 1));
+    const size = sizeOf(withoutDetails(record));
+    if (bytes + size > maxBytes) break;
+    bytes += size;
+    fitting.push(record);
   }
-  return encoded.length === 0 ? undefined : `[${encoded.toReversed().join(",")}]`;
+  const encoded = fitting.map((record) => {
+    bytes += sizeOf(record) - sizeOf(withoutDetails(record));
+    return bytes > maxBytes ? withoutDetails(record) : record;
+  });
+  return encoded.length === 0 ? undefined : JSON.stringify(encoded.toReversed());
 }
 
 /** Ignores damaged text, because losing job records is better than being unable to form a group. */
@@ -30,8 +37,7 @@ export function decodeJobs(text: string | undefined): Pick<GroupRecord, "jobs"> 
   return success ? { jobs: output } : {};
 }
 
-/** Saves space by raising the floor over the earlier occurrences. */
-function withLastOccurrence(record: JobRecord): JobRecord {
-  const { occurrences, floor } = record;
-  return { ...record, occurrences: occurrences.slice(-1), floor: occurrences.at(-2)?.[0] ?? floor };
+/** The two quotation marks around the inner string leave room for a comma. */
+function sizeOf(record: JobRecord): number {
+  return Buffer.byteLength(JSON.stringify(JSON.stringify(record)));
 }

@@ -1,71 +1,23 @@
-/**
- * The operations on a job's record, and the rules by which the Raft leader decides them (docs/internals/jobs.md).
- *
- * Every operation is idempotent, because a member repeats it when the leader changes before it has responded.
- */
+/** Applies an operation to a job's record, and decides when a record expires (docs/internals/jobs.md). */
 import { unreachable } from "../base/assert.ts";
-import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES } from "../base/limits.ts";
-import type { JobRecord, Occurrence } from "./table.ts";
-
-/** A request to start a run. Its times are from the clock of the scheduler that sent it. */
-export interface JobClaim {
-  readonly kind: "claim";
-  readonly name: string;
-  readonly run: number;
-  readonly calledAt: number;
-  readonly startedAt: number;
-  readonly keepMs: number;
-  readonly dueAt: number | null;
-}
-
-export type JobOperation =
-  | JobClaim
-  /** Replaces the keep time of a run. A `keepUntil` of 0 also withdraws the run's claim on its occurrence. */
-  | { readonly kind: "amend"; readonly name: string; readonly run: number; readonly keepUntil: number }
-  /** Records the keep time of a released lock. */
-  | { readonly kind: "keep"; readonly name: string; readonly keepMs: number }
-  /** Merges a record that the member has brought from an earlier group. */
-  | { readonly kind: "restore"; readonly record: JobRecord };
-
-export type JobResult =
-  | { readonly kind: "recorded" }
-  /** `pod` started the job's last run. */
-  | { readonly kind: "duplicate"; readonly pod: string }
-  | { readonly kind: "full" };
-
-type History = Pick<JobRecord, "occurrences" | "floor">;
-
-const NO_HISTORY: History = { occurrences: [], floor: null };
-
-export function jobNameOf(operation: JobOperation): string {
-  return operation.kind === "restore" ? operation.record.name : operation.name;
-}
-
-/** Whether another run has started the claim's occurrence (J2). */
-export function hasOccurrenceStarted(record: JobRecord, claim: JobClaim): boolean {
-  if (claim.dueAt === null) return false;
-  const { occurrences, floor } = credibleHistory(record, claim);
-  const started = occurrences.find(([dueAt]) => dueAt === claim.dueAt);
-  if (started !== undefined) return started[1] !== claim.run;
-  return floor !== null && claim.dueAt <= floor;
-}
+import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS } from "../base/limits.ts";
+import { afterClaim, denialOf } from "./claim.ts";
+import { type History, historyOf, type ListedRun, NO_HISTORY, trimmed, withHistory } from "./history.ts";
+import type { JobOperation, JobResult, LeaderClocks } from "./operation.ts";
+import { afterAmendment, afterFinish } from "./outcome.ts";
+import { isRunning, type JobRecord, type RunState } from "./table.ts";
 
 /** Whether the record's keep time is running at this wall-clock time (J3, J6). */
 export function isKeptAt(record: JobRecord, wallMs: number): boolean {
-  return wallMs < record.keepUntil && isCredible(record, wallMs);
+  return wallMs < record.keepUntil && record.startedAt <= wallMs + MAX_JOB_CLOCK_ERROR_MS;
 }
 
-export function isDuplicate(record: JobRecord, claim: JobClaim): boolean {
-  if (hasOccurrenceStarted(record, claim)) return true;
-  if (isRepeated(record, claim) || (claim.dueAt !== null && record.dueAt !== null)) return false;
-  const { calledAt } = claim;
-  return isKeptAt(record, calledAt) || (calledAt < (record.earlierKeepUntil ?? 0) && isCredible(record, calledAt));
-}
-
-/** Whether the record prevents the operation. The keep time of a lock never replaces one that ends later. */
-export function isRefused(record: JobRecord, operation: JobOperation, wallMs: number): boolean {
-  if (operation.kind === "keep") return isKeptAt(record, wallMs + operation.keepMs);
-  return operation.kind === "claim" && isDuplicate(record, operation);
+/** Returns null unless the record prevents the operation. A lock's keep time never replaces one that ends later. */
+export function refusalOf(record: JobRecord, operation: JobOperation, clocks: LeaderClocks): JobResult | null {
+  const duplicate = { kind: "duplicate", pod: record.pod } as const;
+  if (operation.kind === "keep") return isKeptAt(record, clocks.wallMs + operation.keepMs) ? duplicate : null;
+  const denial = operation.kind === "claim" ? denialOf(record, operation, clocks.groupMs) : null;
+  return denial && { ...duplicate, denial };
 }
 
 /** Whether the record may be evicted from a full table (J7). */
@@ -78,30 +30,39 @@ export function unexpired(records: readonly JobRecord[], wallMs: number): readon
   return records.filter((record) => !hasExpired(record, wallMs));
 }
 
+/** An entry of the log cannot delete a record in 0.6.0, so a forgotten job keeps an empty one until it is evicted. */
+export function isForgotten({ run, startedAt }: JobRecord): boolean {
+  return run === null && startedAt === 0;
+}
+
 /**
  * Returns the job's record after the operation, which is `current` itself if nothing changes. The operation must not
  * have been refused.
- *
- * @param wallMs the leader's wall clock
  */
 export function recordAfter(
   current: JobRecord | undefined,
   operation: JobOperation,
   pod: string,
-  wallMs: number,
+  { wallMs, groupMs }: LeaderClocks,
 ): JobRecord | undefined {
   switch (operation.kind) {
     case "claim":
-      return afterClaim(current, operation, pod);
+      return afterClaim(current, operation, pod, groupMs);
+    case "finish":
+      return current && afterFinish(current, operation);
     case "amend":
       return current && afterAmendment(current, operation.run, operation.keepUntil);
     case "keep": {
       const { name, keepMs } = operation;
-      const { occurrences, floor } = current ?? NO_HISTORY;
-      return { name, run: null, pod, startedAt: wallMs, keepUntil: wallMs + keepMs, dueAt: null, occurrences, floor };
+      const record = { name, run: null, pod, startedAt: wallMs, keepUntil: wallMs + keepMs, dueAt: null };
+      const period = current?.period;
+      return withHistory({ ...record, ...(period && { period }) }, current ? historyOf(current) : NO_HISTORY);
     }
     case "restore":
       return mergeRecords(current, operation.record);
+    case "forget":
+      if (current === undefined || isForgotten(current)) return current;
+      return withHistory({ name: current.name, run: null, pod, startedAt: 0, keepUntil: 0, dueAt: null }, NO_HISTORY);
     default:
       return unreachable(operation);
   }
@@ -110,65 +71,27 @@ export function recordAfter(
 /** Combines two records of one job from different groups (J5). Returns `current` itself if `other` adds nothing. */
 export function mergeRecords(current: JobRecord | undefined, other: JobRecord): JobRecord {
   if (current === undefined) return other;
-  const floors = [current.floor, other.floor].filter((floor) => floor !== null);
+  const [ours, theirs] = [historyOf(current), historyOf(other)];
+  const floors = [ours.floor, theirs.floor].filter((floor) => floor !== null);
   const floor = floors.length === 0 ? null : Math.max(...floors);
-  const known = new Set(current.occurrences.map(([dueAt]) => dueAt));
-  const missing = other.occurrences.filter(([dueAt]) => !known.has(dueAt) && dueAt > (floor ?? -1));
+  const known = ours.runs.map((each) => mergeRun(each, theirs));
+  const isKnown = new Set(known.map(({ dueAt }) => dueAt));
+  const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
   const newer = other.startedAt > current.startedAt ? other : current;
-  if (newer === current && missing.length === 0 && floor === current.floor) return current;
-  return { ...newer, ...withOccurrences({ occurrences: current.occurrences, floor }, missing) };
+  const isUnchanged = missing.length === 0 && floor === ours.floor && known.every((run, at) => run === ours.runs[at]);
+  if (newer === current && isUnchanged) return current;
+  const history = trimmed({ runs: [...known, ...missing], floor });
+  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
+  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
 }
 
-function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod: string): JobRecord {
-  if (current !== undefined && isRepeated(current, claim)) return current;
-  const { name, run, calledAt, startedAt, keepMs, dueAt } = claim;
-  const history = current === undefined ? NO_HISTORY : credibleHistory(current, claim);
-  const keepUntil = keepMs === 0 ? 0 : calledAt + keepMs;
-  const added: readonly Occurrence[] = dueAt === null ? [] : [[dueAt, run]];
-  const earlier = current === undefined ? 0 : lastKeepEndBy(current, calledAt);
-  const record = { name, run, pod, startedAt, keepUntil, dueAt, ...withOccurrences(history, added) };
-  return earlier === 0 ? record : { ...record, earlierKeepUntil: earlier };
-}
-
-/** The latest keep time in the record that has ended by this wall-clock time, or 0 if there is none. */
-function lastKeepEndBy({ keepUntil, earlierKeepUntil = 0 }: JobRecord, wallMs: number): number {
-  return Math.max(0, ...[keepUntil, earlierKeepUntil].filter((end) => end <= wallMs));
-}
-
-function afterAmendment(current: JobRecord, run: number, keepUntil: number): JobRecord {
-  const occurrences = current.occurrences.filter((occurrence) => keepUntil > 0 || occurrence[1] !== run);
-  // A later run has its own keep time.
-  const amended = { ...current, occurrences, ...(current.run === run && { keepUntil }) };
-  const isUnchanged = amended.keepUntil === current.keepUntil && occurrences.length === current.occurrences.length;
-  return isUnchanged ? current : amended;
-}
-
-/** Whether the record already contains this claim. A claim that has been withdrawn must be recorded again. */
-export function isRepeated(record: JobRecord, { run, dueAt }: JobClaim): boolean {
-  if (dueAt === null) return record.run === run && record.keepUntil > 0;
-  return record.occurrences.some((occurrence) => occurrence[0] === dueAt && occurrence[1] === run);
-}
-
-/** Drops the oldest occurrences beyond the limit, and raises the floor so that they still count as started. */
-function withOccurrences({ occurrences, floor }: History, added: readonly Occurrence[]): History {
-  const all = [...occurrences, ...added].toSorted(([a], [b]) => a - b);
-  const dropped = all.at(-MAX_JOB_OCCURRENCES - 1)?.[0];
-  return {
-    occurrences: all.slice(-MAX_JOB_OCCURRENCES),
-    floor: dropped === undefined ? floor : Math.max(floor ?? 0, dropped),
-  };
-}
-
-/** One pod whose clock is far ahead must not block a job until the other clocks have caught up (J6). */
-function isCredible({ startedAt }: JobRecord, wallMs: number): boolean {
-  return startedAt <= wallMs + MAX_JOB_CLOCK_ERROR_MS;
-}
-
-/** The same rule for occurrences. */
-function credibleHistory({ occurrences, floor }: History, { calledAt, dueAt }: JobClaim): History {
-  const horizon = Math.max(calledAt, dueAt ?? 0) + MAX_JOB_CLOCK_ERROR_MS;
-  return {
-    occurrences: occurrences.filter(([at]) => at <= horizon),
-    floor: floor !== null && floor <= horizon ? floor : null,
-  };
+/** An occurrence stays failed only if the other record rules out that a retry has started (J10). */
+function mergeRun(ours: ListedRun, { runs, floor }: History): ListedRun {
+  const theirs = runs.find(({ dueAt }) => dueAt === ours.dueAt);
+  const hasEnded = (state: RunState): boolean => !isRunning(state) && state !== "unknown";
+  if (theirs === undefined) {
+    return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
+  }
+  if (theirs.run === ours.run) return isRunning(ours.state) && hasEnded(theirs.state) ? theirs : ours;
+  return ours.state === "failed" && theirs.state !== "failed" ? theirs : ours;
 }

@@ -10,7 +10,33 @@ import { MAX_JOB_RECORDS } from "../base/limits.ts";
 /** An occurrence that has started, and the run that claimed it. */
 export type Occurrence = readonly [dueAt: number, run: number];
 
-export interface JobRecord {
+/** How a run has ended. It is `unknown` if the client or a sidecar could not report that. */
+export const RUN_OUTCOMES = ["succeeded", "failed", "interrupted", "unknown"] as const;
+export type RunOutcome = (typeof RUN_OUTCOMES)[number];
+
+/** `retrying` is a run in progress that repeats a failed one. */
+export const RUN_STATES = ["running", "retrying", ...RUN_OUTCOMES] as const;
+export type RunState = (typeof RUN_STATES)[number];
+
+export function isRunning(state: RunState | null | undefined): boolean {
+  return state === "running" || state === "retrying";
+}
+
+/** The fields that 0.6.0 discards. Without them, every outcome is unknown and no run is retried. */
+interface RecordDetails {
+  /** The state of the last run. Absent if it is unknown. */
+  readonly state?: RunState;
+  /** The duration of the last run, once it has reported its end. */
+  readonly durationMs?: number;
+  /** The state of each of `occurrences`, as one letter. Absent if all are unknown. */
+  readonly states?: string;
+  /** The keep time that the last run requested, unless that is 0. */
+  readonly keepMs?: number;
+  /** The longest period that is in use, and its latest occurrence (J12). */
+  readonly period?: readonly [periodMs: number, dueAt: number];
+}
+
+export interface JobRecord extends RecordDetails {
   readonly name: string;
   /** A hash of the last run's ID, or null if the record is the keep time of a lock that was released. */
   readonly run: number | null;
@@ -24,8 +50,14 @@ export interface JobRecord {
   readonly dueAt: number | null;
   /** The latest occurrences that have started, in ascending order. At most MAX_JOB_OCCURRENCES. */
   readonly occurrences: readonly Occurrence[];
-  /** Every occurrence up to this time counts as started. Null until one has been dropped from `occurrences`. */
+  /** An unlisted occurrence up to this time may have started. Null until one has been dropped from `occurrences`. */
   readonly floor: number | null;
+}
+
+export function withoutDetails(record: JobRecord): JobRecord {
+  const { name, run, pod, startedAt, keepUntil, earlierKeepUntil, dueAt, occurrences, floor } = record;
+  const earlier = earlierKeepUntil !== undefined && { earlierKeepUntil };
+  return { name, run, pod, startedAt, keepUntil, ...earlier, dueAt, occurrences, floor };
 }
 
 /** The payload of a log entry. */

@@ -21,6 +21,9 @@ export function toNodeEvent(
     case "waiting":
     case "renewed":
     case "transferFailed":
+    case "jobEnded":
+    case "jobAhead":
+    case "jobForgotten":
       return event;
     case "leaderChanged":
       return { kind: "leaderChanged", leader: nameOf(event.leader, core), term: event.term };

@@ -75,19 +75,18 @@ export class TenureNode {
       observe: (event) => this.observe(event),
     });
     this.peers = new Peers(name, transport, () => this.replicas.membership());
-    const supportsJobs = (peer: Member): boolean => this.peers.supportsRevision(MIN_REVISION_JOBS, peer);
     this.#snapshots = new SnapshotTransfer({
       clock,
       recordsPerPart: limits.snapshotPartRecords,
       newId: () => entropy.seed(),
-      supportsJobs,
+      supportsJobs: (peer) => this.peers.supportsRevision(MIN_REVISION_JOBS, peer),
       send: (to, message) => this.#sendSnapshotMessage(to, message),
     });
     this.replicas = new ReplicaManager({
       node: options,
       pod: this.pod,
       snapshots: this.#snapshots,
-      supportsJobs,
+      supportsRevision: (revision, peer) => this.peers.supportsRevision(revision, peer),
       observe: (event) => this.observe(event),
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
       changed: (now) => this.notifyChange(now),

@@ -39,7 +39,7 @@ export function storedPodUid(podUid: string | null): string {
   return `${podUid ?? ""}+tickets`;
 }
 
-export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "snapshots" | "supportsJobs"> {
+export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "snapshots" | "supportsRevision"> {
   readonly node: NodeOptions;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;

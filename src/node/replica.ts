@@ -66,7 +66,7 @@ export interface ReplicaOptions {
   readonly node: ReplicaDependencies;
   readonly pod: PodState;
   readonly snapshots: Pick<SnapshotTransfer, "prepare">;
-  readonly supportsJobs: (peer: Member) => boolean;
+  readonly supportsRevision: (revision: number, peer: Member) => boolean;
   readonly self: Member;
   /** False for an incarnation that an older version created, because that version could resume it. */
   readonly supportsTickets: boolean;
@@ -166,7 +166,8 @@ export class Replica {
       clock,
       maxJobs: this.#limits.maxJobs,
       operations: pod.jobs,
-      supportsJobs: options.supportsJobs,
+      leaseDurationMs: node.timing.leaseDurationMs,
+      supportsRevision: options.supportsRevision,
       send: (to, message) => {
         transport.send(to, message);
       },
@@ -386,7 +387,7 @@ export class Replica {
       }
     }
     this.#watchHolder(now);
-    this.jobs.afterBatch(batch);
+    this.jobs.afterBatch(batch, now);
     this.#shutdown.wake();
     // After a handover, this sends the lock table directly behind the handover message.
     this.namedLocks.step({ kind: "tick" });

@@ -4,6 +4,7 @@
  */
 import { ERRORS } from "../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../base/limits.ts";
+import { RUN_OUTCOMES } from "../job-records/table.ts";
 import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
 import type { Counter, Histogram } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
@@ -37,6 +38,12 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
     ["outcome"],
   );
   for (const outcome of JOB_REQUEST_OUTCOMES) jobRequests.inc({ outcome }, 0);
+  const jobRuns = factory.counter(
+    "tenure_job_runs_total",
+    "Number of job runs whose end this pod has recorded as the Raft leader, by outcome: succeeded, failed, interrupted or unknown.",
+    ["outcome"],
+  );
+  for (const outcome of RUN_OUTCOMES) jobRuns.inc({ outcome }, 0);
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
@@ -51,6 +58,7 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
       else if (event.kind === "fault" || event.kind === "fatal") faults.inc({ code: event.code });
       else if (event.kind === "peerRoundTrip") observeRoundTrip(event.peer, event.durationMs);
       else if (event.kind === "jobRequested") jobRequests.inc({ outcome: event.outcome });
+      else if (event.kind === "jobEnded") jobRuns.inc({ outcome: event.outcome });
       else if (event.kind === "lockHeld") lockWait.observe(event.waitedMs / 1_000);
       else if (event.kind === "lockGivenBack") lockHold.observe(event.heldMs / 1_000);
       else if (event.kind === "locksLapsed") lockLapses.inc(event.count);

@@ -37,6 +37,9 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   lockGivenBack: { level: "debug", text: "released a named lock" },
   lockRevoked: { level: "info", text: "revoking a named lock at an operator's request" },
   jobRequested: { level: "debug", text: "decided a request to start a scheduled job" },
+  jobEnded: { level: "debug", text: "a scheduled job has ended" },
+  jobAhead: { level: "warn", text: "a scheduled job is dated far ahead; check its due time and the pod's clock" },
+  jobForgotten: { level: "info", text: "reset the record of a job at an operator's request" },
   locksLapsed: { level: "warn", text: "lost named locks: they expired before they could be renewed" },
   transferStarted: { level: "info", text: "handing over leadership" },
   transferFailed: { level: "warn", text: "handover failed; stepping down" },
@@ -63,6 +66,11 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
   if (event.kind === "leaderChanged" && event.leader === null) return { level, text: "no Raft leader is known" };
   if (event.kind === "drained" && !event.confirmed) {
     return { level: "warn", text: "drain timed out: the application did not confirm that it has stopped" };
+  }
+  if (event.kind === "jobRequested" && event.routine === false)
+    return { level: "warn", text: "skipped a scheduled job" };
+  if (event.kind === "jobEnded" && (event.outcome === "failed" || event.outcome === "interrupted")) {
+    return { level: "warn", text: "a scheduled job has failed or was interrupted" };
   }
   if (event.kind === "electionEnded" && event.outcome === "won") return { level: "info", text };
   return { level: isRepetition(event, previous) ? "debug" : level, text };

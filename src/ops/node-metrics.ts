@@ -2,6 +2,7 @@
  * Gauges that are sampled from the node at each scrape. They all come from one sample, so a scrape never shows a leader
  * without a token.
  */
+import { LISTED_OUTCOMES } from "../ports/application.ts";
 import { LOCK_STATES, type NodeSample, ROLES } from "../ports/observer.ts";
 import type { Gauge } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
@@ -47,6 +48,11 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     ["state"],
   );
   const jobRecords = gauge("job_records", "Number of job records in this pod's replica. The limit is 8,192.");
+  const jobs = factory.gauge(
+    "tenure_jobs",
+    "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
+    ["outcome"],
+  );
   const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz.");
 
   return (sample, ready) => {
@@ -74,6 +80,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);
     jobRecords.set(sample.jobRecords);
+    for (const outcome of LISTED_OUTCOMES) jobs.set({ outcome }, sample.jobs[outcome]);
     readiness.set(Number(ready));
   };
 }

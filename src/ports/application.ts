@@ -4,6 +4,7 @@
  * The status is computed from the clocks on every call and is never cached. Whenever leadership is uncertain, the
  * status is "not the leader". The response types are serialized directly, so their field names are public.
  */
+import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
 
@@ -208,7 +209,13 @@ export interface JobListing {
   readonly startedAt: number;
   readonly dueAt: number | null;
   readonly keepUntil: number | null;
+  /** Null for the keep time of a lock, which is not a run. */
+  readonly outcome: ListedOutcome | null;
+  readonly durationMs: number | null;
 }
+
+export const LISTED_OUTCOMES = ["running", ...RUN_OUTCOMES] as const;
+export type ListedOutcome = (typeof LISTED_OUTCOMES)[number];
 
 /** Read-only views of the group for operators. */
 export interface Overview {

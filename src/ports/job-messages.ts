@@ -1,6 +1,6 @@
 /** The peer messages of job records (docs/internals/jobs.md). Their field names are part of the peer protocol. */
 import type { Term } from "../base/types.ts";
-import type { JobOperation, JobResult } from "../job-records/rules.ts";
+import type { JobOperation, JobResult } from "../job-records/operation.ts";
 import type { JobRecord } from "../job-records/table.ts";
 import type { InstallSnapshot } from "../raft/message.ts";
 import type { Snapshot } from "./storage.ts";
@@ -13,6 +13,8 @@ export interface JobRequest {
   readonly round: number;
   readonly bootId: number;
   readonly seq: number;
+  /** Revision 5. The member's wall clock, in milliseconds since the Unix epoch (J6). */
+  readonly wallMs?: number;
   readonly operations: readonly JobOperation[];
 }
 

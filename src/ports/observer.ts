@@ -6,7 +6,8 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
-import { ROLES, type Role } from "../raft/effect.ts";
+import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
+import type { ListedOutcome } from "./application.ts";
 
 export { ROLES, type Role };
 
@@ -48,7 +49,15 @@ export type NodeEvent =
   /** An operator in the pod `requestedBy` has revoked a hold in this pod. */
   | { readonly kind: "lockRevoked"; readonly name: string; readonly token: FencingToken; readonly requestedBy: string }
   /** A request of this pod to start a scheduled job has been decided. */
-  | { readonly kind: "jobRequested"; readonly name: string; readonly outcome: JobRequestOutcome }
+  | {
+      readonly kind: "jobRequested";
+      readonly name: string;
+      readonly outcome: JobRequestOutcome;
+      /** Why the job was not started. */
+      readonly reason?: string;
+      readonly routine?: boolean;
+    }
+  | JobEvent
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] }
   | { readonly kind: "transferStarted"; readonly target: string; readonly term: Term }
@@ -124,4 +133,6 @@ export interface NodeSample {
   /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
   readonly locks: Readonly<Record<LockState, number>> | null;
   readonly jobRecords: number;
+  /** The number of jobs by the outcome of their last run. */
+  readonly jobs: Readonly<Record<ListedOutcome, number>>;
 }

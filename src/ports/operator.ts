@@ -57,6 +57,8 @@ export interface Operator {
   revoke(name: string, token: FencingToken | null): Promise<RevokeResponse>;
   /** Like `Application.transfer`, in whichever pod holds the default lock. Also rejects with `pod_unavailable`. */
   transfer(to: string | null): Promise<TransferResponse>;
+  /** Resets the record of a job, so that any occurrence can run. Rejects with `job_not_found` or `pod_unavailable`. */
+  forgetJob(name: string): Promise<void>;
 }
 
 /** The maximum number of locks in one response, which keeps a frame well below its size limit. */

@@ -13,7 +13,19 @@ export interface JobRun {
   readonly keepMs: number;
   readonly dueAt?: number;
   readonly name?: string;
+  /** The period from which the client has derived `dueAt`. */
+  readonly periodMs?: number;
+  readonly retryFailed?: boolean;
 }
+
+/** Why a job was denied, for the client's log. */
+export interface JobSkip {
+  readonly message: string;
+  /** Another process has simply run the same occurrence, so the skip needs no warning. */
+  readonly routine: boolean;
+}
+
+export const REPORTED_OUTCOMES = ["succeeded", "failed", "interrupted"] as const;
 
 export interface AcquireMessage {
   readonly op: "acquire";
@@ -47,6 +59,8 @@ export interface ReleaseMessage {
   readonly name?: string;
   readonly token?: FencingToken;
   readonly keepMs?: number;
+  /** How a job has ended. */
+  readonly outcome?: (typeof REPORTED_OUTCOMES)[number];
 }
 
 export type ClientMessage =
@@ -79,9 +93,9 @@ export interface Obstacle {
 
 export type SessionEvent =
   | { readonly event: "hello"; readonly leaseMs: number }
-  | ({ readonly event: "granted" } & GrantFields & EchoedDeadline)
+  | ({ readonly event: "granted"; readonly recordsOutcome?: true } & GrantFields & EchoedDeadline)
   | ({ readonly event: "renewed" } & EchoedDeadline)
-  | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle)
+  | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle & Partial<JobSkip>)
   | { readonly event: "wanted"; readonly id: number; readonly name: string; readonly wanted: boolean }
   | ({ readonly event: "lost"; readonly reason: LossReason } & GrantFields)
   | { readonly event: "error"; readonly id?: number; readonly code: ErrorCode; readonly message: string };

@@ -50,6 +50,7 @@ export const MIN_REVISION_SHARES = 3;
 export const MIN_REVISION_TICKETS = 4;
 /** The first protocol revision that supports job records. */
 export const MIN_REVISION_JOBS = 4;
+export const MIN_REVISION_JOB_OUTCOMES = 5;
 /** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
 export const MIN_REVISION_FAIRNESS = 5;
 /** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */

@@ -22,7 +22,8 @@
 import type { HolderMs, LogIndex, Member, MemberId, Term } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
-import type { JobOperation, JobResult } from "../job-records/rules.ts";
+import type { JobOperation, JobResult, LeaderClocks } from "../job-records/operation.ts";
+import type { RunOutcome } from "../job-records/table.ts";
 import type { Message } from "./message.ts";
 import type { TicketPlan, TicketPolicy } from "./ticket-state.ts";
 
@@ -76,7 +77,7 @@ export interface PeerInput {
 }
 
 /** Operations on job records from one pod. They are ignored unless the given leadership is still current. */
-export interface JobBatch {
+export interface JobBatch extends LeaderClocks {
   readonly kind: "recordJobs";
   /** Echoed in the `jobsDecided` event. */
   readonly id: number;
@@ -84,10 +85,16 @@ export interface JobBatch {
   readonly firstRound: number;
   readonly pod: string;
   readonly operations: readonly JobOperation[];
-  /** The leader's wall clock, in milliseconds since the Unix epoch. */
-  readonly wallMs: number;
   readonly maxJobs: number;
 }
+
+/** A change that the leader has made to a job's record. `pod` has requested the change. */
+export type JobEvent = { readonly name: string; readonly pod: string } & (
+  | { readonly kind: "jobEnded"; readonly outcome: RunOutcome; readonly durationMs: number | null }
+  /** The call time or the due time of a run is `aheadMs` ahead of the group's clocks. */
+  | { readonly kind: "jobAhead"; readonly aheadMs: number }
+  | { readonly kind: "jobForgotten" }
+);
 
 /** A single-server membership change (dissertation, 4.1 and 4.2.1). */
 export type MemberChange =
@@ -139,6 +146,7 @@ export type CoreEvent =
       readonly results: readonly JobResult[];
       readonly index: LogIndex;
     }
+  | JobEvent
   | { readonly kind: "transferStarted"; readonly target: Member; readonly term: Term }
   | { readonly kind: "transferFailed"; readonly term: Term }
   | { readonly kind: "configurationChanged"; readonly configuration: Configuration }

@@ -4,19 +4,14 @@
  * A record travels in a no-op entry, which every version stores and commits. Versions before 0.6.0 drop the record.
  */
 import { logIndex, type Now } from "../base/types.ts";
-import {
-  hasExpired,
-  isRefused,
-  jobNameOf,
-  type JobOperation,
-  type JobResult,
-  recordAfter,
-} from "../job-records/rules.ts";
+import { isAhead } from "../job-records/claim.ts";
+import { jobNameOf, type JobOperation, type JobResult } from "../job-records/operation.ts";
+import { hasExpired, recordAfter, refusalOf } from "../job-records/rules.ts";
 import { type JobChange, type JobRecord, JobTable } from "../job-records/table.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound } from "./replication.ts";
 import type { CoreState } from "./state.ts";
-import type { JobBatch } from "./effect.ts";
+import type { JobBatch, JobEvent } from "./effect.ts";
 
 /** The job records at the end of the log: the committed table, overlaid with the entries that follow it. */
 export class LatestJobs {
@@ -79,6 +74,8 @@ export function recordJobs(state: CoreState, batch: JobBatch, now: Now, out: Out
     decide(jobs, operation, batch, (job) => {
       jobs.apply(job);
       appendAsLeader(state, { kind: "noop", index: logIndex(log.lastIndex + 1), term, job }, out);
+      const event = eventOf(operation, job.record, batch);
+      if (event !== null) out.event(event);
     }),
   );
   // The results may depend on any entry of the log, including those of earlier leaders.
@@ -90,12 +87,14 @@ export function recordJobs(state: CoreState, batch: JobBatch, now: Now, out: Out
 function decide(
   jobs: LatestJobs,
   operation: JobOperation,
-  { pod, wallMs, maxJobs }: JobBatch,
+  batch: JobBatch,
   append: (change: JobChange) => void,
 ): JobResult {
   const current = jobs.get(jobNameOf(operation));
-  if (current !== undefined && isRefused(current, operation, wallMs)) return { kind: "duplicate", pod: current.pod };
-  const record = recordAfter(current, operation, pod, wallMs);
+  const { pod, wallMs, maxJobs } = batch;
+  const refusal = current === undefined ? null : refusalOf(current, operation, batch);
+  if (refusal !== null) return refusal;
+  const record = recordAfter(current, operation, pod, batch);
   if (record === undefined || record === current) return { kind: "recorded" };
   if (current !== undefined || jobs.size < maxJobs) {
     append({ record });
@@ -106,6 +105,17 @@ function decide(
   if (evicts === undefined) return { kind: "full" };
   append({ record, evicts });
   return { kind: "recorded" };
+}
+
+function eventOf(operation: JobOperation, record: JobRecord, batch: JobBatch): JobEvent | null {
+  const [{ name }, { pod, groupMs }] = [record, batch];
+  if (operation.kind === "forget") return { kind: "jobForgotten", name, pod };
+  if (operation.kind === "finish") {
+    const { run, outcome, durationMs } = operation;
+    return { kind: "jobEnded", name, pod: record.run === run ? record.pod : pod, outcome, durationMs };
+  }
+  if (operation.kind !== "claim" || !isAhead(operation, groupMs)) return null;
+  return { kind: "jobAhead", name, pod, aheadMs: Math.max(operation.startedAt, operation.dueAt ?? 0) - groupMs };
 }
 
 function* uncommittedChanges({ log, commitIndex }: CoreState): Iterable<JobChange> {

@@ -22,7 +22,7 @@ import type { TenureHistory } from "../lease/register.ts";
 import { isLockName } from "../lock-protocol/name.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.ts";
-import type { JobChange, JobRecord } from "../job-records/table.ts";
+import { type JobChange, type JobRecord, RUN_STATES } from "../job-records/table.ts";
 
 export type Schema<T> = v.GenericSchema<unknown, T>;
 
@@ -119,6 +119,11 @@ export const jobRecord: Schema<JobRecord> = v.object({
   dueAt: v.nullable(jobTime),
   occurrences: list(v.strictTuple([jobTime, count]), 0, MAX_JOB_OCCURRENCES),
   floor: v.nullable(jobTime),
+  state: v.exactOptional(v.picklist(RUN_STATES)),
+  durationMs: v.exactOptional(count),
+  states: v.exactOptional(v.pipe(v.string(), v.regex(/^[a-z]+$/u), v.maxLength(MAX_JOB_OCCURRENCES))),
+  keepMs: v.exactOptional(count),
+  period: v.exactOptional(v.strictTuple([count, jobTime])),
 });
 const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });
 const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));

@@ -9,6 +9,7 @@ import { isJobMessage, withJobs } from "../ports/job-messages.ts";
 import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
 import {
   MIN_REVISION_FAIRNESS,
+  MIN_REVISION_JOB_OUTCOMES,
   MIN_REVISION_JOBS,
   MIN_REVISION_LOCKS,
   MIN_REVISION_SHARES,
@@ -18,6 +19,7 @@ import {
   REVISION,
 } from "../ports/transport.ts";
 import type { Configuration, Member } from "../raft/entry.ts";
+import { withoutOutcomes } from "./without-outcomes.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
 
@@ -74,7 +76,9 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
   if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
-  const supported = revision < MIN_REVISION_JOBS ? withoutJobs(message) : message;
+  const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(message) : message;
+  if (known === null) return null;
+  const supported = revision < MIN_REVISION_JOBS ? withoutJobs(known) : known;
   const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;

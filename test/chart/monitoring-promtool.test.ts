@@ -7,6 +7,8 @@ import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
 import { createMetrics } from "../../src/ops/metrics.ts";
+import { RUN_OUTCOMES } from "../../src/job-records/table.ts";
+import { LISTED_OUTCOMES } from "../../src/ports/application.ts";
 import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/ports/observer.ts";
 import {
   alertsOf,
@@ -127,6 +129,8 @@ describe("the number of series", () => {
       tenure_faults_total: Object.keys(ERRORS).length,
       tenure_elections_total: ELECTION_OUTCOMES.length,
       tenure_job_requests_total: JOB_REQUEST_OUTCOMES.length,
+      tenure_job_runs_total: RUN_OUTCOMES.length,
+      tenure_jobs: LISTED_OUTCOMES.length,
       tenure_raft_role: 6,
       tenure_members: 2,
       tenure_locks: 3,

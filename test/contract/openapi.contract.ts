@@ -156,6 +156,7 @@ function cases(): Case[] {
     [200, "POST", "/transfer", "{}"],
     [200, "POST", "/cluster/transfer", "{}"],
     [200, "POST", "/cluster/revoke", '{"name":"report"}'],
+    [200, "POST", "/jobs/forget", '{"name":"nightly-report"}'],
     [200, "PUT", "/eligibility", '{"eligible":false}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
@@ -183,6 +184,7 @@ function cases(): Case[] {
   }
   list.push({ status: 409, request: { method: "POST", path: "/locks/report/resign" } });
   list.push({ status: 409, request: { method: "POST", path: "/cluster/revoke", body: '{"name":"report"}' } });
+  list.push({ status: 404, request: { method: "POST", path: "/jobs/forget", body: '{"name":"report"}' } });
   for (const path of ["/init", "/rescue"]) {
     const request = { path, method: "POST", body: "{}" };
     list.push({ status: 409, request }, { status: 403, request: { ...request, headers: foreignHost } });

@@ -1,5 +1,5 @@
 /** Scheduled jobs in simulated groups: the rules J1 to J9 of docs/internals/jobs.md. */
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { COMPACT_AFTER_ENTRIES } from "../../src/base/limits.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
@@ -25,16 +25,6 @@ async function runWithoutSession(pods: JobPods, pod: number, name: string, keepM
   expect(await tryLock(pods, pod, name)).toMatchObject({ isLeader: true });
   pods.locks(pod).resign(name, "legacy", null, keepMs);
   await pods.world.run(20);
-}
-
-/** Makes all other pods treat this one as a version without job records. */
-function pretendOld({ world }: JobPods, old: number): void {
-  for (const pod of world.ordinals()) {
-    const { peers } = world.node(pod);
-    vi.spyOn(peers, "supportsRevision").mockImplementation(
-      (revision, { name }) => revision < 4 || name !== `app-${old}`,
-    );
-  }
 }
 
 describe("occurrences", () => {
@@ -288,7 +278,7 @@ describe.each(["leader", "follower"])("with an older %s", (role) => {
     const pods = await JobPods.start(3);
     const [leader = 0, follower = 1, runner = 2] = pods.byRole;
     const old = role === "leader" ? leader : follower;
-    pretendOld(pods, old);
+    pods.pretendRevision(old, 3);
     expect(await pods.run(runner, { dueAt: pods.now(), keepMs: 4 * D })).toBe("started");
     expect(pods.records(leader)).toHaveLength(role === "leader" ? 0 : 1);
     const waiter = { name: "report", client: "waiter", wants: "lock" } as const;
@@ -361,6 +351,8 @@ describe("retained locks", () => {
   it.each(Object.entries(events))("stay unavailable but leave the lock limit free after %s", async (_, event) => {
     const pods = await JobPods.start(3, { limits });
     const [leader = 0, runner = 1, other = 2] = pods.byRole;
+    // Under a later leader, a job's lock is not retained.
+    pods.pretendRevision(leader, 4);
     for (const lock of names) expect(await pods.run(runner, { lock, keepMs })).toBe("started");
     expect(await pods.run(runner, { lock: "e", keepMs })).toBe("too_many_jobs");
     await pods.world.run(D / 2);

@@ -7,6 +7,7 @@ export type Model =
   | "named-locks"
   | "recovery-tickets"
   | "bootstrap-wait"
+  | "job-retries"
   | "jobs"
   | "long-grants"
   | "token-ceiling"
@@ -67,6 +68,7 @@ const casesOf =
 
 export const tickets = casesOf("recovery-tickets", "tickets");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
+export const jobRetries = casesOf("job-retries", "jobs, retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");

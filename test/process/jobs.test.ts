@@ -1,4 +1,4 @@
-/** Job records on real sidecars: a full table on the wire and on disk, and rolling updates from and to 0.5.0. */
+/** Job records on real sidecars: a full table on the wire and on disk, and rolling updates from and to releases. */
 import { once } from "node:events";
 import { request } from "node:http";
 import type { Socket } from "node:net";
@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
 import { MAX_JOB_RECORDS, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
 import type { JobListResponse } from "../../src/ports/application.ts";
-import type { JobRun, SessionEvent } from "../../src/ports/session.ts";
+import type { JobRun, ReleaseMessage, SessionEvent } from "../../src/ports/session.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
@@ -19,7 +19,7 @@ const SETTINGS = { leaseDuration: "2s", heartbeatInterval: "400ms", env: { TENUR
 let lastId = 0;
 
 /** Resolves to "started", the reason of the denial, or the code of the error. */
-type RunJob = (name: string, job?: Partial<JobRun>) => Promise<string>;
+type RunJob = (name: string, job?: Partial<JobRun>, outcome?: ReleaseMessage["outcome"]) => Promise<string>;
 
 /** Opens a session whose jobs finish as soon as they have started. */
 async function connect({ ports }: Sidecar): Promise<RunJob> {
@@ -32,28 +32,47 @@ async function connect({ ports }: Sidecar): Promise<RunJob> {
   socket.setNoDelay().once("close", () => clearInterval(renewals));
   onTestFinished(() => void socket.destroy());
   const waiting = new Map<number | undefined, (result: string) => void>();
+  const outcomes = new Map<number, string | undefined>();
   const lines = createInterface(socket).on("error", () => socket.destroy());
   lines.on("line", (line) => {
     const event = JSON.parse(line) as SessionEvent;
-    if (event.event === "granted") send({ op: "release", id: event.id });
+    if (event.event === "granted") send({ op: "release", id: event.id, outcome: outcomes.get(event.id) });
     if (event.event === "granted") waiting.get(event.id)?.("started");
     else if (event.event === "denied") waiting.get(event.id)?.(event.reason);
     else if (event.event === "error") waiting.get(event.id)?.(event.code);
   });
-  return (name, fields) =>
+  return (name, fields, outcome) =>
     new Promise((resolve) => {
       const id = (lastId += 1);
       waiting.set(id, resolve);
+      outcomes.set(id, outcome);
       const job = { run: `r${id}`, calledAt: Date.now(), keepMs: HOUR_MS, ...fields };
       send({ op: "acquire", id, name, at: performance.now(), job });
     });
 }
 
+async function jobsOf(member: Sidecar): Promise<JobListResponse["jobs"]> {
+  return (JSON.parse((await member.request("GET", "/jobs")).text) as JobListResponse).jobs;
+}
+
 async function untilRecorded(group: LocalGroup, member: Sidecar, count: number): Promise<void> {
-  await group.until(`${count} records in ${member.name}`, async () => {
-    const { jobs } = JSON.parse((await member.request("GET", "/jobs")).text) as JobListResponse;
-    return jobs.length === count || null;
-  });
+  await group.until(`${count} records in ${member.name}`, async () => (await jobsOf(member)).length === count || null);
+}
+
+async function untilFailed(group: LocalGroup, member: Sidecar, name: string): Promise<void> {
+  const isFailed = (job: JobListResponse["jobs"][number]): boolean => job.name === name && job.outcome === "failed";
+  await group.until(`the failure of ${name}`, async () => (await jobsOf(member)).some(isFailed) || null);
+}
+
+/** Starts a group of 0.6.0. The pods that are added to `upgraded` run the current version from their next start. */
+async function startReleasedGroup(size: number): Promise<{ group: LocalGroup; upgraded: Set<string> }> {
+  const temporary = await createTemporaryDirectory();
+  onTestFinished(() => temporary.remove());
+  const released = await unpackProgram("0.6.0", temporary.path);
+  const upgraded = new Set<string>();
+  const group = await createGroup({ size, main: (name) => (upgraded.has(name) ? MAIN : released), ...SETTINGS });
+  await Promise.all(group.names.map((name) => group.startMember(name)));
+  return { group, upgraded };
 }
 
 async function replace(group: LocalGroup, name: string): Promise<Sidecar> {
@@ -123,5 +142,63 @@ it(
     await group.member(second).crash();
     await group.startMember(second);
     await group.untilFormed();
+  },
+);
+
+it("rolling updates from and to 0.6.0 keep the records", { timeout: TIMEOUT_MS }, async () => {
+  const { group, upgraded } = await startReleasedGroup(3);
+  const old = await group.untilFormed();
+  const order = [...group.othersThan(old).map(({ name }) => name), old.name];
+  const [dueAt, names] = [Date.now(), ["before"]];
+  expect(await (await connect(old))("before", { dueAt })).toBe("started");
+
+  for (const isUpgrade of [true, false]) {
+    for (const name of order) {
+      if (isUpgrade) upgraded.add(name);
+      else upgraded.delete(name);
+      const run = await connect(await replace(group, name));
+      for (const job of names) expect(await run(job, { dueAt, retryFailed: true }), job).toBe("already-ran");
+      names.push(`${isUpgrade ? "upgraded" : "rolled-back"}/${name}`);
+      expect(await run(names.at(-1) ?? "", { dueAt }, "succeeded")).toBe("started");
+    }
+    if (!isUpgrade) break;
+    const leader = await group.untilFormed();
+    const run = await connect(leader);
+    expect(await run("flaky", { dueAt }, "failed")).toBe("started");
+    await untilFailed(group, leader, "flaky");
+    expect(await run("flaky", { dueAt, retryFailed: true }, "succeeded")).toBe("started");
+    names.push("flaky");
+  }
+});
+
+it.each(["disk", "group lease"])(
+  "0.6.0 and this version read each other's records in the %s",
+  { timeout: TIMEOUT_MS },
+  async (store) => {
+    const { group, upgraded } = await startReleasedGroup(1);
+    const first = await group.untilFormed();
+    const restart = async (): Promise<Sidecar> => {
+      if (store === "group lease") return replace(group, first.name);
+      await group.member(first.name).crash();
+      await group.startMember(first.name);
+      return group.untilFormed();
+    };
+    const dueAt = Date.now();
+    expect(await (await connect(first))("before", { dueAt })).toBe("started");
+
+    upgraded.add(first.name);
+    const current = await restart();
+    expect(await jobsOf(current)).toMatchObject([{ name: "before", dueAt, outcome: "unknown" }]);
+    const run = await connect(current);
+    expect(await run("before", { dueAt, retryFailed: true })).toBe("already-ran");
+    expect(await run("after", { dueAt, periodMs: HOUR_MS }, "failed")).toBe("started");
+    await untilFailed(group, current, "after");
+    // A later claim is durable only after the outcome.
+    expect(await run("last", { dueAt })).toBe("started");
+    await untilFailed(group, await restart(), "after");
+
+    upgraded.delete(first.name);
+    const runInOld = await connect(await restart());
+    for (const name of ["before", "after"]) expect(await runInOld(name, { dueAt })).toBe("already-ran");
   },
 );

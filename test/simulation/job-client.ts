@@ -3,7 +3,7 @@
  * waits or works, and repeats its waiting requests with the same run ID after its sidecar has restarted.
  */
 import { type FencingToken, holderMs } from "../../src/base/types.ts";
-import type { ClientMessage, JobRun, Session, SessionEvent } from "../../src/ports/session.ts";
+import type { ClientMessage, JobRun, ReleaseMessage, Session, SessionEvent } from "../../src/ports/session.ts";
 import type { Environment } from "./environment.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeProcess } from "./node-process.ts";
@@ -17,6 +17,7 @@ export interface JobCallOptions extends Omit<JobRun, "run"> {
   readonly timeoutMs: number;
   /** Sent with the release. */
   readonly keepAfterMs?: number;
+  readonly outcome?: NonNullable<ReleaseMessage["outcome"]>;
   readonly onStart?: (groupId: string | null) => void;
 }
 
@@ -25,6 +26,8 @@ export interface JobCall {
   result: string | null;
   /** The pod that a denial named. */
   holder: string | null;
+  /** The event that decided the call. */
+  event?: SessionEvent;
 }
 
 interface Request {
@@ -74,9 +77,15 @@ export class JobClient {
     this.#connection = null;
   }
 
+  /** The process dies. It leaves its jobs running, and neither renews nor releases them. */
+  crash(): void {
+    this.disconnect();
+    this.#requests.clear();
+  }
+
   #acquire(id: number, { options, run }: Request): ClientMessage {
-    const { lock, calledAt, keepMs, dueAt, name } = options;
-    const job = { run, calledAt, keepMs, ...(dueAt !== undefined && { dueAt }), ...(name !== undefined && { name }) };
+    // Like the codec, the sidecar ignores the fields that are not part of a job.
+    const [{ lock }, job] = [options, { ...options, run }];
     return { op: "acquire", id, name: lock, at: this.machine.holderNow(), job };
   }
 
@@ -110,6 +119,8 @@ export class JobClient {
   }
 
   #onEvent(sidecar: NodeProcess, event: SessionEvent): void {
+    const call = "id" in event ? this.#requests.get(event.id)?.call : undefined;
+    if (call?.result === null) call.event = event;
     if (event.event === "granted") this.#start(sidecar, event);
     else if (event.event === "denied") this.#end(event.id, event.reason, event.holder);
     else if (event.event === "error") this.#end(event.id ?? 0, event.code);
@@ -120,7 +131,7 @@ export class JobClient {
     const request = this.#requests.get(id);
     // The sidecar has not read the cancellation yet.
     if (request === undefined) return;
-    const { workMs, keepAfterMs, onStart } = request.options;
+    const { workMs, keepAfterMs, outcome, onStart } = request.options;
     const deadline = holderMs(at + ttlMs);
     checks.namedLocks.onGrant({ machine: this.machine, client: request.run, lock: name, token, deadline, of: null });
     request.token = token;
@@ -128,8 +139,9 @@ export class JobClient {
     onStart?.(sidecar.node.groupId);
     scheduler.after(workMs, () => {
       checks.namedLocks.onStop(name, token);
-      this.#requests.delete(id);
-      this.#send({ op: "release", id, ...(keepAfterMs !== undefined && { keepMs: keepAfterMs }) });
+      if (!this.#requests.delete(id)) return;
+      const keep = keepAfterMs !== undefined && { keepMs: keepAfterMs };
+      this.#send({ op: "release", id, ...keep, ...(outcome !== undefined && { outcome }) });
     });
   }
 

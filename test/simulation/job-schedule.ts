@@ -1,10 +1,12 @@
 /**
- * Schedules the same jobs in every pod, and checks that each occurrence starts once (docs/internals/jobs.md).
+ * Schedules the same jobs in every pod, and checks that each occurrence starts once unless it has failed
+ * (docs/internals/jobs.md).
  *
  * At most once holds within a group under any faults. A later group may lack the record, so the integration tests
- * cover the failovers that must preserve it. Exactly once is checked when the faults have ended.
+ * cover the failovers that must preserve it. Exactly once, retries and outcomes are checked when the faults have ended.
  */
 import { unixMs } from "../../src/node/jobs/wall-clock.ts";
+import { REPORTED_OUTCOMES } from "../../src/ports/session.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
 import { describeNodes, longestLeaseMs } from "./liveness.ts";
 import { isServed, recoveryMs, responseMs } from "./lock-service.ts";
@@ -15,14 +17,30 @@ import type { World } from "./world.ts";
 const JOBS = ["due", "overlap", "keep"] as const;
 type JobName = (typeof JOBS)[number];
 
+type Outcome = (typeof REPORTED_OUTCOMES)[number];
+
+interface Attempt {
+  readonly lateMs: number;
+  readonly timeoutMs: number;
+  readonly retryFailed: boolean;
+  /** How the run ends if it starts. */
+  readonly outcome: Outcome;
+}
+
 const PERIOD_PACES = 2;
+const ROUNDS = [
+  ["failed", false],
+  ["succeeded", true],
+  ["succeeded", false],
+] as const;
 
 export class JobSchedule {
   readonly #world: World;
   readonly #clients: readonly JobClient[];
   readonly #periodMs: number;
-  /** The pod that started each occurrence, by group, job and occurrence. */
-  readonly #starts = new Map<string, string>();
+  /** The last run of each occurrence, by group, job and occurrence. */
+  readonly #starts = new Map<string, { readonly pod: string; readonly outcome: Outcome }>();
+  readonly #lastOutcomes = new Map<string, Outcome>();
   #occurrence = 0;
 
   constructor(world: World) {
@@ -44,7 +62,8 @@ export class JobSchedule {
       const timeoutMs = periodMs * (prng.happens(0.2) ? prng.logUniform(0.000_5, 0.5) : 3);
       scheduler.after(lateMs, () => {
         if (!env.isFaultPhase || !client.machine.present) return;
-        this.#call(client, job, occurrence, lateMs, timeoutMs);
+        const outcome = prng.pick(REPORTED_OUTCOMES);
+        this.#call(client, job, occurrence, { lateMs, timeoutMs, retryFailed: prng.happens(0.5), outcome });
         if (!prng.happens(0.1)) return;
         scheduler.after(prng.logUniform(0.1, 50), () => client.machine.paused || client.disconnect());
       });
@@ -52,7 +71,10 @@ export class JobSchedule {
     scheduler.after(periodMs, () => this.start());
   }
 
-  /** Once the group is stable, every pod calls each job twice, and each occurrence must start exactly once. */
+  /**
+   * Once the group is stable, every pod calls each job three times. An occurrence fails, is retried with success, and
+   * is followed by another. Each time, exactly one run must start, and its outcome must be recorded.
+   */
   checkLiveness(): void {
     const world = this.#world;
     const { scheduler } = world;
@@ -60,14 +82,15 @@ export class JobSchedule {
     const clients = this.#clients.filter(({ machine }) => isServed(world, machine));
     // The pods get the lock one after another, and each has a claim decided.
     const boundMs = 2 * (clients.length + 1) * responseMs(world) + longestLeaseMs(world);
-    for (let round = 0; round < 2 && clients.length > 0; round += 1) {
-      const occurrence = (this.#occurrence += 1);
+    for (const [outcome, retryFailed] of clients.length > 0 ? ROUNDS : []) {
+      const occurrence = (this.#occurrence += retryFailed ? 0 : 1);
+      const attempt = { lateMs: 0, timeoutMs: boundMs, retryFailed, outcome };
       const calls = new Map<JobName, readonly JobCall[]>();
       scheduler.after(0, () => {
         for (const job of JOBS)
           calls.set(
             job,
-            clients.map((client) => this.#call(client, job, occurrence, 0, boundMs)),
+            clients.map((client) => this.#call(client, job, occurrence, attempt)),
           );
       });
       world.runUntil(scheduler.nowMs + boundMs + this.#periodMs);
@@ -78,20 +101,33 @@ export class JobSchedule {
           "job liveness",
           () => `occurrence ${occurrence} of "${job}" has the results ${results.join(", ")}; ${describeNodes(world)}`,
         );
+        const states = clients.map(({ machine }) => machine.sidecar?.node.replica?.core.jobs.get(job)?.state);
+        const detail = (): string => `occurrence ${occurrence} of "${job}" is ${states.join(", ")}, not ${outcome}`;
+        check(
+          states.every((state) => state === outcome),
+          "job liveness",
+          detail,
+        );
       }
     }
   }
 
-  #call(client: JobClient, job: JobName, occurrence: number, lateMs: number, timeoutMs: number): JobCall {
+  #call(client: JobClient, job: JobName, occurrence: number, attempt: Attempt): JobCall {
+    const { lateMs, timeoutMs, retryFailed, outcome } = attempt;
     const { prng, counters } = this.#world.env;
     // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
     const dueAt = unixMs({ wallSeconds: () => 0 }) + occurrence * this.#periodMs;
     const onStart = (groupId: string | null): void => {
       const key = `${groupId} ${job} ${occurrence}`;
       const [earlier, pod] = [this.#starts.get(key), client.machine.name];
-      const detail = (): string => `occurrence ${occurrence} of "${job}" starts in ${pod} after it did in ${earlier}`;
-      check(earlier === undefined, "job once", detail);
-      this.#starts.set(key, pod);
+      const detail = (): string =>
+        `occurrence ${occurrence} of "${job}" starts in ${pod} after it ${earlier?.outcome} in ${earlier?.pod}`;
+      // Runs without an occurrence are retried if the last one has failed, to whichever call that belonged.
+      const lastOutcome = this.#lastOutcomes.get(`${groupId} ${job}`);
+      const isRetry = job === "keep" ? retryFailed && lastOutcome === "failed" : earlier?.outcome === "failed";
+      check(earlier === undefined || isRetry, "job once", detail);
+      this.#starts.set(key, { pod, outcome });
+      this.#lastOutcomes.set(`${groupId} ${job}`, outcome);
       counters.jobStarted += 1;
     };
     return client.call({
@@ -102,6 +138,8 @@ export class JobSchedule {
       ...(job !== "keep" && { dueAt }),
       workMs: this.#periodMs * prng.logUniform(0.000_5, 0.2),
       timeoutMs,
+      retryFailed,
+      outcome,
       onStart,
     });
   }

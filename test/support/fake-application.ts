@@ -148,9 +148,11 @@ export function createFakeApplication(): FakeApplication {
       check();
       const midnight = Date.UTC(2026, 0, 1);
       const now = midnight + 3 * 3_600_000;
+      const kept = { outcome: null, durationMs: null };
+      const failed = { outcome: "failed", durationMs: 95_000 } as const;
       const jobs = [
-        { name: "files/17", pod: "app-0", startedAt: now - 60_000, dueAt: null, keepUntil: now + 540_000 },
-        { name: "nightly-report", pod: "app-2", startedAt: midnight, dueAt: midnight, keepUntil: null },
+        { name: "files/17", pod: "app-0", startedAt: now - 60_000, dueAt: null, keepUntil: now + 540_000, ...kept },
+        { name: "nightly-report", pod: "app-2", startedAt: midnight, dueAt: midnight, keepUntil: null, ...failed },
       ];
       return { group: "app", self: SELF, now, jobs };
     },

@@ -19,6 +19,11 @@ export function createFakeOperator(application: Application, locks: NamedLocks):
       locks.resign(name, hold.client, token, 0);
       return { revoked: true, ...hold, pod: self };
     },
+    async forgetJob(name) {
+      // Fails like the other commands if the fake is broken or shutting down.
+      await application.setEligible(application.eligible());
+      if (name !== "nightly-report") throw new TenureError("job_not_found", `no job is named "${name}"`);
+    },
     async transfer(to) {
       await application.transfer(to);
       return { released: true, from: application.status().self };

@@ -26,6 +26,7 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     longestWaitMs: 4_500,
     locks: { held: 5, kept: 1, wanted: 0 },
     jobRecords: 7,
+    jobs: { running: 1, succeeded: 3, failed: 2, interrupted: 0, unknown: 1 },
     ...change,
   };
 }

@@ -243,6 +243,28 @@ groups:
             No pod of {{ $labels.namespace }}/{{ $labels.group }} is renewing the group lease at the API server, and
             {{ $value | humanizePercentage }} of the lease remains. Once it expires, the group cannot have a leader.
 
+      # The counter misses a run if the Raft leader exits before it is scraped, and the gauge misses a run that the next
+      # one has replaced.
+      - alert: TenureJobFailed
+        expr: |-
+          (
+            sum by (namespace, group, outcome) (
+              increase(tenure_job_runs_total{group!="",outcome=~"failed|interrupted"}[1h])
+            ) > 0
+            or
+            max by (namespace, group, outcome) (tenure_jobs{group!="",outcome=~"failed|interrupted"})
+            > max by (namespace, group, outcome) (tenure_jobs{group!=""} offset 1h)
+          )
+          and on (namespace, group) group:tenure_is_leader:sum{group!=""}
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureJobFailed.md
+          summary: A scheduled job of {{ $labels.group }} did not succeed.
+          description: >-
+            A run of a scheduled job in {{ $labels.namespace }}/{{ $labels.group }} ended as {{ $labels.outcome }} within
+            the last hour. The command "tenure jobs" shows the last run of each job.
+
       - alert: TenureMetricsMissing
         expr: absent(tenure_is_leader{group!=""})
         for: 15m

@@ -1,14 +1,16 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
-import type { Member } from "../../base/types.ts";
+import type { Member, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
+import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Effects, Input } from "../../raft/effect.ts";
 import type { JobRecord } from "../../job-records/table.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
+import { AbandonedRuns } from "./abandoned-runs.ts";
+import { ClockOffsets } from "./clock-offsets.ts";
 import { JobLeader } from "./leader.ts";
 import type { JobOperations, JobReplica } from "./operations.ts";
-import { unixMs } from "./wall-clock.ts";
 
 export interface JobDriverOptions {
   readonly core: Core;
@@ -16,8 +18,9 @@ export interface JobDriverOptions {
   readonly clock: Clock;
   readonly maxJobs: number;
   readonly operations: JobOperations;
-  /** Whether the peer's version has job records. A peer of unknown version is assumed to. */
-  readonly supportsJobs: (peer: Member) => boolean;
+  readonly leaseDurationMs: number;
+  /** Whether the peer implements this revision of the protocol. A peer of unknown version is assumed to. */
+  readonly supportsRevision: (revision: number, peer: Member) => boolean;
   readonly send: (to: Member, message: JobRequest | JobReply) => void;
   /** Submits an input to the Raft core. */
   readonly offer: (input: Input) => boolean;
@@ -26,15 +29,21 @@ export interface JobDriverOptions {
 export class JobDriver implements JobReplica {
   readonly #options: JobDriverOptions;
   readonly #leader: JobLeader;
+  readonly #offsets: ClockOffsets;
+  readonly #abandoned: AbandonedRuns;
 
   constructor(options: JobDriverOptions) {
-    const { core, clock, maxJobs, offer } = options;
+    const { core, self, clock, maxJobs, offer } = options;
     this.#options = options;
+    this.#abandoned = new AbandonedRuns(core, self.name, options.operations, options.leaseDurationMs);
+    this.#offsets = new ClockOffsets(maxJobs);
     this.#leader = new JobLeader({
       core,
       maxJobs,
       offer,
-      wallMs: () => unixMs(clock),
+      self,
+      offsets: this.#offsets,
+      clock,
       isMixed: () => this.isMixed,
       send: (to, reply) => this.send(to, reply),
     });
@@ -45,8 +54,11 @@ export class JobDriver implements JobReplica {
   }
 
   supportsJobs(member: Member): boolean {
-    const { self, supportsJobs } = this.#options;
-    return member.id === self.id || supportsJobs(member);
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOBS, member);
+  }
+
+  supportsOutcomes(member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOB_OUTCOMES, member);
   }
 
   leadership(): LeadershipView {
@@ -73,9 +85,14 @@ export class JobDriver implements JobReplica {
   }
 
   /** Called after each batch of the Raft core. */
-  afterBatch(batch: readonly Effects[]): void {
+  afterBatch(batch: readonly Effects[], now: Now): void {
     const { operations } = this.#options;
-    for (const { events, apply } of batch) {
+    for (const { persist, events, apply } of batch) {
+      for (const entry of persist?.entries ?? []) {
+        // An entry that is committed on arrival is part of a backlog, and may be old.
+        if (entry.kind !== "noop" || entry.job === undefined || entry.index <= (apply.at(-1)?.index ?? 0)) continue;
+        this.#offsets.recordRun(entry.job.record, now.monotonicMs);
+      }
       for (const event of events) {
         if (event.kind === "jobsDecided") this.#leader.onDecided(event.id, event.results, event.index);
       }
@@ -83,6 +100,7 @@ export class JobDriver implements JobReplica {
         if (entry.kind === "noop" && entry.job !== undefined) operations.onRecordChanged(entry.job.record.name);
       }
     }
+    this.#abandoned.checkIfDue(now);
     this.#leader.flush();
     operations.flush();
   }

@@ -7,16 +7,21 @@
  */
 import { MAX_MEMBER_SESSIONS } from "../../base/limits.ts";
 import type { LogIndex, Member, Term } from "../../base/types.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
-import type { JobResult } from "../../job-records/rules.ts";
+import type { JobResult } from "../../job-records/operation.ts";
 import type { LeadingView } from "../../raft/leadership-view.ts";
+import type { ClockOffsets } from "./clock-offsets.ts";
+import { unixMs } from "./wall-clock.ts";
 
 export interface JobLeaderOptions {
-  readonly core: Pick<Core, "leadershipView">;
+  readonly core: Pick<Core, "leadershipView" | "latestJobs">;
   readonly maxJobs: number;
-  readonly wallMs: () => number;
+  readonly offsets: ClockOffsets;
+  readonly self: Member;
+  readonly clock: Pick<Clock, "wallSeconds" | "monotonic">;
   readonly isMixed: () => boolean;
   readonly offer: (input: Input) => boolean;
   readonly send: (to: Member, reply: JobReply) => void;
@@ -43,17 +48,24 @@ export class JobLeader {
     this.#options = options;
   }
 
-  onRequest(from: Member, { term, round, bootId, seq, operations }: JobRequest): void {
-    const { maxJobs, wallMs, offer } = this.#options;
+  onRequest(from: Member, request: JobRequest): void {
+    const { term, round, bootId, seq } = request;
+    const { core, self, clock, maxJobs, offsets, offer } = this.#options;
     const leading = this.#syncLeadership();
     if (leading === null || term !== this.#leadership?.term || round < leading.firstRound) return;
     const key = `${from.id}/${bootId}`;
     const latest = this.#latest.get(key);
     if (latest?.seq === seq) this.#replyIfCommitted(latest, leading);
     if (latest !== undefined && latest.seq >= seq) return;
+    const [wallMs, receivedAt] = [unixMs(clock), clock.monotonic()];
+    if (request.wallMs !== undefined && from.id !== self.id) offsets.recordMember(from, request.wallMs, receivedAt);
+    const groupMs = offsets.groupMs(leading.members, wallMs, receivedAt);
+    const operations = request.operations.map((each) =>
+      each.kind === "claim" ? offsets.translate(each, (name) => core.latestJobs().get(name), receivedAt) : each,
+    );
     const batch = { from, bootId, seq, decision: null };
     const id = (this.#lastId += 1);
-    const context = { term, firstRound: leading.firstRound, pod: from.name, wallMs: wallMs(), maxJobs };
+    const context = { term, firstRound: leading.firstRound, pod: from.name, wallMs, groupMs, maxJobs };
     // The core may decide the batch before `offer` returns.
     this.#unanswered.set(id, batch);
     this.#latest.delete(key);

@@ -13,15 +13,29 @@ import { isLockName } from "../../lock-protocol/name.ts";
 import { lockTimingOf } from "../../lock-protocol/timing.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
-import type { JobRun, Obstacle } from "../../ports/session.ts";
-import { hasOccurrenceStarted, isDuplicate, isRepeated, type JobClaim } from "../../job-records/rules.ts";
+import type { JobRun, JobSkip, Obstacle, ReleaseMessage } from "../../ports/session.ts";
+import { denialOf, isRepeated } from "../../job-records/claim.ts";
+import type { Denial, JobClaim } from "../../job-records/operation.ts";
+import { isRunning, type JobRecord, withoutDetails } from "../../job-records/table.ts";
+import {
+  type Duplicate,
+  occurrenceIsTooOld,
+  skipOfDuplicate,
+  skipOfObstacle,
+  tableIsFull,
+  tooLateWithoutRecord,
+} from "./job-skip.ts";
 import { needsRetention } from "./keep-time.ts";
 import type { JobOperations, JobOutcome } from "../jobs/operations.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { CapacityLimits } from "../options.ts";
 import type { PendingRequests } from "./requests.ts";
 
+/** How long a request waits for a change of the job's record that another pod has probably just sent to the leader. */
+const IN_FLIGHT_MS = 250;
+
 export interface JobClaimsOptions {
+  readonly podName: string;
   readonly clock: Clock;
   readonly timing: LeaseTiming;
   readonly limits: Pick<CapacityLimits, "maxLockRequests">;
@@ -31,17 +45,19 @@ export interface JobClaimsOptions {
 
 /** Creates the pod's jobs, and keeps those that are running while their clients reconnect. */
 export class JobClaims {
+  readonly podName: string;
   readonly clock: Clock;
   readonly jobs: JobOperations;
   readonly observe: (event: NodeEvent) => void;
-  readonly requests: Pick<PendingRequests, "release" | "drainCause">;
+  readonly requests: Pick<PendingRequests, "release" | "drainCause" | "holdOf">;
   /** The longest time for which a crashed holder keeps a lock from the next one. */
   readonly jobWaitMs: number;
   readonly #maxParked: number;
   /** By lock name, oldest first. */
   readonly #parked = new Map<string, { readonly token: FencingToken; readonly job: PendingJob }>();
 
-  constructor({ clock, timing, limits, jobs, observe }: JobClaimsOptions, requests: JobClaims["requests"]) {
+  constructor({ podName, clock, timing, limits, jobs, observe }: JobClaimsOptions, requests: JobClaims["requests"]) {
+    this.podName = podName;
     this.clock = clock;
     this.jobs = jobs;
     this.observe = observe;
@@ -73,10 +89,13 @@ export class JobClaims {
 interface Attempt {
   readonly token: FencingToken;
   outcome: JobOutcome | null;
+  /** Whether the job's record has changed since the claim was made. */
+  isOutdated: boolean;
 }
 
 export class PendingJob {
   readonly #host: JobClaims;
+  readonly #lock: string;
   readonly #claim: JobClaim;
   readonly #validationError: TenureError | null;
   readonly #receivedAt: MonotonicMs;
@@ -84,6 +103,7 @@ export class PendingJob {
   /** Null once the request is no longer waiting. */
   #onChange: (() => void) | null;
   #attempt: Attempt | null = null;
+  #grantedAt = 0;
   /** The pod that holds the lock, and since when this request has known that. */
   #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
 
@@ -92,22 +112,45 @@ export class PendingJob {
     const [calledAt, dueAt] = [Math.round(run.calledAt), run.dueAt === undefined ? null : Math.round(run.dueAt)];
     const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
     this.#host = host;
-    this.#claim = { kind: "claim", name: run.name ?? lock, run: hashOf(run.run), ...times };
+    this.#lock = lock;
+    this.#claim = {
+      kind: "claim",
+      name: run.name ?? lock,
+      run: hashOf(run.run),
+      ...times,
+      reportsEnd: true,
+      ...(run.periodMs !== undefined && { periodMs: Math.min(Math.ceil(run.periodMs), MAX_JOB_TIME_MS) }),
+      ...(run.retryFailed === true && { retryFailed: true }),
+    };
     this.#validationError = validate(this.#claim);
     this.#receivedAt = now.monotonicMs;
     this.#onChange = onChange;
-    this.#unwatch = host.jobs.watch(this.#claim.name, () => this.#onChange?.());
+    this.#unwatch = host.jobs.watch(this.#claim.name, () => {
+      if (this.#attempt !== null) this.#attempt.isOutdated = true;
+      this.#onChange?.();
+    });
+  }
+
+  /** Whether the outcome of the granted run will be recorded. */
+  get recordsOutcome(): boolean {
+    return this.#attempt?.outcome?.hasOutcomes === true;
   }
 
   /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
   mayStart(token: FencingToken): boolean {
     if (this.refusal() !== null) return false;
-    if (this.#attempt?.token === token) return this.#attempt.outcome !== null;
-    const attempt: Attempt = { token, outcome: null };
+    if (this.#attempt?.token === token) {
+      const { outcome, isOutdated } = this.#attempt;
+      if (outcome?.kind !== "duplicate") return outcome !== null;
+      // A retry has found the run in progress although its lock was free, so that run's outcome is on its way (J10).
+      if (!isOutdated) return false;
+    }
+    const attempt: Attempt = { token, outcome: null, isOutdated: false };
     this.#attempt = attempt;
-    const claim = { ...this.#claim, startedAt: this.#clientWallMs() };
-    this.#host.jobs.submit(
-      () => claim,
+    const { jobs, requests } = this.#host;
+    jobs.trackRun(this.#claim.run, () => this.#onChange !== null || requests.holdOf(this.#lock)?.token === token);
+    jobs.submit(
+      () => ({ ...this.#claim, startedAt: this.#clientWallMs() }),
       (outcome) => {
         attempt.outcome = outcome;
         this.#onChange?.();
@@ -123,8 +166,9 @@ export class PendingJob {
     const { name, calledAt, keepMs } = this.#claim;
     const outcome = this.#attempt?.outcome ?? null;
     if (outcome?.kind === "full") return tableIsFull(name);
-    const ranIn = outcome?.kind === "duplicate" ? outcome.pod : this.#knownDuplicate(outcome);
-    if (ranIn !== null) return { holder: ranIn, reason: "already-ran" };
+    const duplicate = this.#knownDuplicate();
+    if (duplicate?.cause === "tooOld") return occurrenceIsTooOld(this.#claim);
+    if (duplicate !== null && !this.#awaitsOutcome(duplicate)) return { holder: duplicate.pod, reason: "already-ran" };
     if (requests.drainCause !== null) return { holder: null, reason: requests.drainCause };
     // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
     const isTooLate = outcome?.isMixed === true && keepMs > 0 && unixMs(clock) - calledAt > keepMs / 2;
@@ -132,8 +176,7 @@ export class PendingJob {
   }
 
   /**
-   * Whether the request keeps waiting although the lock is taken. It outwaits a holder that may have crashed before
-   * it claimed the occurrence, and it does not give up a claim of its own just because a duplicate has the lock.
+   * Whether the request keeps waiting although the lock is taken.
    *
    * @param obstacle null if the lock is not known to be taken.
    */
@@ -143,28 +186,37 @@ export class PendingJob {
       return true;
     }
     if (this.#blocked?.by !== obstacle.holder) this.#blocked = { by: obstacle.holder, since: now };
-    if (now - this.#blocked.since >= this.#host.jobWaitMs) return false;
-    return this.#mayBeClaimed || (this.#claim.dueAt !== null && this.#host.jobs.driver?.isMixed !== true);
+    return now - this.#blocked.since < this.#patienceMs();
+  }
+
+  /** Ends a request that has been granted. */
+  start(): void {
+    this.#grantedAt = this.#host.clock.monotonic();
+    this.#observe("started");
+    this.detach();
   }
 
   /**
-   * Ends a request that has been denied. A request that finds the lock taken never reaches its claim, so it counts as a
-   * duplicate if this pod retains the lock, or if the record shows that the claim would have been denied.
+   * Ends a request that has been denied, and returns the fields of the denial. A request that finds the lock taken
+   * never reaches its claim, but counts as a duplicate if the record shows that the claim would have been denied.
    */
-  deny({ reason }: Obstacle): void {
-    if (reason === "already-ran") return this.finish("duplicate");
-    const record = this.#host.jobs.driver?.latest(this.#claim.name);
-    const isKept = reason === "kept" || (record !== undefined && isDuplicate(record, this.#claim));
-    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome: isKept ? "duplicate" : "busy" });
-    this.cancel();
+  deny(obstacle: Obstacle): Obstacle & JobSkip {
+    const found = this.#knownDuplicate() ?? this.#duplicateIn(this.#latest);
+    const duplicate = found?.cause === "tooOld" ? null : found;
+    const skip = duplicate ? skipOfDuplicate(duplicate, this.#claim, this.#host.podName) : skipOfObstacle(obstacle);
+    this.#observe(duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy", skip);
+    if (obstacle.reason === "already-ran") this.detach();
+    else this.cancel();
+    if (duplicate === null || this.#claim.dueAt === null)
+      return { holder: obstacle.holder, reason: obstacle.reason, ...skip };
+    return { holder: duplicate.pod, reason: "already-ran", ...skip };
   }
 
-  /** The sidecar has decided the request. A claim that does not lead to a start is withdrawn (J4). */
-  finish(outcome: JobRequestOutcome): void {
+  /** Ends a request that has been rejected. A claim that does not lead to a start is withdrawn (J4). */
+  fail({ message }: TenureError): void {
     if (this.#validationError !== null) return this.detach();
-    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome });
-    if (outcome === "started" || outcome === "duplicate") this.detach();
-    else this.cancel();
+    this.#observe("failed", { message, routine: false });
+    this.cancel();
   }
 
   /** The job has not started and will not. */
@@ -189,38 +241,84 @@ export class PendingJob {
    *
    * @param hold null if the hold has ended already.
    */
-  release(hold: LocalHold | null, keepMs: number | undefined): void {
-    const { jobs } = this.#host;
-    const { name, run, calledAt } = this.#claim;
+  release(hold: LocalHold | null, { keepMs, outcome }: Pick<ReleaseMessage, "keepMs" | "outcome">): void {
+    const { jobs, clock } = this.#host;
+    const { name, run, calledAt, dueAt } = this.#claim;
     const wallMs = this.#clientWallMs();
-    if (keepMs !== undefined) jobs.amend(name, run, keepMs === 0 ? 0 : Math.ceil(wallMs + keepMs));
+    const isWithdrawn = keepMs === 0 && outcome === undefined;
+    if (!isWithdrawn && this.recordsOutcome) {
+      const unreported = hold === null || hold.isDraining ? "interrupted" : "unknown";
+      jobs.finish(name, run, outcome ?? unreported, Math.round(clock.monotonic() - this.#grantedAt));
+    }
+    if (keepMs !== undefined) jobs.amend(name, run, isWithdrawn ? 0 : Math.ceil(wallMs + keepMs));
     const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
-    const hasOccurrence = this.#claim.dueAt !== null;
-    const isRetained = needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, hasOccurrence, isMixed });
+    const comparesWallClocks = dueAt === null && !this.recordsOutcome;
+    const isRetained = needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, comparesWallClocks, isMixed });
     const retainMs = Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
     if (hold !== null) this.#host.requests.release(hold, isRetained ? retainMs : 0);
+  }
+
+  get #latest(): JobRecord | undefined {
+    return this.#host.jobs.driver?.latest(this.#claim.name);
   }
 
   /** Whether this request has claimed the run, or the same request on an earlier connection has. */
   get #mayBeClaimed(): boolean {
     if (this.#attempt !== null) return true;
-    const record = this.#host.jobs.driver?.latest(this.#claim.name);
+    const record = this.#latest;
     return record !== undefined && isRepeated(record, this.#claim);
   }
 
-  /** Returns the pod of the last run, if this pod's replica is enough to show that the request is a duplicate. */
-  #knownDuplicate(outcome: JobOutcome | null): string | null {
+  /** How long the request waits for a lock that one pod holds. */
+  #patienceMs(): number {
+    const { jobs, jobWaitMs } = this.#host;
+    // A claim of its own is not given up just because a duplicate has the lock.
+    if (this.#mayBeClaimed) return jobWaitMs;
+    if (jobs.driver?.isMixed === true) return 0;
+    const record = this.#latest;
+    const duplicate = this.#duplicateIn(record);
+    if (duplicate !== null && this.#awaitsOutcome(duplicate)) return IN_FLIGHT_MS;
+    // The holder may have crashed before it claimed the occurrence (J2).
+    if (this.#claim.dueAt !== null) return jobWaitMs;
+    // The holder may be about to claim the same run, which would make this skip a routine one.
+    const mayBeUnclaimed = duplicate === null && !isRunning(record?.state);
+    return mayBeUnclaimed && this.#claim.keepMs > IN_FLIGHT_MS ? IN_FLIGHT_MS : 0;
+  }
+
+  /** A run that the record shows as in progress may have just failed, so a retry is not denied at once. */
+  #awaitsOutcome({ state }: Duplicate): boolean {
+    return this.#claim.retryFailed === true && isRunning(state);
+  }
+
+  /** Returns the leader's denial, or that of this pod's replica if it is conclusive. */
+  #knownDuplicate(): Duplicate | null {
     const { jobs } = this.#host;
-    const { name } = this.#claim;
-    const committed = jobs.driver?.committed(name);
-    if (committed === undefined || outcome?.kind === "recorded") return null;
-    if (outcome?.kind === "unsupported") return isDuplicate(committed, this.#claim) ? committed.pod : null;
-    // A pending claim may itself have raised the floor, which does not show whose occurrences it covers.
-    if (this.#attempt?.outcome === null) return null;
+    const { name, dueAt } = this.#claim;
+    const outcome = this.#attempt?.outcome;
+    if (outcome?.kind === "duplicate") return { ...(outcome.denial ?? this.#denialOfOldLeader()), pod: outcome.pod };
+    const committed = this.#duplicateIn(jobs.driver?.committed(name));
+    if (outcome?.kind === "unsupported") return committed;
     // A keep time is left to the leader, because a release that this replica has not seen may have shortened it.
-    if (!hasOccurrenceStarted(committed, this.#claim) || jobs.isAmending(name)) return null;
-    const latest = jobs.driver?.latest(name);
-    return latest !== undefined && hasOccurrenceStarted(latest, this.#claim) ? latest.pod : null;
+    if (committed === null || outcome !== undefined || dueAt === null || jobs.isAmending(name)) return null;
+    const latest = this.#duplicateIn(this.#latest);
+    // So is the floor, because only the leader can compare it with the group's clocks (J6).
+    return committed.cause === "tooOld" || latest?.cause === "tooOld" ? null : latest;
+  }
+
+  /** A 0.6.0 leader gives no reason, knows no outcome, and applies keep times to some occurrences too (J13). */
+  #denialOfOldLeader(): Denial {
+    const record = this.#latest;
+    return { cause: this.#duplicateIn(record && withoutDetails(record))?.cause ?? "keep", state: "unknown" };
+  }
+
+  #duplicateIn(record: JobRecord | undefined): Duplicate | null {
+    const denial = record && denialOf(record, this.#claim, unixMs(this.#host.clock));
+    return denial ? { ...denial, pod: record.pod } : null;
+  }
+
+  #observe(outcome: JobRequestOutcome, skip?: JobSkip): void {
+    const details = skip && { reason: skip.message, routine: skip.routine };
+    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome, ...details });
   }
 
   #clientWallMs(): number {
@@ -252,15 +350,4 @@ function validate({ name, calledAt, dueAt }: JobClaim): TenureError | null {
     return new TenureError("message_invalid", `invalid job.${field} ${time}: expected ${expected}`);
   }
   return null;
-}
-
-function tableIsFull(name: string): TenureError {
-  const problem = `cannot record the job ${JSON.stringify(name)}: the group has reached its limit on job records`;
-  return new TenureError("too_many_jobs", `${problem}; use fewer job names or shorter keep times`);
-}
-
-function tooLateWithoutRecord(name: string): TenureError {
-  const problem = `the job ${JSON.stringify(name)} may have run in another pod: half of its keep time has passed`;
-  const cause = "the group has a sidecar older than 0.6.0, which does not record jobs";
-  return new TenureError("job_unrecorded", `${problem}, and ${cause}; upgrade all sidecars`);
 }

@@ -17,18 +17,18 @@ import type { Denied } from "./status.ts";
 
 export interface RecordedKeep {
   readonly keepMs: number;
-  /** Whether the run named an occurrence, which identifies a duplicate without comparing clocks. */
-  readonly hasOccurrence: boolean;
+  /** Whether only wall clocks identify a duplicate, as opposed to an occurrence or the leader's monotonic clock. */
+  readonly comparesWallClocks: boolean;
   /** Whether the group has a member that ignores records (J9). */
   readonly isMixed: boolean;
 }
 
 /**
  * Whether the pod must retain a released lock until its keep time has elapsed on the monotonic clock, although the
- * group has recorded that keep time. Records compare wall clocks, and an offset would cancel much of a short keep time.
+ * group has recorded that keep time. An offset between wall clocks would cancel much of a short keep time.
  */
-export function needsRetention({ keepMs, hasOccurrence, isMixed }: RecordedKeep): boolean {
-  return isMixed || (!hasOccurrence && keepMs <= MAX_RETAINED_KEEP_MS);
+export function needsRetention({ keepMs, comparesWallClocks, isMixed }: RecordedKeep): boolean {
+  return isMixed || (comparesWallClocks && keepMs <= MAX_RETAINED_KEEP_MS);
 }
 
 export interface KeepTimesOptions {
@@ -59,13 +59,16 @@ export class KeepTimes {
     jobs.submit(
       () => ({ kind: "keep", name, keepMs: Math.max(0, Math.ceil(keepMs - (clock.monotonic() - startedAt))) }),
       ({ kind, isMixed }) => {
-        if (kind !== "recorded" || needsRetention({ keepMs, hasOccurrence: false, isMixed })) return;
+        if (kind !== "recorded" || needsRetention({ keepMs, comparesWallClocks: true, isMixed })) return;
         this.#requests.endKeep(hold);
       },
     );
   }
 
-  /** Returns the reason to deny a try for this lock, if a job of the same name is within its keep time. */
+  /**
+   * Returns the reason to deny a try over HTTP, if a job of the same name is within its keep time. Libraries without
+   * sessions guard their jobs with such a try, whereas a try in a session is a mutex.
+   */
   denialOf(name: string): Denied | null {
     const { jobs, clock, podName } = this.#options;
     const record = jobs.driver?.latest(name);

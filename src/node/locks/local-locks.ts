@@ -167,7 +167,7 @@ export class LocalLocks {
     this.#requests.cancel(interest);
   }
 
-  /** Returns the reason why a try for this lock fails without a request, if there is one. */
+  /** Returns the reason why a try over HTTP fails without a request, if there is one. */
   denialOf(name: string): Denied | null {
     return this.#keepTimes.denialOf(name);
   }

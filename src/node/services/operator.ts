@@ -17,6 +17,7 @@ import {
   type RevokeResponse,
   type TransferResponse,
 } from "../../ports/operator.ts";
+import { forgetJob } from "../jobs/forget.ts";
 import type { TenureNode } from "../node.ts";
 import { runCommand } from "../operator/commands.ts";
 import { addLock, addTableRow, byName } from "../operator/lock-details.ts";
@@ -83,6 +84,10 @@ export class NodeOperator implements Operator {
       while (current()?.token === token && clock.monotonic() < deadline) await this.#pause();
       return { released: true, from: holder.name };
     });
+  }
+
+  forgetJob(name: string): Promise<void> {
+    return this.#limit(() => forgetJob(this.#node.pod.jobs, this.#node.options.clock, name));
   }
 
   get #members(): readonly Member[] {

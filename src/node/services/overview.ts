@@ -17,6 +17,7 @@ import type {
 import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
+import { countJobs, listJobs } from "../jobs/listing.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { LocalLocks } from "../locks/local-locks.ts";
 import type { TenureNode } from "../node.ts";
@@ -98,15 +99,7 @@ export class NodeOverview implements Overview {
 
   jobs(): JobListResponse {
     const { options, replica } = this.#node;
-    const jobs = (replica?.core.jobs.records ?? [])
-      .map(({ name, pod, startedAt, dueAt, keepUntil }) => ({
-        name,
-        pod,
-        startedAt,
-        dueAt,
-        keepUntil: keepUntil || null,
-      }))
-      .toSorted((a, b) => b.startedAt - a.startedAt);
+    const jobs = listJobs(replica?.core.jobs.records ?? []);
     return { group: options.group, self: options.name, now: unixMs(options.clock), jobs };
   }
 
@@ -137,6 +130,7 @@ export class NodeOverview implements Overview {
       eligible: pod.eligible,
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
+      jobs: countJobs(replica?.core.jobs.records ?? []),
       jobRecords: replica?.core.jobs.size ?? 0,
       ...sampleNamedLocks(pod.locks, now),
     };

@@ -78,10 +78,10 @@ export class SessionContext {
   }
 
   /** Sends `granted`. Returns false, and sends nothing, if no deadline can be issued. */
-  grant(grant: Grant, now: Now): boolean {
+  grant(grant: Grant, now: Now, recordsOutcome = false): boolean {
     const deadline = this.extend(grant, now);
     if (deadline === null) return false;
-    this.send({ event: "granted", ...grant, ...this.#echoed(deadline) });
+    this.send({ event: "granted", ...grant, ...this.#echoed(deadline), ...(recordsOutcome && { recordsOutcome }) });
     return true;
   }
 

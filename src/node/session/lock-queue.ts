@@ -64,12 +64,13 @@ export class LockQueue extends Target {
     this.#evaluate(this.#waiting.values(), now, true);
   }
 
-  release({ id, keepMs }: ReleaseMessage, now: Now): void {
+  release(message: ReleaseMessage, now: Now): void {
+    const { id, keepMs } = message;
     const grant = this.#grants.get(id);
     if (grant === this.#current) this.#current = null;
     const [runningJob, waitingJob] = [this.#runningJobs.get(id), this.#waiting.get(id)?.job ?? null];
     waitingJob?.cancel();
-    if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.holdOf(grant), keepMs);
+    if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.holdOf(grant), message);
     else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
     this.#end(id);
     // A waiting job may have had the lock for its claim.
@@ -142,21 +143,20 @@ export class LockQueue extends Target {
     if (this.isActive) this.#evaluate([request], this.context.clock.now());
   }
 
-  /** Ends a job or a try that the job records rule out, whatever the state of the lock. */
+  /** Ends a job that the job records rule out, whatever the state of the lock. */
   #endIfRefused(request: QueuedRequest): boolean {
-    const { job, isTry } = request;
-    const refusal = job === null && isTry ? this.context.locks.denialOf(this.interest.name) : (job?.refusal() ?? null);
+    const refusal = request.job?.refusal() ?? null;
     if (refusal !== null) this.#refuse(request, refusal);
     return refusal !== null;
   }
 
   #refuse({ id, job }: QueuedRequest, refusal: Obstacle | TenureError): void {
     if (refusal instanceof TenureError) {
-      job?.finish("failed");
+      job?.fail(refusal);
       this.context.reject(id, refusal);
     } else {
-      job?.deny(refusal);
-      this.context.send({ event: "denied", id, holder: refusal.holder, reason: refusal.reason });
+      const { holder, reason } = refusal;
+      this.context.send({ event: "denied", id, holder, reason, ...job?.deny(refusal) });
     }
     this.#end(id);
   }
@@ -171,10 +171,10 @@ export class LockQueue extends Target {
     const grant = { id, name, token: hold.token };
     // The hold has a new token, so any earlier one has ended.
     this.#lose();
-    if (!this.context.grant(grant, now)) return;
+    if (!this.context.grant(grant, now, job?.recordsOutcome)) return;
     this.#waiting.delete(id);
     this.#grants.set(id, grant);
-    job?.finish("started");
+    job?.start();
     if (job !== null) this.#runningJobs.set(id, job);
     this.#current = grant;
   }

@@ -1,4 +1,5 @@
 /** A simulated group with a scheduler in each pod. */
+import { vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { unixMs } from "../../../src/node/jobs/wall-clock.ts";
 import type { NodeLocks } from "../../../src/node/services/named-locks.ts";
@@ -69,6 +70,15 @@ export class JobPods {
 
   records(pod: number): readonly JobRecord[] {
     return this.world.core(pod)?.jobs.records ?? [];
+  }
+
+  /** Makes the other pods treat this one as a version with that revision of the peer protocol. */
+  pretendRevision(old: number, oldRevision: number): void {
+    for (const pod of this.world.ordinals()) {
+      vi.spyOn(this.world.node(pod).peers, "supportsRevision").mockImplementation(
+        (revision, { name }) => revision <= oldRevision || name !== `app-${old}`,
+      );
+    }
   }
 
   /** Replaces a pod as a StatefulSet does. */

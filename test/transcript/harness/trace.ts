@@ -196,6 +196,10 @@ export function describeEvent(event: CoreEvent): string {
       return "removed";
     case "jobsDecided":
       return `job operations decided at ${event.index}`;
+    case "jobEnded":
+    case "jobAhead":
+    case "jobForgotten":
+      return `${event.kind} ${event.name}`;
     case "snapshotTaken":
       return `snapshot at ${event.index} from ${event.from}`;
     default:

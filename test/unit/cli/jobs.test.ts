@@ -1,17 +1,17 @@
 import { describe, expect, it } from "vitest";
-import { jobRows, renderJobs } from "../../../src/cli/jobs.ts";
+import { forgetWarning, jobRows, renderJobs } from "../../../src/cli/jobs.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { runAt } from "../../support/run-command.ts";
 
 describe("the jobs command", () => {
-  it("shows when and where each job last started", async () => {
+  it("shows the last run of each job", async () => {
     const { api } = await startApiFixture();
     const { status, out } = await runAt(api.port, "jobs");
     expect(status).toBe(0);
     expect(out.trimEnd().split("\n")).toEqual([
-      "JOB             LAST START                        POD    DUE                   KEPT FOR",
-      "files/17        2026-01-01T02:59:00Z (1 min ago)  app-0  -                     9 min",
-      "nightly-report  2026-01-01T00:00:00Z (3 h ago)    app-2  2026-01-01T00:00:00Z  -",
+      "JOB             LAST START                        POD    DUE                   KEPT FOR  OUTCOME  DURATION",
+      "files/17        2026-01-01T02:59:00Z (1 min ago)  app-0  -                     9 min     -        -",
+      "nightly-report  2026-01-01T00:00:00Z (3 h ago)    app-2  2026-01-01T00:00:00Z  -         failed   1 min 35 s",
     ]);
   });
 
@@ -24,8 +24,35 @@ describe("the jobs command", () => {
   });
 });
 
+describe("the jobs forget command", () => {
+  it("changes nothing until the name is confirmed", async () => {
+    const { api } = await startApiFixture();
+    const forget = (...args: string[]) => runAt(api.port, "jobs", "forget", ...args);
+    const unconfirmed = await forget("nightly-report");
+    expect(unconfirmed).toMatchObject({ status: 2, out: "" });
+    expect(unconfirmed.err).toMatch(/app-2.*failed.*run it again.*--confirm nightly-report/su);
+    expect(await forget("nightly-report", "--confirm", "nightly")).toMatchObject({ status: 2, out: "" });
+    const { status, out } = await forget("nightly-report", "--confirm", "nightly-report");
+    expect([status, out.trimEnd()]).toEqual([0, "forgot the job nightly-report"]);
+  });
+
+  it("rejects a missing or unknown name", async () => {
+    const { api } = await startApiFixture();
+    expect((await runAt(api.port, "jobs", "forget")).err).toContain("requires the name of a job");
+    for (const flags of [[], ["--confirm", "night"]]) {
+      const { status, err } = await runAt(api.port, "jobs", "forget", "night", ...flags);
+      expect([status, err]).toEqual([1, expect.stringContaining("job_not_found")]);
+    }
+  });
+
+  it("quotes a name for the shell", () => {
+    expect(forgetWarning("it's $HOME")).toContain(String.raw`--confirm 'it'\''s $HOME'`);
+  });
+});
+
 describe("the table of jobs", () => {
-  const job = { name: "a\u202Eb", pod: "app-0", startedAt: 2 ** 53 - 1, dueAt: null, keepUntil: null };
+  const ended = { outcome: "succeeded", durationMs: 0 } as const;
+  const job = { name: "a\u202Eb", pod: "app-0", startedAt: 2 ** 53 - 1, dueAt: null, keepUntil: null, ...ended };
   const response = { group: "app", self: "app-0", now: 0, jobs: [job, job, job] };
 
   it("survives a name that would reorder the terminal's text, and a time that is out of range", () => {

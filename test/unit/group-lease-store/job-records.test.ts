@@ -15,6 +15,16 @@ it("a released Lease holds the last records that fit, and their occurrences stil
   expect(decodeJobs(text)).toEqual({ jobs: jobs.slice(2).map((record) => ({ ...record, ...shortened })) });
 });
 
+it("outcomes take only the space in a Lease that the records leave", () => {
+  const jobs = ["a", "b"].map((name): JobRecord => ({ ...recordOf(name), state: "failed", states: "ssf" }));
+  const statesIn = (maxBytes: number) => decodeJobs(encodeJobs({ jobs }, maxBytes)).jobs?.map(({ states }) => states);
+  expect([280, 320, 360].map(statesIn)).toEqual([
+    [undefined, undefined],
+    [undefined, "f"],
+    ["f", "f"],
+  ]);
+});
+
 it.each([undefined, "", "{", '[{"name":1}]'])("job records of %j in a Lease are ignored", (text) => {
   expect(decodeJobs(text)).toEqual({});
 });

@@ -1,33 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { present } from "../../../src/base/assert.ts";
 import { MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS } from "../../../src/base/limits.ts";
-import {
-  hasExpired,
-  isDuplicate,
-  isRefused,
-  type JobClaim,
-  type JobOperation,
-  mergeRecords,
-  recordAfter,
-} from "../../../src/job-records/rules.ts";
+import { hasExpired, mergeRecords, recordAfter, refusalOf } from "../../../src/job-records/rules.ts";
+import type { JobOperation } from "../../../src/job-records/operation.ts";
 import { type JobRecord, JobTable } from "../../../src/job-records/table.ts";
-
-const T = Date.UTC(2026, 0, 1);
-const DAY_MS = 86_400_000;
-
-function claim(run: number, fields: Partial<JobClaim> = {}): JobClaim {
-  const calledAt = fields.calledAt ?? T;
-  return { kind: "claim", name: "report", run, calledAt, startedAt: calledAt, keepMs: 0, dueAt: null, ...fields };
-}
-
-function recordOf(...operations: readonly JobOperation[]): JobRecord {
-  let record: JobRecord | undefined;
-  for (const operation of operations) record = recordAfter(record, operation, "app-0", T);
-  return present(record, "the operations must create a record");
-}
-
-const amend = (run: number, keepUntil: number): JobOperation => ({ kind: "amend", name: "report", run, keepUntil });
+import { amend, claim, CLOCKS, DAY_MS, isDuplicate, recordOf, T } from "./support.ts";
 
 describe("occurrences (J2)", () => {
   it("never start twice, in whatever order they are claimed", () => {
@@ -42,7 +19,7 @@ describe("occurrences (J2)", () => {
           expect(isDenied).toBe(started.has(offset) || (isDenied && later >= MAX_JOB_OCCURRENCES));
           if (isDenied) continue;
           started.add(offset);
-          record = recordAfter(record, next, "app-0", T);
+          record = recordAfter(record, next, "app-0", CLOCKS);
           expect(record?.occurrences.length).toBeLessThanOrEqual(MAX_JOB_OCCURRENCES);
         }
       }),
@@ -53,7 +30,7 @@ describe("occurrences (J2)", () => {
     const first = claim(1, { dueAt: T });
     const record = recordOf(first, claim(2, { dueAt: T + 1 }));
     expect(isDuplicate(record, first)).toBe(false);
-    expect(recordAfter(record, first, "app-0", T)).toBe(record);
+    expect(recordAfter(record, first, "app-0", CLOCKS)).toBe(record);
   });
 
   it("are withdrawn only by their own run, and only with a keep time of zero", () => {
@@ -81,11 +58,23 @@ describe("keep times (J3)", () => {
     expect(isDuplicate(recordOf(claim(1)), claim(2, { calledAt: T - 50 }))).toBe(false);
   });
 
-  it("apply unless both runs name an occurrence", () => {
+  it("apply only to a call that names no occurrence", () => {
     const [named, unnamed] = [recordOf(claim(1, { keepMs: 9, dueAt: T })), recordOf(claim(1, { keepMs: 9 }))];
     expect(isDuplicate(named, claim(2, { dueAt: T + 1 }))).toBe(false);
     expect(isDuplicate(named, claim(2))).toBe(true);
-    expect(isDuplicate(unnamed, claim(2, { dueAt: T + 1 }))).toBe(true);
+    expect(isDuplicate(unnamed, claim(2, { dueAt: T + 1 }))).toBe(false);
+  });
+
+  it("outlast a run with an occurrence that starts in between", () => {
+    const record = recordOf(claim(1, { keepMs: 9 }), claim(2, { dueAt: T }));
+    expect([8, 9].map((ms) => isDuplicate(record, claim(3, { calledAt: T + ms })))).toEqual([true, false]);
+  });
+
+  it("are also compared on the leader's monotonic clock if they are short", () => {
+    const fromAhead = (ms: number) => claim(2, { calledAt: T + DAY_MS, translatedAt: T + ms });
+    const short = recordOf(claim(1, { keepMs: 20_000 }));
+    expect([19_999, 20_000].map((ms) => isDuplicate(short, fromAhead(ms)))).toEqual([true, false]);
+    expect(isDuplicate(recordOf(claim(1, { keepMs: 20_001 })), fromAhead(1))).toBe(false);
   });
 
   it("are not changed by the release of an earlier run", () => {
@@ -101,7 +90,10 @@ describe("keep times (J3)", () => {
   it("of a lock neither shorten a job's nor erase its occurrences", () => {
     const job = claim(1, { keepMs: 1_000, dueAt: T });
     const keep = (keepMs: number): JobOperation => ({ kind: "keep", name: "report", keepMs });
-    expect([999, 1_000].map((keepMs) => isRefused(recordOf(job), keep(keepMs), T))).toEqual([true, false]);
+    expect([999, 1_000].map((keepMs) => refusalOf(recordOf(job), keep(keepMs), CLOCKS) !== null)).toEqual([
+      true,
+      false,
+    ]);
     expect(recordOf(job, keep(2_000))).toMatchObject({ run: null, keepUntil: T + 2_000, occurrences: [[T, 1]] });
   });
 });
@@ -119,7 +111,7 @@ describe("a pod whose clock is a year ahead (J6)", () => {
     );
     const right = claim(100, { dueAt: T });
     expect(isDuplicate(recordOf(...wrong), right)).toBe(false);
-    expect(recordOf(...wrong, right)).toMatchObject({ occurrences: [[T, 100]], floor: null });
+    expect(recordOf(...wrong, right)).toMatchObject({ occurrences: [[T, 100]], floor: T - 1 });
   });
 });
 
@@ -132,7 +124,7 @@ it("a record expires with its keep time, or after 31 days if it has occurrences 
 it("merged records have the newer run and the occurrences of both (J5)", () => {
   const [older, newer] = [recordOf(claim(1, { dueAt: T })), recordOf(claim(2, { calledAt: T + 5, dueAt: T + 5 }))];
   const merged = mergeRecords(newer, older);
-  expect(merged).toEqual({ ...newer, occurrences: [...older.occurrences, ...newer.occurrences] });
+  expect(merged).toEqual({ ...newer, occurrences: [...older.occurrences, ...newer.occurrences], states: "rr" });
   expect(mergeRecords(older, newer)).toEqual(merged);
   expect(mergeRecords(merged, older)).toBe(merged);
 });

@@ -102,6 +102,11 @@ describe("frame validation", () => {
     "evicts",
     "fifo",
     "bypasses",
+    "retryFailed",
+    "reportsEnd",
+    "denial",
+    "states",
+    "period",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
@@ -117,6 +122,7 @@ describe("frame validation", () => {
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
         if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;
         if (wrong === undefined && optional.has(String(field))) continue;
+        if (wrong === undefined && field === "state" && !at.includes("denial")) continue;
         // An address is optional except in the handshake.
         if (wrong === undefined && field === "address" && at[0] !== "from") continue;
         const value = changed(each.value, at, wrong);

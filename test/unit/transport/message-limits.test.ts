@@ -116,6 +116,11 @@ const jobRecords = (count: number): JobRecord[] =>
     dueAt: MAX,
     occurrences: Array.from({ length: MAX_JOB_OCCURRENCES }, () => [MAX, MAX]),
     floor: MAX,
+    state: "interrupted",
+    durationMs: MAX,
+    states: "i".repeat(MAX_JOB_OCCURRENCES),
+    keepMs: MAX,
+    period: [MAX, MAX],
   }));
 
 const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {

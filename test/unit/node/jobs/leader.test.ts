@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { logIndex, term } from "../../../../src/base/types.ts";
+import { logIndex, monotonicMs, term } from "../../../../src/base/types.ts";
+import { ClockOffsets } from "../../../../src/node/jobs/clock-offsets.ts";
 import { JobLeader } from "../../../../src/node/jobs/leader.ts";
 import type { JobReply, JobRequest } from "../../../../src/ports/job-messages.ts";
 import type { Input } from "../../../../src/raft/effect.ts";
@@ -7,13 +8,15 @@ import type { LeadershipView } from "../../../../src/raft/leadership-view.ts";
 import { memberOf } from "../support/replica-fixture.ts";
 
 function fixture() {
-  const leading = { firstRound: 5, commitIndex: 10 };
+  const leading = { firstRound: 5, commitIndex: 10, members: [] };
   const view = { term: 2, leading } as unknown as LeadershipView;
   const [inputs, replies] = [[] as Input[], [] as JobReply[]];
   const leader = new JobLeader({
-    core: { leadershipView: () => view },
+    core: { leadershipView: () => view, latestJobs: () => new Map() },
     maxJobs: 1,
-    wallMs: () => 0,
+    offsets: new ClockOffsets(1),
+    self: memberOf(0),
+    clock: { wallSeconds: () => 0, monotonic: () => monotonicMs(0) },
     isMixed: () => false,
     offer: (input) => inputs.push(input) > 0,
     send: (_to, reply) => void replies.push(reply),

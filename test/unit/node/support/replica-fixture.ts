@@ -71,7 +71,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
       observe: () => undefined,
     }),
     snapshots: { prepare: (_to, message) => message },
-    supportsJobs: () => true,
+    supportsRevision: () => true,
     self: memberOf(0),
     supportsTickets: true,
     snapshot: { ...defaults, tokenBase: TOKEN_BASE, ...snapshot },

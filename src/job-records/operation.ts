@@ -1,0 +1,84 @@
+/**
+ * The operations on a job's record, and their results. The field names are part of the peer protocol.
+ *
+ * Every operation is idempotent, because a member repeats it when the leader changes before it has responded.
+ */
+import type { JobRecord, RunOutcome, RunState } from "./table.ts";
+
+/** A request to start a run. Its times are from the clock of the scheduler that sent it. */
+export interface JobClaim {
+  readonly kind: "claim";
+  readonly name: string;
+  readonly run: number;
+  readonly calledAt: number;
+  readonly startedAt: number;
+  readonly keepMs: number;
+  readonly dueAt: number | null;
+  /** Revision 5. The period from which `dueAt` was derived by rounding. */
+  readonly periodMs?: number;
+  /** Revision 5. The run may repeat one that has failed. */
+  readonly retryFailed?: true;
+  /** Revision 5. The pod will report the end of the run. */
+  readonly reportsEnd?: true;
+  /** `calledAt` on the clock of the last run's scheduler. The leader derives it from its monotonic clock (J3). */
+  readonly translatedAt?: number;
+}
+
+/** Revision 5. Records the end of a run. */
+export interface JobFinish {
+  readonly kind: "finish";
+  readonly name: string;
+  readonly run: number;
+  readonly outcome: RunOutcome;
+  /** Null if the run's process has not reported its end, which was inferred instead (J11). */
+  readonly durationMs: number | null;
+}
+
+export type JobOperation =
+  | JobClaim
+  | JobFinish
+  /** Replaces the keep time of a run. A `keepUntil` of 0 also withdraws the run's claim on its occurrence. */
+  | { readonly kind: "amend"; readonly name: string; readonly run: number; readonly keepUntil: number }
+  /** Records the keep time of a released lock. */
+  | { readonly kind: "keep"; readonly name: string; readonly keepMs: number }
+  /** Merges a record that the member has brought from an earlier group. */
+  | { readonly kind: "restore"; readonly record: JobRecord }
+  /** Revision 5. Resets the record at an operator's request. */
+  | { readonly kind: "forget"; readonly name: string };
+
+/**
+ * - `lastRun`: the job's last run is the same occurrence, or both calls name none and were made close together.
+ * - `earlierRun`: a run before the last one is the same occurrence.
+ * - `keep`: the call was made within a keep time.
+ * - `tooOld`: the occurrence is no longer listed, so it may or may not have run.
+ */
+export const DENIAL_CAUSES = ["lastRun", "earlierRun", "keep", "tooOld"] as const;
+
+/** Why a claim was denied, with the state of the run that stands in its way. */
+export interface Denial {
+  readonly cause: (typeof DENIAL_CAUSES)[number];
+  readonly state: RunState;
+}
+
+export type JobResult =
+  | { readonly kind: "recorded" }
+  /** `pod` started the job's last run. A leader sends `denial` from revision 5. */
+  | { readonly kind: "duplicate"; readonly pod: string; readonly denial?: Denial }
+  | { readonly kind: "full" };
+
+/** The wall clocks with which the leader decides, in milliseconds since the Unix epoch. */
+export interface LeaderClocks {
+  /** The leader's own clock. */
+  readonly wallMs: number;
+  /** The median of the members' clocks, as far as the leader knows them (J6). */
+  readonly groupMs: number;
+}
+
+export function jobNameOf(operation: JobOperation): string {
+  return operation.kind === "restore" ? operation.record.name : operation.name;
+}
+
+/** Whether a leader without revision 5 would reject the operation. */
+export function needsOutcomes({ kind }: JobOperation): boolean {
+  return kind === "finish" || kind === "forget";
+}

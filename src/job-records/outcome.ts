@@ -1,0 +1,50 @@
+/** The changes of a run's state after its claim: its end (J10, J11) and its withdrawal (J4). */
+import { historyOf, withHistory } from "./history.ts";
+import type { JobFinish } from "./operation.ts";
+import { isRunning, type JobRecord, type RunState } from "./table.ts";
+
+/** Returns null if the run is neither the last one nor that of a listed occurrence. */
+export function stateOf(record: JobRecord, run: number): RunState | null {
+  if (record.run === run) return record.state ?? "unknown";
+  return historyOf(record).runs.find((each) => each.run === run)?.state ?? null;
+}
+
+export function withState(record: JobRecord, run: number, state: RunState): JobRecord {
+  const { runs, floor } = historyOf(record);
+  const history = { runs: runs.map((each) => (each.run === run ? { ...each, state } : each)), floor };
+  if (record.run !== run) return withHistory(record, history);
+  const { state: _, ...rest } = record;
+  return withHistory(state === "unknown" ? rest : { ...rest, state }, history);
+}
+
+/** A reported outcome replaces an inferred one. A success or a failure is final. */
+export function afterFinish(record: JobRecord, { run, outcome, durationMs }: JobFinish): JobRecord {
+  const state = stateOf(record, run);
+  if (state === null || state === "succeeded" || state === "failed") return record;
+  if (durationMs === null) return isRunning(state) ? withState(record, run, outcome) : record;
+  const addsDuration = record.run === run && record.durationMs === undefined;
+  if (state === outcome && !addsDuration) return record;
+  return { ...withState(record, run, outcome), ...(addsDuration && { durationMs }) };
+}
+
+export function afterAmendment(record: JobRecord, run: number, keepUntil: number): JobRecord {
+  // A later run has its own keep time.
+  const amended = record.run === run && record.keepUntil !== keepUntil ? { ...record, keepUntil } : record;
+  return keepUntil === 0 ? afterWithdrawal(amended, run) : amended;
+}
+
+function afterWithdrawal(record: JobRecord, run: number): JobRecord {
+  const state = stateOf(record, run);
+  if (state === null || state === "succeeded" || state === "failed") return record;
+  // The occurrence has started before, so only another retry may start it.
+  if (state === "retrying") return withState(record, run, "failed");
+  const { runs, floor } = historyOf(record);
+  const withdrawn = runs.find((each) => each.run === run);
+  if (withdrawn === undefined && state === "unknown") return record;
+  const { period, ...rest } = withState(record, run, "unknown");
+  const keepsPeriod = period !== undefined && period[1] !== withdrawn?.dueAt;
+  return withHistory(keepsPeriod ? { ...rest, period } : rest, {
+    runs: runs.filter((each) => each !== withdrawn),
+    floor,
+  });
+}

@@ -1,0 +1,79 @@
+/**
+ * Records a run as interrupted once it can no longer report its end (J11). Each pod checks its own runs, which covers a
+ * crash of the application or the sidecar. The Raft leader checks the runs of pods that are silent or gone.
+ *
+ * No timer is needed, because the core processes a heartbeat whenever there is a leader.
+ */
+import type { Now } from "../../base/types.ts";
+import { stateOf } from "../../job-records/outcome.ts";
+import { isRunning } from "../../job-records/table.ts";
+import type { Core } from "../../raft/core.ts";
+import type { JobOperations } from "./operations.ts";
+
+/** Two checks leave a client a whole lease duration to repeat its request after a reconnect. */
+const CHECKS_FOR_OWN_RUN = 2;
+/** The locks of a pod that has been silent for five lease durations have expired, also after a failover. */
+const CHECKS_FOR_SILENT_POD = 5;
+
+interface WatchedRun {
+  readonly name: string;
+  readonly pod: string;
+  /** The number of consecutive checks that have found no sign of the run. */
+  misses: number;
+  isSubmitted: boolean;
+}
+
+export class AbandonedRuns {
+  readonly #core: Core;
+  readonly #podName: string;
+  readonly #operations: JobOperations;
+  readonly #intervalMs: number;
+  /** By run. A record names only the pod of its last run, so this also covers runs that a later one has followed. */
+  readonly #runs = new Map<number, WatchedRun>();
+  #lastCheck: Now | null = null;
+
+  constructor(core: Core, podName: string, operations: JobOperations, intervalMs: number) {
+    this.#core = core;
+    this.#podName = podName;
+    this.#operations = operations;
+    this.#intervalMs = intervalMs;
+  }
+
+  checkIfDue(now: Now): void {
+    const previous = (this.#lastCheck ??= now);
+    if (now.monotonicMs - previous.monotonicMs < this.#intervalMs) return;
+    this.#lastCheck = now;
+    const { jobs } = this.#core;
+    for (const { name, run, pod, state } of jobs.records) {
+      if (run === null || !isRunning(state) || this.#runs.has(run)) continue;
+      this.#runs.set(run, { name, pod, misses: 0, isSubmitted: false });
+    }
+    const active = this.#operations.activeRuns();
+    for (const [run, watched] of this.#runs) {
+      const record = jobs.get(watched.name);
+      if (record === undefined || !isRunning(stateOf(record, run))) {
+        this.#runs.delete(run);
+        continue;
+      }
+      const isOwn = watched.pod === this.#podName;
+      const isMissing = isOwn ? !active.has(run) : this.#isSilentSince(watched.pod, previous);
+      watched.misses = isMissing ? watched.misses + 1 : 0;
+      if (watched.misses >= (isOwn ? CHECKS_FOR_OWN_RUN : CHECKS_FOR_SILENT_POD)) this.#interrupt(run, watched);
+    }
+  }
+
+  #isSilentSince(pod: string, { holderMs }: Now): boolean {
+    const { leading } = this.#core.leadershipView();
+    if (leading === null) return false;
+    return leading.members.every(({ id, name }) => name !== pod || (leading.lastContactOf(id)?.at ?? -1) < holderMs);
+  }
+
+  #interrupt(run: number, watched: WatchedRun): void {
+    if (watched.isSubmitted) return;
+    watched.isSubmitted = true;
+    this.#operations.submit(
+      () => ({ kind: "finish", name: watched.name, run, outcome: "interrupted", durationMs: null }),
+      () => Object.assign(watched, { misses: 0, isSubmitted: false }),
+    );
+  }
+}

@@ -1,0 +1,85 @@
+# TenureJobFailed: a run of a scheduled job failed or was interrupted.
+rule_files: [../../../charts/tenure/files/rules.yaml]
+evaluation_interval: 30s
+tests:
+  - name: fires for an hour although the next run has succeeded
+    interval: 30s
+    input_series:
+      - series: 'tenure_job_runs_total{namespace="shop",group="app",pod="app-1",outcome="failed"}'
+        values: 0x8 1x200
+      - series: 'tenure_jobs{namespace="shop",group="app",pod="app-1",outcome="failed"}'
+        values: 0x208
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-1"}'
+        values: 1x300
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TenureJobFailed
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: TenureJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app, outcome: failed }
+            exp_annotations:
+              runbook: docs/runbooks/TenureJobFailed.md
+              summary: A scheduled job of app did not succeed.
+              description: >-
+                A run of a scheduled job in shop/app ended as failed within the last hour. The command
+                "tenure jobs" shows the last run of each job.
+      - eval_time: 60m
+        alertname: TenureJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app, outcome: failed }
+            exp_annotations:
+              runbook: docs/runbooks/TenureJobFailed.md
+              summary: A scheduled job of app did not succeed.
+              description: >-
+                A run of a scheduled job in shop/app ended as failed within the last hour. The command
+                "tenure jobs" shows the last run of each job.
+      - eval_time: 70m
+        alertname: TenureJobFailed
+        exp_alerts: []
+  - name: fires if the Raft leader exits before its counter is scraped
+    interval: 30s
+    input_series:
+      - series: 'tenure_job_runs_total{namespace="shop",group="app",pod="app-0",outcome="interrupted"}'
+        values: 0x130 stale
+      - series: 'tenure_jobs{namespace="shop",group="app",pod="app-1",outcome="interrupted"}'
+        values: 0x130 1x170
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-1"}'
+        values: 1x300
+    alert_rule_test:
+      - eval_time: 64m
+        alertname: TenureJobFailed
+        exp_alerts: []
+      - eval_time: 67m
+        alertname: TenureJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app, outcome: interrupted }
+            exp_annotations:
+              runbook: docs/runbooks/TenureJobFailed.md
+              summary: A scheduled job of app did not succeed.
+              description: >-
+                A run of a scheduled job in shop/app ended as interrupted within the last hour. The command
+                "tenure jobs" shows the last run of each job.
+      - eval_time: 130m
+        alertname: TenureJobFailed
+        exp_alerts: []
+  - name: does not fire for other outcomes, or for an old failure that a new pod reports
+    interval: 30s
+    input_series:
+      - series: 'tenure_job_runs_total{namespace="shop",group="app",pod="app-1",outcome="succeeded"}'
+        values: 0+1x200
+      - series: 'tenure_job_runs_total{namespace="shop",group="app",pod="app-1",outcome="unknown"}'
+        values: 0+1x200
+      - series: 'tenure_jobs{namespace="shop",group="app",pod="app-1",outcome="running"}'
+        values: 0x130 1x70
+      - series: 'tenure_jobs{namespace="shop",group="app",pod="app-0",outcome="failed"}'
+        values: 1x130 stale
+      - series: 'tenure_jobs{namespace="shop",group="app",pod="app-1",outcome="failed"}'
+        values: _x131 1x70
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-1"}'
+        values: 1x300
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: TenureJobFailed
+        exp_alerts: []
