@@ -6,9 +6,9 @@ import { check } from "../violation.ts";
 
 /**
  * One timer each for the core, bootstrap, a drain, a handover, the end of an election, named-lock deadlines, idle
- * waiters and the scheduler's session, plus timers that are being replaced.
+ * waiters, held messages and the scheduler's session, plus timers that are being replaced.
  */
-const MAX_TIMERS = 11;
+const MAX_TIMERS = 12;
 
 /** Allowance for uncommitted entries, which cannot be compacted. */
 const UNCOMMITTED = 64;
