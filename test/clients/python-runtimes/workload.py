@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import time
+from contextlib import suppress
 from datetime import UTC, datetime
 from queue import SimpleQueue
 
@@ -24,6 +25,9 @@ def migrate() -> None:
     """Runs when the application is loaded, so that a preloading master has used the client before it forks."""
     with tenure.lock(f"{PREFIX}/migrations", timeout=TIMEOUT):
         emit("migrated")
+    if busy := os.environ.get("BUSY_LOCK"):
+        with suppress(tenure.LockTimeoutError), tenure.lock(busy, timeout=0):
+            raise AssertionError(f"{busy} was free")
 
 
 def serve() -> None:

@@ -12,11 +12,13 @@ from ._names import check_name, describe_lock
 from ._polling import PollingChannel
 from ._reactor import log_later, mutex, reactor
 from ._request import Request, Spec, open_requests
-from ._runtime import are_threads_disabled, has_green_threads, is_uwsgi_loading
+from ._runtime import are_threads_disabled, has_green_threads, is_uwsgi_loading, monotonic
 from ._session import Session
-from ._waiting import Notifier, block
+from ._waiting import Notifier, Operation, Wait
 
 MAX_PARTITIONS = 1024
+#: How often a uWSGI master checks whether the background thread has ended, in seconds.
+_EXIT_POLL_INTERVAL = 0.005
 
 _sessions: dict[tuple[str, int], Session] = {}
 #: The installed test fakes. The last one receives every new request.
@@ -65,21 +67,18 @@ def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -
         return request
 
 
-def close_blocking(request: Request, *, confirm: bool) -> None:
+def close_request(request: Request, *, confirm: bool) -> Operation[None]:
     """Closes the request, and leaves no thread behind in a uWSGI master.
 
     uWSGI forks without regard to Python's interpreter lock, so a worker hangs if another thread held or awaited it.
     """
     must_disconnect = is_uwsgi_loading()
-    block(request.close(confirm=confirm or must_disconnect))
-    if must_disconnect:
-        with mutex:
-            if open_requests:
-                return
-            _disconnect()
-            running = reactor.running
-        if running.acquire(timeout=RESPONSE_TIMEOUT):
-            running.release()
+    yield from request.close(confirm=confirm or must_disconnect)
+    if must_disconnect and not open_requests:
+        _disconnect()
+        deadline = monotonic() + RESPONSE_TIMEOUT
+        while reactor.is_running and monotonic() < deadline:
+            yield Wait(Notifier(), monotonic() + _EXIT_POLL_INTERVAL)
 
 
 def _warn_of_obstacles(spec: Spec, endpoint: Endpoint) -> None:

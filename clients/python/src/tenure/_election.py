@@ -10,7 +10,7 @@ from inspect import isawaitable, iscoroutinefunction
 from types import TracebackType
 from typing import Any, Self
 
-from ._client import make_spec, open_request
+from ._client import close_request, make_spec, open_request
 from ._durations import Duration
 from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
@@ -133,7 +133,7 @@ class Election:
         request.stop()
         if wait:
             yield from until(request.changed, lambda: not request.running)
-            yield from request.close(confirm=True)
+            yield from close_request(request, confirm=True)
 
     def _run(self) -> None:
         request = self._request
@@ -145,7 +145,7 @@ class Election:
         except Exception:
             logger.exception("leaving the election")
         finally:
-            block(request.close(confirm=True))
+            block(close_request(request, confirm=True))
 
     def _lead(self, hold: Hold) -> bool:
         """Runs one term of leadership. Returns whether both callbacks succeeded."""

@@ -13,7 +13,7 @@ from itertools import count
 from secrets import token_hex
 from typing import Any, NamedTuple, Protocol, overload
 
-from ._client import close_blocking, make_spec, open_request
+from ._client import close_request, make_spec, open_request
 from ._durations import Duration, check_duration, to_seconds
 from ._errors import LockUnknownError
 from ._hold import AsyncHold, Hold
@@ -233,7 +233,7 @@ def _run_job(request: Request, function: Callable[..., object], args: tuple[Any,
             )
         return True
     finally:
-        close_blocking(request, confirm=True)
+        block(close_request(request, confirm=True))
 
 
 async def _run_job_async(
@@ -248,7 +248,7 @@ async def _run_job_async(
             await function(AsyncHold(hold), *args, **kwargs)
         return True
     finally:
-        await suspend(request.close(confirm=True), shield=True)
+        await suspend(close_request(request, confirm=True), shield=True)
 
 
 @contextmanager

@@ -10,7 +10,7 @@ from functools import partial
 from inspect import iscoroutinefunction
 from typing import TypeVar
 
-from ._client import endpoint_for, make_spec, open_request
+from ._client import close_request, endpoint_for, make_spec, open_request
 from ._durations import Duration
 from ._fork import fork_handlers, notice_fork
 from ._hold import AsyncHold, Hold
@@ -74,7 +74,7 @@ def run(
                 _finish(hold)
             return None
         finally:
-            block(request.close(confirm=True))
+            block(close_request(request, confirm=True))
 
 
 async def run_async(
@@ -106,7 +106,7 @@ async def run_async(
                 _finish(hold)
             return None
         finally:
-            await suspend(request.close(confirm=True), shield=True)
+            await suspend(close_request(request, confirm=True), shield=True)
 
 
 def stop() -> None:
@@ -180,7 +180,7 @@ def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
                 _finish(hold)
                 raise
     finally:
-        block(request.close(confirm=True))
+        block(close_request(request, confirm=True))
     if errors:
         raise errors[0]
 
@@ -207,7 +207,7 @@ async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Await
             task.cancel()
         raise
     finally:
-        await suspend(request.close(confirm=True), shield=True)
+        await suspend(close_request(request, confirm=True), shield=True)
     if errors:
         raise errors[0]
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from math import inf
 from types import TracebackType
 
-from ._client import close_blocking, make_spec, open_request
+from ._client import close_request, make_spec, open_request
 from ._durations import Duration, check_duration
 from ._errors import LockLostError, LockTimeoutError
 from ._fork import notice_fork
@@ -82,7 +82,7 @@ class Lock:
             if error is None:
                 block(_check_deadline(hold))
         finally:
-            close_blocking(hold._request, confirm=False)
+            block(close_request(hold._request, confirm=False))
 
     async def __aenter__(self) -> AsyncHold:
         requests: list[Request] = []
@@ -100,7 +100,7 @@ class Lock:
             if error is None:
                 await suspend(_check_deadline(hold))
         finally:
-            await suspend(hold._request.close(confirm=False), shield=True)
+            await suspend(close_request(hold._request, confirm=False), shield=True)
 
     def _acquire(self, owner: object, requests: list[Request]) -> Operation[Hold]:
         """Adds every request that it opens to `requests`, so that the caller can close them after an error.
@@ -154,4 +154,4 @@ def _cancel(requests: list[Request]) -> Operation[None]:
     for request in requests:
         request.begin_close(confirm=False)
     for request in requests:
-        yield from request.close(confirm=False)
+        yield from close_request(request, confirm=False)

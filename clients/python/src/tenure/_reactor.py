@@ -59,8 +59,8 @@ class Reactor:
     def __init__(self) -> None:
         self._sockets: WeakSet[socket.socket] = WeakSet()
         self._sequence = count()
-        #: Held until the latest background thread has ended.
-        self.running = threading.Lock()
+        #: Whether the thread has yet to end, and whether it is a green thread.
+        self.is_running = False
         self.is_green = False
         self._timers: list[tuple[float, int, Timer]] = []
         self.reset()
@@ -82,23 +82,26 @@ class Reactor:
         self._grace_until = 0.0
         self._failure: str | None = None
 
+    @property
+    def is_started(self) -> bool:
+        return self._waker is not None
+
     def start(self) -> None:
-        if self._waker is None:
+        if not self.is_started:
             reader, writer = socket.socketpair()
             self._sockets.update((reader, writer))
             writer.setblocking(False)
             self._waker, self.is_green = writer, has_green_threads()
-            self.running = running = threading.Lock()
-            running.acquire()
+            self.is_running = True
 
             def run() -> None:
                 self._run(reader, writer)
-                running.release()
+                self.is_running = self.is_started
 
             try:
                 _thread.start_new_thread(run, ())  # A threading.Thread fails if it ends after monkey patching.
             except BaseException:
-                self._waker = None
+                self._waker, self.is_running = None, False
                 raise
 
     def stop(self) -> None:

@@ -138,13 +138,13 @@ class Request:
         self._longest_ttl = 0.0
         #: The most time that a grant can have left, or infinity while that is unknown.
         self._lease = inf
-        self._has_announced_lease = False
+        self._announced_lease = inf
         self._is_closing = False
         self._is_released = False
         open_requests.add(self)
 
     def on_lease(self, lease: float) -> None:
-        self._lease, self._has_announced_lease = lease, True
+        self._lease = self._announced_lease = lease
         if self.spec.stop_time is None:
             self.stop_time = lease / 4
 
@@ -152,7 +152,7 @@ class Request:
         """Records a grant or its renewal. `ttl` is the time that it had left when the sidecar issued it."""
         if ttl > self._longest_ttl:
             self._longest_ttl = ttl
-            if self.spec.stop_time is None and not self._has_announced_lease:
+            if self.spec.stop_time is None and self._announced_lease == inf:
                 self.stop_time = ttl / 4
         hold = self.holds.get(name)
         if hold is None or hold.token != token:
@@ -164,9 +164,8 @@ class Request:
             if self.spent_tokens.get(name) == token:
                 hold._revoke()
         # The first grant may be the tail of a lease. Only a renewal after its deadline proves how long a lease is.
-        # Grants of the default lock can be stretched, so they prove nothing once its lease has been announced.
-        if ttl > 0 and deadline - ttl > hold._first_deadline and not (name is None and self._has_announced_lease):
-            self._lease = self._longest_ttl
+        if ttl > 0 and deadline - ttl > hold._first_deadline:
+            self._lease = min(self._longest_ttl, self._announced_lease)  # A stretched lease shrinks again.
         hold._extend(deadline)
         if name not in self.running:
             self.changed.notify()

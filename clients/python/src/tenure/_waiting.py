@@ -14,7 +14,7 @@ from math import inf
 from typing import NamedTuple, TypeVar, cast
 
 from ._fork import notice_fork
-from ._reactor import mutex, reactor
+from ._reactor import Timer, mutex, reactor
 from ._runtime import monotonic
 
 T = TypeVar("T")
@@ -141,10 +141,11 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
             future: asyncio.Future[None] = loop.create_future()
             wake = partial(_resolve_threadsafe, future)
             notifier.subscribe(condition, wake)
-            timer = None
-            if deadline < inf:  # The event loop's own timers stop when a test freezes time.
-                reactor.start()
+            timer: Timer | asyncio.TimerHandle | None = None
+            if deadline < inf and reactor.is_started:  # The event loop's own timers stop when a test freezes time.
                 timer = reactor.call_at(deadline, wake)
+            elif deadline < inf:
+                timer = loop.call_later(deadline - monotonic(), _resolve, future)
         try:
             await future
         except asyncio.CancelledError as error:
