@@ -34,26 +34,26 @@ export class Grant {
   outcome: JobOutcome | undefined;
   /** Identifies the transport that the application's call used, and so the sidecar. */
   transport: object | undefined;
+  /** The length of a lease, if the sidecar has announced it. A stretched lease does not change it. */
+  leaseMs: number | undefined;
   /** Called after a renewal or a loss. */
   onChange: () => void = () => {};
   readonly #stopMs: number | undefined;
-  #leaseMs: number;
-  #isLeaseKnown: boolean;
+  #longestMs = 0;
+  #isLongestReliable = false;
   #firstDeadlineMs: number | undefined;
 
-  /** @param leaseMs the length of a lease, if the sidecar has announced it; otherwise renewals reveal it */
   constructor(owner: GrantOwner, name: string | undefined, token: number, stopMs?: number, leaseMs?: number) {
     this.owner = owner;
     this.name = name;
     this.token = token;
     this.#stopMs = stopMs;
-    this.#leaseMs = leaseMs ?? 0;
-    this.#isLeaseKnown = leaseMs !== undefined;
+    this.leaseMs = leaseMs;
   }
 
   /** The time that the function needs to stop. */
   get stopMs(): number {
-    return this.#stopMs ?? this.#leaseMs / 4;
+    return this.#stopMs ?? (this.leaseMs ?? this.#longestMs) / 4;
   }
 
   /** The time at which the function must begin to stop, unless the grant is renewed. */
@@ -67,20 +67,14 @@ export class Grant {
     this.onChange();
   }
 
-  /** A stretched lease lengthens remaining times, so they must not be measured if the sidecar announces its lease. */
-  announceLease(leaseMs: number): void {
-    this.#leaseMs = leaseMs;
-    this.#isLeaseKnown = true;
-  }
-
   /**
    * Estimates the lease as the longest remaining time seen. A grant may arrive at the very end of a lease, so the
    * estimate is reliable only after a response that was issued later than the first deadline.
    */
   measureLease(deadlineMs: number, remainingMs: number): void {
     this.#firstDeadlineMs ??= deadlineMs;
-    this.#leaseMs = Math.max(this.#leaseMs, remainingMs);
-    this.#isLeaseKnown ||= deadlineMs - remainingMs - ROUNDING_MS > this.#firstDeadlineMs;
+    this.#longestMs = Math.max(this.#longestMs, remainingMs);
+    this.#isLongestReliable ||= deadlineMs - remainingMs - ROUNDING_MS > this.#firstDeadlineMs;
   }
 
   lose(): void {
@@ -92,15 +86,18 @@ export class Grant {
   /** Whether more than `neededMs` remain before the stop time. Throws if no renewal can ever provide that much. */
   hasTime(neededMs: number): boolean {
     if (this.stopAtMs - performance.now() > neededMs) return true;
-    if (this.#isLeaseKnown) this.checkLease(neededMs);
+    if (this.leaseMs !== undefined || this.#isLongestReliable) this.checkLease(neededMs);
     return false;
   }
 
   checkLease(neededMs: number): void {
     const requiredMs = this.stopMs + neededMs;
-    if (this.#leaseMs > requiredMs) return;
+    // Renewals of the default lock always have somewhat less time left than the announced lease.
+    const measuredMs = this.#isLongestReliable ? this.#longestMs : Infinity;
+    const leaseMs = Math.min(this.leaseMs ?? this.#longestMs, measuredMs);
+    if (leaseMs > requiredMs) return;
     throw new RangeError(
-      `the lease is too short: it lasts ${this.#leaseMs} ms, but more than ${requiredMs} ms are required. ` +
+      `the lease is too short: it lasts ${leaseMs} ms, but more than ${requiredMs} ms are required. ` +
         "Increase TENURE_LEASE_DURATION, or reduce stopMs or atLeastMs",
     );
   }

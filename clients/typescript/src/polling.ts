@@ -241,8 +241,8 @@ class PollingRequest implements LockRequest, GrantOwner {
     const grant = isNew ? new Grant(this, name, token, this.#spec.stopMs) : known.grant;
     if (isNew) this.#entries.set(name, { grant, needsResign: true, isReleased: false, staleUntilPoll: 0 });
     grant.isWanted = wanted;
-    if (leaseMs === undefined) grant.measureLease(deadlineMs, remainingMs);
-    else grant.announceLease(leaseMs);
+    grant.leaseMs = leaseMs;
+    grant.measureLease(deadlineMs, remainingMs);
     grant.extend(deadlineMs);
     if (isNew) this.#listener.granted(grant);
   }
