@@ -110,8 +110,8 @@ export const MAX_SESSION_MESSAGE_BYTES = 262_144;
 export const MAX_SESSION_OUTPUT_BYTES = 4_194_304;
 /** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
 export const MAX_SESSION_MESSAGES_PER_TURN = 256;
-/** A renewal visits all locks of a session. One that follows another within this time repeats its deadline. */
-export const MIN_RENEWAL_INTERVAL_MS = 40;
+/** A renewal reports the obstacles of all waiting requests of a session, unless another has done so within this time. */
+export const MIN_OBSTACLE_INTERVAL_MS = 40;
 /**
  * Client names that one connection keeps connected. A pooled connection may carry a new name with every request, so the
  * least recently used name counts as disconnected.

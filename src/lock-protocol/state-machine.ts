@@ -6,14 +6,7 @@
  * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import {
-  type FencingToken,
-  type LogIndex,
-  type Member,
-  type MonotonicMs,
-  monotonicMs,
-  type Now,
-} from "../base/types.ts";
+import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
@@ -34,6 +27,7 @@ import { RecordedKeeps } from "./leader/recorded-keeps.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
 import { LOCK_LIMITS, type LockLimits } from "./limits.ts";
 import { LockMember } from "./member/member.ts";
+import type { RenewalGroup, RenewedGrant } from "./member/renewal-group.ts";
 import type { LockMessage } from "./message.ts";
 import { type LockTiming, lockTimingOf } from "./timing.ts";
 
@@ -63,6 +57,7 @@ export class LockStateMachine {
   #leader: LockLeader | null = null;
   /** Applies to one leadership only, which is the first of the group because this node is its only member. */
   #skipsGracePeriod = false;
+  #hasSuccessor = false;
 
   /** @param predecessor the state machine whose holds this one takes over (N11). It must not be used afterwards. */
   constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
@@ -72,7 +67,9 @@ export class LockStateMachine {
     this.#recordedKeeps = new RecordedKeeps(options.core);
     this.#member =
       predecessor === undefined ? new LockMember(this.#timing, this.#limits, options.startedAt) : predecessor.#member;
-    if (predecessor !== undefined) this.#member.enterRecoveredGroup(options.startedAt);
+    if (predecessor === undefined) return;
+    predecessor.#hasSuccessor = true;
+    this.#member.enterRecoveredGroup(options.startedAt);
   }
 
   /** @param isBatched if true, nothing is reported or granted until a later step, which the caller must make. */
@@ -104,9 +101,24 @@ export class LockStateMachine {
     return this.#member.shares.issueStatus(share, this.#timing.usableTtlMs, now);
   }
 
-  /** Records and returns a new deadline for one hold. Null if the hold has ended or is draining. */
-  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
-    return this.#member.issueDeadline(name, client, token, now);
+  /** Adds a hold to the group, and records and returns its first deadline. Null if the hold has ended or is draining. */
+  joinRenewal<Grant extends RenewedGrant>(
+    group: RenewalGroup<Grant>,
+    grant: Grant,
+    client: string,
+    now: Now,
+  ): MonotonicMs | null {
+    return this.#member.joinRenewal(group, grant, client, now);
+  }
+
+  /** Records and returns a new deadline for all holds of the group, or null if it has none. */
+  renew(group: RenewalGroup<RenewedGrant>, now: Now): MonotonicMs | null {
+    return group.issueDeadline(this.#timing.usableTtlMs, now);
+  }
+
+  /** The pod no longer uses this state machine. Its holds leave their groups, unless a successor has taken them over. */
+  retire(): void {
+    if (!this.#hasSuccessor) this.#member.drainAll();
   }
 
   /** The state of a share request, without its locks or a deadline. Null if the client has not requested it. */

@@ -4,6 +4,8 @@ import { present } from "../../src/base/assert.ts";
 import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
 import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
+import { RenewalExpiries } from "../../src/lock-protocol/member/leader-session.ts";
+import { LocalLock } from "../../src/lock-protocol/member/local-lock.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -38,6 +40,25 @@ it("a client that opens a connection for each request visits only the requested 
     disconnect();
   }
   expect(visits()).toBeLessThanOrEqual(2 * NAMES.length);
+});
+
+it("a renewal visits none of the session's holds", async () => {
+  const pods = await LockPods.start(1);
+  const client = new SessionClient(pods, 0, "shop");
+  client.send(...NAMES.map((name, at) => ({ op: "acquire", id: at + 1, name }) as const));
+  await pods.world.run(D);
+  expect(client.all("granted")).toHaveLength(NAMES.length);
+  const visits = [vi.spyOn(LocalLock.prototype, "held", "get"), vi.spyOn(LocalLock.prototype, "issueDeadline")];
+  const lookups = vi.spyOn(RenewalExpiries.prototype, "after");
+  onTestFinished(() => [...visits, lookups].forEach((spy) => spy.mockRestore()));
+  client.isFrozen = true;
+  await pods.world.run(D / 8);
+  lookups.mockClear();
+  const before = client.deadlineMs;
+  client.send({ op: "renew" });
+  expect(client.deadlineMs).toBeGreaterThanOrEqual(before);
+  expect(client.all("renewed").at(-1)?.ttlMs).toBeGreaterThan(D);
+  expect([...visits, lookups].map((spy) => spy.mock.calls.length)).toEqual([0, 0, 1]);
 });
 
 it("the locks of an idle client are released as soon as it disconnects", async () => {

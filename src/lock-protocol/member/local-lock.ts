@@ -18,11 +18,12 @@ import {
   type ShareUpdateRow,
 } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
+import { dropFromGroup, issuedDeadlineOf, type RenewedHold } from "./renewal-group.ts";
 
 /** The subject of one row in a report. */
 export type ReportItem = LocalLock | LocalShare;
 
-export interface Hold {
+export interface Hold extends RenewedHold {
   /** Null during the keep time, when the client has released the lock but the pod retains it. */
   client: string | null;
   readonly since: MonotonicMs;
@@ -33,7 +34,6 @@ export interface Hold {
   /** The expiry that the hold had reached when it was last confirmed. */
   until: HolderMs;
   keptUntil: MonotonicMs | null;
-  readonly issued: IssuedDeadline;
   /** The share to which the lock belongs, or null if it was requested by name. */
   readonly share: LocalShare | null;
   /** The leader has requested the release of the lock, to rebalance its set. */
@@ -150,14 +150,14 @@ export class LocalLock {
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, since, issued, isDraining, isWanted } = hold;
+    const { client, since, isDraining, isWanted } = hold;
     return {
       name,
       share: hold.share?.id ?? null,
       token,
       client,
       since,
-      issuedDeadline: issued.until,
+      issuedDeadline: issuedDeadlineOf(hold),
       isDraining,
       isWanted,
     };
@@ -242,6 +242,7 @@ export class LocalLock {
       since: now.monotonicMs,
       keptUntil: null,
       issued: new IssuedDeadline(),
+      renewal: null,
       isWanted,
       isDraining: false,
     };
@@ -251,7 +252,27 @@ export class LocalLock {
     share?.holds.add(this);
   }
 
-  end({ share, confirmedBy }: Hold): void {
+  /** A leader has named the existing hold, so its later renewals extend it (N6). */
+  confirm(hold: Hold, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>): void {
+    const { renewal } = hold;
+    renewal?.group.remove(renewal.grant);
+    hold.until = expiryOf(hold);
+    hold.confirmedBy = confirmedBy;
+    hold.confirmedAfter = confirmedBy.renewals.count;
+    hold.isWanted = isWanted;
+    renewal?.group.add(renewal.grant, hold);
+  }
+
+  /** The hold, if there is one, gets no further deadline. */
+  drain(): void {
+    if (this.hold === null) return;
+    this.hold.isDraining = true;
+    dropFromGroup(this.hold);
+  }
+
+  end(hold: Hold): void {
+    const { share, confirmedBy } = hold;
+    dropFromGroup(hold);
     share?.holds.delete(this);
     this.endedIn = confirmedBy;
     this.hold = null;

@@ -33,6 +33,7 @@ import type { LockTiming } from "../timing.ts";
 import { LeaderSession } from "./leader-session.ts";
 import { expiryOf, LocalLock, type ReportItem } from "./local-lock.ts";
 import { LocalShares } from "./local-shares.ts";
+import { dropFromGroup, issuedDeadlineOf, type RenewalGroup, type RenewedGrant } from "./renewal-group.ts";
 import { Tombstones } from "./tombstones.ts";
 
 export class LockMember {
@@ -133,6 +134,7 @@ export class LockMember {
     outbox.emit({ kind: "lockGivenBack", name, token, heldMs: now.monotonicMs - lock.hold.since });
     if (keepMs <= 0) return this.#end(lock, outbox);
     lock.hold.share?.holds.delete(lock);
+    dropFromGroup(lock.hold);
     lock.hold.client = null;
     lock.hold.keptUntil = monotonicMs(now.monotonicMs + keepMs);
     this.#kept.add(lock, lock.hold.keptUntil);
@@ -148,19 +150,24 @@ export class LockMember {
   revoke(name: string, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null) return;
-    lock.hold.isDraining = true;
+    lock.drain();
     this.#markChanged(lock, outbox);
   }
 
   setEligible(isEligible: boolean, outbox: LockOutbox): void {
     if (this.#isEligible === isEligible) return;
     this.#isEligible = isEligible;
+    if (!isEligible) this.drainAll();
     for (const lock of this.#locks.values()) {
-      if (!isEligible && lock.hold !== null) lock.hold.isDraining = true;
       if (lock.hasSubscribers) this.#session?.enqueue(lock);
       this.#markChanged(lock, outbox);
     }
     this.shares.setEligible(isEligible, this.#session, outbox);
+  }
+
+  /** No current hold gets another deadline. */
+  drainAll(): void {
+    for (const lock of this.#held) lock.drain();
   }
 
   /** Hands the remaining keep times over to the leader. */
@@ -176,8 +183,18 @@ export class LockMember {
     return lock.issueStatus(interest, this.#isEligible, this.#timing.usableTtlMs, now);
   }
 
-  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
-    return this.#locks.get(name)?.issueDeadline(client, token, this.#timing.usableTtlMs, now) ?? null;
+  joinRenewal<Grant extends RenewedGrant>(
+    group: RenewalGroup<Grant>,
+    grant: Grant,
+    client: string,
+    now: Now,
+  ): MonotonicMs | null {
+    const lock = this.#locks.get(grant.name);
+    const deadline = lock?.issueDeadline(client, grant.token, this.#timing.usableTtlMs, now) ?? null;
+    if (deadline === null || !lock?.hold) return null;
+    dropFromGroup(lock.hold);
+    group.add(grant, lock.hold);
+    return deadline;
   }
 
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
@@ -331,11 +348,7 @@ export class LockMember {
     const { token, wanted } = row;
     if (token === null) return;
     if (lock.hold !== null) {
-      if (lock.token !== token) return;
-      lock.hold.until = expiryOf(lock.hold);
-      lock.hold.confirmedBy = session;
-      lock.hold.confirmedAfter = session.renewals.count;
-      lock.hold.isWanted = wanted === true;
+      if (lock.token === token) lock.confirm(lock.hold, wanted === true, session);
       return;
     }
     const recipient = decodeRowRecipient(row);
@@ -366,8 +379,9 @@ export class LockMember {
         next = Math.min(next, end);
         continue;
       }
-      if (hold.issued.until !== null && hold.issued.isOutstanding(now)) {
-        lock.blockedUntil = hold.issued.until;
+      const issuedDeadline = issuedDeadlineOf(hold);
+      if (issuedDeadline !== null && now.monotonicMs < issuedDeadline) {
+        lock.blockedUntil = issuedDeadline;
         this.#blocked.add(lock, lock.blockedUntil);
         blocked.push(lock);
       }

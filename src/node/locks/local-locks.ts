@@ -8,6 +8,7 @@ import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import type { LocalHold, LockFootprint, LockListing, LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
 import type { Interest, LockInterest, ShareInterest, Topic } from "../../lock-protocol/interest.ts";
+import type { RenewalGroup, RenewedGrant } from "../../lock-protocol/member/renewal-group.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LockNotification, LockReason } from "../../ports/named-locks.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
@@ -68,12 +69,12 @@ export class LocalLocks {
   /** Submits the requests to the driver of a new group. */
   attach(driver: NamedLockDriver): void {
     driver.listen((topics, event) => this.#notify(topics, event));
-    this.#notify(this.#requests.attach(driver), "change");
+    this.#replaceDriver(driver);
   }
 
   /** Has no effect if another driver has been attached since. */
   detach(driver: NamedLockDriver): void {
-    if (this.#requests.driver === driver) this.#notify(this.#requests.attach(null), "change");
+    if (this.#requests.driver === driver) this.#replaceDriver(null);
   }
 
   /** A change in the group can change the reason in the status of any request. */
@@ -221,11 +222,21 @@ export class LocalLocks {
     return this.#requests.holdsOf(interest);
   }
 
-  /** Records and returns a new deadline. Null if the hold has ended or is draining. */
-  issueDeadline(name: string, client: string, token: FencingToken, now: Now): MonotonicMs | null {
-    const deadline = this.#requests.driver?.state.issueDeadline(name, client, token, now) ?? null;
-    if (deadline !== null) this.#requests.cancelExpiry(name);
+  /** Adds a hold to the group, and records and returns its first deadline. Null if the hold has ended or is draining. */
+  joinRenewal<Grant extends RenewedGrant>(
+    group: RenewalGroup<Grant>,
+    grant: Grant,
+    client: string,
+    now: Now,
+  ): MonotonicMs | null {
+    const deadline = this.#requests.driver?.state.joinRenewal(group, grant, client, now) ?? null;
+    if (deadline !== null) this.#requests.cancelExpiry(grant.name);
     return deadline;
+  }
+
+  /** Records and returns a new deadline for all holds of the group, or null if it has none. */
+  renew(group: RenewalGroup<RenewedGrant>, now: Now): MonotonicMs | null {
+    return this.#requests.driver?.state.renew(group, now) ?? null;
   }
 
   /** Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. */
@@ -233,7 +244,7 @@ export class LocalLocks {
     this.#keepTimes.release(hold, keepMs);
   }
 
-  /** Releases the hold once its issued deadline has passed, unless `issueDeadline` is called for it before. */
+  /** Releases the hold once its issued deadline has passed, unless `joinRenewal` is called for it before. */
   expire(hold: LocalHold): void {
     this.#requests.expire(hold);
   }
@@ -277,6 +288,11 @@ export class LocalLocks {
 
   get footprint(): LockFootprint & { readonly requests: number } {
     return { requests: this.#requests.size, ...(this.#requests.driver?.state.footprint ?? { member: 0, leader: 0 }) };
+  }
+
+  #replaceDriver(driver: NamedLockDriver | null): void {
+    this.#requests.driver?.state.retire();
+    this.#notify(this.#requests.attach(driver), "change");
   }
 
   #explain(interest: LockInterest, status: Pick<LockStatus, keyof typeof UNKNOWN_LOCK>, now: Now): Waiting | Refused {

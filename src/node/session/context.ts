@@ -2,6 +2,7 @@
 import type { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
+import { RenewalGroup } from "../../lock-protocol/member/renewal-group.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "../../ports/session.ts";
 import type { LocalLocks } from "../locks/local-locks.ts";
@@ -34,8 +35,8 @@ export interface Waiter {
 /**
  * Issues the deadlines of one session.
  *
- * Invariant: every deadline that the client can compute for a grant has first been recorded in the lock's hold, so the
- * lock does not move before it. A renewal carries the earliest of the recorded deadlines.
+ * Invariant: every deadline that the client can compute for a grant has first been recorded for the lock's hold, so the
+ * lock does not move before it.
  */
 export class SessionContext {
   readonly locks: LocalLocks;
@@ -44,8 +45,8 @@ export class SessionContext {
   readonly send: (event: SessionEvent) => void;
   /** The client's latest timestamp, and a time on this sidecar's clock that is not before it was taken. */
   #echo = { at: 0, receivedAt: monotonicMs(0) };
-  /** No grant that is being renewed has an earlier recorded deadline. Null if there has been none since the reset. */
-  #earliestDeadline: MonotonicMs | null = null;
+  /** The grants that have been sent, and neither lost nor released. */
+  readonly #renewed = new RenewalGroup<Grant>();
 
   constructor({ locks, clock }: SessionHost, client: string, send: (event: SessionEvent) => void) {
     this.locks = locks;
@@ -69,33 +70,33 @@ export class SessionContext {
     return this.holdOf(grant)?.isDraining === false;
   }
 
-  /** Records a new deadline for the grant. Returns null if its hold has ended or is no longer being renewed. */
-  extend(grant: Grant, now: Now): MonotonicMs | null {
-    const { name, token } = grant;
-    const deadline = this.locks.issueDeadline(name, this.client, token, now);
-    if (deadline !== null && deadline < (this.#earliestDeadline ?? Infinity)) this.#earliestDeadline = deadline;
-    return deadline;
-  }
-
   /** Sends `granted`. Returns false, and sends nothing, if no deadline can be issued. */
   grant(grant: Grant, now: Now, recordsOutcome = false): boolean {
-    const deadline = this.extend(grant, now);
+    const deadline = this.locks.joinRenewal(this.#renewed, grant, this.client, now);
     if (deadline === null) return false;
     this.send({ event: "granted", ...grant, ...this.#echoed(deadline), ...(recordsOutcome && { recordsOutcome }) });
     return true;
   }
 
-  /** Must be followed by `extend` or `lose` for every grant that is being renewed. */
-  beginRenewal(): void {
-    this.#earliestDeadline = null;
+  /** The grants that can no longer be renewed. Each must be lost before `renew` is called. */
+  get dropped(): Iterable<Grant> {
+    return this.#renewed.dropped;
   }
 
-  sendRenewal(): void {
-    this.send({ event: "renewed", ...this.#echoed(this.#earliestDeadline) });
+  /** Sends a new deadline for all grants. */
+  renew(now: Now): void {
+    this.send({ event: "renewed", ...this.#echoed(this.locks.renew(this.#renewed, now)) });
   }
 
   lose(grant: Grant, reason: LossReason = this.#lossReasonOf(grant)): void {
+    this.#renewed.remove(grant);
     this.send({ event: "lost", ...grant, reason });
+  }
+
+  /** The grant is no longer renewed. Returns its hold, unless that has ended. */
+  stopRenewing(grant: Grant): LocalHold | null {
+    this.#renewed.remove(grant);
+    return this.holdOf(grant);
   }
 
   /** Stops renewing the grant. Its lock is released at the last deadline. */
@@ -105,13 +106,13 @@ export class SessionContext {
   }
 
   release(grant: Grant, keepMs = 0): void {
-    const hold = this.holdOf(grant);
+    const hold = this.stopRenewing(grant);
     if (hold !== null) this.locks.release(hold, keepMs);
   }
 
   /** The connection has closed, and the client may be working. It keeps the lock if it resumes it in time. */
   detach(grant: Grant): void {
-    const hold = this.holdOf(grant);
+    const hold = this.stopRenewing(grant);
     if (hold !== null) this.locks.expire(hold);
   }
 

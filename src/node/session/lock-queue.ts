@@ -59,9 +59,16 @@ export class LockQueue extends Target {
     this.#evaluate(this.#waiting.values(), now);
   }
 
-  renew(now: Now): void {
-    if (this.#current !== null && this.context.extend(this.#current, now) === null) this.#lose();
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  reportObstacles(now: Now): void {
     this.#evaluate(this.#waiting.values(), now, true);
+  }
+
+  lose(grant: Grant): void {
+    if (grant === this.#current) this.#lose();
   }
 
   release(message: ReleaseMessage, now: Now): void {
@@ -70,7 +77,7 @@ export class LockQueue extends Target {
     if (grant === this.#current) this.#current = null;
     const [runningJob, waitingJob] = [this.#runningJobs.get(id), this.#waiting.get(id)?.job ?? null];
     waitingJob?.cancel();
-    if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.holdOf(grant), message);
+    if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.stopRenewing(grant), message);
     else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
     this.#end(id);
     // A waiting job may have had the lock for its claim.

@@ -7,7 +7,7 @@
  */
 import { unreachable } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
-import { MAX_LOCK_NAME_BYTES, MIN_RENEWAL_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../base/limits.ts";
+import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { isLockName, isSetName } from "../../lock-protocol/name.ts";
 import type { AcquireMessage, ClientMessage, Session, SessionEvent, ShareMessage } from "../../ports/session.ts";
@@ -28,8 +28,10 @@ export class LockSession implements Session {
   readonly #shares = new Map<string, SessionShare>();
   /** By request ID. */
   readonly #requests = new Map<number, Target>();
+  /** Includes every target that has a waiting request. */
+  readonly #waiting = new Set<Target>();
   #lastMessageAt: MonotonicMs;
-  #lastRenewalAt = -Infinity;
+  #lastObstaclesAt = -Infinity;
   /** The client has been silent for WAITER_TIMEOUT_MS, and all targets are paused. */
   #isPaused = false;
 
@@ -68,6 +70,7 @@ export class LockSession implements Session {
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
+    this.#waiting.clear();
     this.#disconnect();
   }
 
@@ -102,6 +105,7 @@ export class LockSession implements Session {
       this.#removeRequest(id);
       if (!queue.isEmpty) return;
       this.#queues.delete(name);
+      this.#waiting.delete(queue);
       queue.close();
     });
     this.#queues.set(name, queue);
@@ -123,6 +127,7 @@ export class LockSession implements Session {
     const share = new SessionShare(this.#context, message, () => {
       this.#removeRequest(id);
       this.#shares.delete(name);
+      this.#waiting.delete(share);
       share.close();
     });
     this.#shares.set(name, share);
@@ -150,6 +155,7 @@ export class LockSession implements Session {
 
   #addRequest(id: number, target: Target): void {
     this.#requests.set(id, target);
+    this.#waiting.add(target);
     this.#host.requestCount += 1;
   }
 
@@ -157,14 +163,18 @@ export class LockSession implements Session {
     if (this.#requests.delete(id)) this.#host.requestCount -= 1;
   }
 
-  /** A renewal visits every grant, so one that closely follows another repeats the deadline of that one. */
+  /** The cost of a renewal depends on the waiting requests, but not on the grants. */
   #renew(now: Now): void {
-    if (now.monotonicMs - this.#lastRenewalAt >= MIN_RENEWAL_INTERVAL_MS) {
-      this.#lastRenewalAt = now.monotonicMs;
-      this.#context.beginRenewal();
-      this.#forEachTarget((target) => target.renew(now));
+    const context = this.#context;
+    if (now.monotonicMs - this.#lastObstaclesAt >= MIN_OBSTACLE_INTERVAL_MS) {
+      this.#lastObstaclesAt = now.monotonicMs;
+      context.locks.batchEach(this.#waiting, (target) => {
+        if (target.isWaiting) target.reportObstacles(now);
+        else this.#waiting.delete(target);
+      });
     }
-    this.#context.sendRenewal();
+    for (const grant of context.dropped) this.#requests.get(grant.id)?.lose(grant);
+    context.renew(now);
   }
 
   get #silentAt(): MonotonicMs {

@@ -19,6 +19,8 @@ interface Partition {
 
 export class SessionShare extends Target {
   protected interest: ShareInterest;
+  /** A share waits whenever it has no partitions. */
+  readonly isWaiting = true;
   readonly #request: Waiter;
   /** By name. A new grant replaces a lost one, whose hold must have ended. */
   readonly #partitions = new Map<string, Partition>();
@@ -52,9 +54,13 @@ export class SessionShare extends Target {
     }
   }
 
-  renew(now: Now): void {
+  lose(grant: Grant): void {
+    const partition = this.#partitions.get(grant.name);
+    if (partition?.grant === grant) this.#lose(partition);
+  }
+
+  reportObstacles(now: Now): void {
     const { context, interest } = this;
-    for (const partition of this.#renewed()) if (context.extend(partition.grant, now) === null) this.#lose(partition);
     if (this.#partitions.size > 0) return;
     const status = context.locks.shareStatus(interest, now);
     if (status.kind === "refused") this.#reject(status.error);

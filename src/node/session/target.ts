@@ -41,8 +41,14 @@ export abstract class Target {
   /** Compares the requests with the state of the lock protocol, and notifies the client of the differences. */
   abstract refresh(now: Now): void;
 
-  /** Extends or loses each grant, and reports the obstacles of waiting requests. */
-  abstract renew(now: Now): void;
+  /** Whether `reportObstacles` has anything to do, now or after a later change. */
+  abstract get isWaiting(): boolean;
+
+  /** Notifies the client of the obstacles of waiting requests. It is called with a renewal. */
+  abstract reportObstacles(now: Now): void;
+
+  /** Notifies the client that the grant is no longer renewed. */
+  abstract lose(grant: Grant): void;
 
   abstract release(message: ReleaseMessage, now: Now): void;
 
