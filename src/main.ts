@@ -167,6 +167,7 @@ async function startSidecar(
   const node = new TenureNode({
     ...settings,
     timing: settings,
+    limits: { maxLocks: settings.maxLocks },
     version: VERSION,
     clock,
     storage: await openStorage(settings.dataDir, observer),

@@ -116,6 +116,12 @@ lease:
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
 
+locks:
+  # The number of named locks that the group can hold or wait for at once. The sidecar's default memory limit suits the
+  # default; see docs/internals/named-locks.md#limits before you raise it.
+  # @schema {minimum: 1, maximum: 65536}
+  max: 16384
+
 stopping:
   # Seconds that the application may take to shut down after SIGTERM. Used to calculate the pod's termination grace
   # period.

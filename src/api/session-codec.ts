@@ -1,7 +1,7 @@
 /** Parses and validates the lines that a client sends in a session. Unknown fields are ignored. */
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
-import { MAX_JOB_KEEP_MS, MAX_SHARED_LOCKS } from "../base/limits.ts";
+import { MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { type ClientMessage, REPORTED_OUTCOMES } from "../ports/session.ts";
 import { token } from "../schemas/state.ts";
 
@@ -13,10 +13,11 @@ const keepMs = v.custom<number>(
   (value) => typeof value === "number" && value >= 0 && value <= MAX_JOB_KEEP_MS,
   `must be a number from 0 to ${MAX_JOB_KEEP_MS}`,
 );
-const partitionCount = v.custom<number>(
-  (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= MAX_SHARED_LOCKS,
-  `must be an integer from 1 to ${MAX_SHARED_LOCKS}`,
-);
+const integerIn = (min: number, max: number): v.GenericSchema<unknown, number> =>
+  v.custom<number>(
+    (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+    `must be an integer from ${min} to ${max}`,
+  );
 const held = v.pipe(v.record(v.string(), token), v.maxEntries(MAX_SHARED_LOCKS));
 const periodMs = v.custom<number>((value) => typeof value === "number" && value > 0, "must be a positive number");
 const job = v.object({
@@ -39,6 +40,7 @@ const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
       at: time,
       try: flag,
       fifo: flag,
+      permits: v.exactOptional(integerIn(2, MAX_PERMITS)),
       job: v.exactOptional(job),
       token: v.exactOptional(token),
     }),
@@ -55,7 +57,7 @@ const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
       op: v.literal("share"),
       id,
       name,
-      of: partitionCount,
+      of: integerIn(1, MAX_SHARED_LOCKS),
       at: time,
       more: flag,
       held: v.exactOptional(held),

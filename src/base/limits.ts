@@ -26,9 +26,9 @@ export const MAX_APPEND_CHARACTERS = 262_144;
 export const COMPACT_AFTER_ENTRIES = 256;
 /**
  * Maximum send queue for a slow peer. Further messages are dropped, and the protocol retransmits them. It holds the
- * largest lock table, which a leader writes at once and never retransmits.
+ * largest lock table of the default size, which a leader writes at once and never retransmits.
  */
-export const MAX_PEER_QUEUE_BYTES = 8 * MAX_FRAME_BYTES;
+export const MAX_PEER_QUEUE_BYTES = 20 * MAX_FRAME_BYTES;
 /**
  * Maximum frame size before the handshake completes, which limits the memory that an unauthenticated client can
  * consume. A hello frame contains only four short names.
@@ -106,8 +106,8 @@ export const MAX_LOCK_WAITERS = 2_048;
 export const MAX_SESSIONS = 512;
 /** Maximum length of a client's message in a session. The longest valid one resumes MAX_SHARED_LOCKS partitions. */
 export const MAX_SESSION_MESSAGE_BYTES = 262_144;
-/** A session with more unread output is closed. It is twice the size of a grant for every possible request. */
-export const MAX_SESSION_OUTPUT_BYTES = 4_194_304;
+/** A session with more unread output is closed. It fits a grant for every request at the default limit. */
+export const MAX_SESSION_OUTPUT_BYTES = 16_777_216;
 /** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
 export const MAX_SESSION_MESSAGES_PER_TURN = 256;
 /** A renewal reports the obstacles of all waiting requests of a session, unless another has done so within this time. */
@@ -239,8 +239,16 @@ export const MAX_PRIORITY = 100;
 
 /** Maximum UTF-8 length of a lock name, which every row repeats. Schedulers use function names or paths. */
 export const MAX_LOCK_NAME_BYTES = 128;
-/** Maximum named locks per group that are held or requested. A new leader receives all of them within tens of ms. */
-export const MAX_LOCKS = 4_096;
+/** The default limit on the named locks of a group that are held or requested. It fits the chart's memory limit. */
+export const MAX_LOCKS = 16_384;
+/** The highest value of that setting. A new leader's own pod reports all of its locks in one event loop turn. */
+export const MAX_CONFIGURED_LOCKS = 65_536;
+/** The limit while a member is older than 0.7.0. As the leader, it could not renew more locks in time (N12). */
+export const MAX_LOCKS_IN_MIXED_GROUP = 4_096;
+/** Maximum chunks of a lock table. Far more than the largest table needs, and the limit of earlier versions. */
+export const MAX_TABLE_CHUNKS = 4_096;
+/** Maximum permits of a semaphore. The leader visits each of them when a request arrives. */
+export const MAX_PERMITS = 64;
 /**
  * Lock reports and updates to a peer are dropped while its send queue exceeds this, because a full queue would drop
  * heartbeats. The lock protocol retransmits them.
@@ -277,7 +285,7 @@ export const MAX_RELEASES_PER_TURN = 256;
  * queue would poll again each time the lock changes holder.
  */
 export const WAITER_NOTIFY_DELAY_MS = 1_000;
-/** Maximum partitions of a set: a quarter of MAX_LOCKS, and a few KiB in each response. */
+/** Maximum partitions of a set: a quarter of MAX_LOCKS_IN_MIXED_GROUP, and a few KiB in each response. */
 export const MAX_SHARED_LOCKS = 1_024;
 /**
  * A set is rebalanced once no client has joined for REBALANCE_DELAY_MS, so that pods that start together cause no

@@ -189,6 +189,14 @@ export const VARIABLES = {
       "Pods with a higher priority are preferred as voters and as the next leader. This is a preference, not a " +
       "guarantee.",
   }),
+  maxLocks: setting({
+    name: "TENURE_MAX_LOCKS",
+    type: integer(1, limits.MAX_CONFIGURED_LOCKS),
+    default: text(String(limits.MAX_LOCKS)),
+    description:
+      "The number of named locks that the group can hold or wait for at once. The clients of one pod can have twice " +
+      "as many requests. Use the same value in all pods, and raise the sidecar's memory limit with it.",
+  }),
   applicationTimeoutMs: setting({
     name: "TENURE_APPLICATION_TIMEOUT",
     type: duration(0, limits.MAX_APPLICATION_TIMEOUT_MS),

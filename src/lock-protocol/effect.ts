@@ -43,6 +43,8 @@ export type LockInput =
    * renewed until they are released.
    */
   | { readonly kind: "setEligible"; readonly eligible: boolean }
+  /** The table's limit from now on. Locks that are held stay held, even if they exceed it. */
+  | { readonly kind: "setMaxLocks"; readonly maxLocks: number }
   /** This node has bootstrapped a group that is known to have no predecessor, so no earlier grant exists (N5). */
   | { readonly kind: "skipGracePeriod" }
   /** The sidecar is about to exit, so the leader must enforce the remaining keep times. */
@@ -126,6 +128,15 @@ export interface ShareStatus {
     | "other-size";
   /** Whether the leader has responded since the client's request. */
   readonly isAnswered: boolean;
+}
+
+/** The status of one request for a permit. */
+export interface PermitStatus {
+  /** The request has received a lock, and receives no other. */
+  readonly isGranted: boolean;
+  /** A pod that holds a permit, if the leader has responded that all are taken. */
+  readonly holder: string | null;
+  readonly reason: Extract<LocalLockReason, "follower" | "unknown" | "ineligible" | "too-many-locks">;
 }
 
 /** A lock that a client in this pod holds. */

@@ -61,6 +61,8 @@ export class GracePeriod {
   readonly #initialVoters: readonly MemberId[];
   readonly #latestEnd: MonotonicMs;
   readonly #reports = new Map<MemberId, MonotonicMs>();
+  /** By member session: when the holds expire that this leader has renewed without knowing their names (N12). */
+  readonly #unnamedHolds = new Map<object, MonotonicMs>();
   #voters: readonly MemberId[];
   /** After a handover: the predecessor's end, or `latestEnd` until its table arrives. Null after an election. */
   #transferredEnd: MonotonicMs | null;
@@ -75,7 +77,8 @@ export class GracePeriod {
 
   /** The end of the grace period, or null while it is unknown because no quorum has reported. */
   get until(): MonotonicMs | null {
-    return this.#transferredEnd ?? this.#reportedEnd;
+    const end = this.#transferredEnd ?? this.#reportedEnd;
+    return end === null ? null : monotonicMs(Math.max(end, ...this.#unnamedHolds.values()));
   }
 
   /**
@@ -90,6 +93,17 @@ export class GracePeriod {
   /** Records a member's PriorGrantBound, which the report states as the remaining time `promisedMs`. */
   report(from: MemberId, promisedMs: number, now: Now): void {
     this.#reports.set(from, monotonicMs(now.monotonicMs + promisedMs));
+  }
+
+  /** Extends the grace period for a renewal of all holds. If its end has passed, every valid hold is in the table. */
+  coverUnnamedHolds(session: object, expiresAt: MonotonicMs, now: Now): void {
+    if (now.monotonicMs >= (this.until ?? Infinity)) return;
+    this.#unnamedHolds.set(session, monotonicMs(Math.max(expiresAt, this.#unnamedHolds.get(session) ?? expiresAt)));
+  }
+
+  /** All holds of the session are in the table. */
+  onCompleteReport(session: object): void {
+    this.#unnamedHolds.delete(session);
   }
 
   setVoters(voters: readonly MemberId[]): void {

@@ -1,9 +1,11 @@
 /**
- * What a client in this pod can request: to acquire a lock, to watch a lock, or to receive a share of a set.
+ * What a client in this pod can request: to acquire a lock, to watch a lock, to receive a share of a set, or to
+ * acquire one permit of a semaphore.
  *
  * `client` is the client ID, or "" for all clients without one, which count as a single client. None of these types is
  * serialized.
  */
+import type { MonotonicMs } from "../base/types.ts";
 
 export interface LockInterest {
   /** A client can both wait for and watch a lock. The two requests are independent of each other. */
@@ -29,9 +31,22 @@ export interface ShareInterest extends ShareId {
   readonly more: boolean;
 }
 
-export type Interest = LockInterest | ShareInterest;
+/** One caller's request for any one of the first `size` locks of a set. */
+export interface PermitInterest {
+  readonly kind: "permit";
+  /** Includes the trailing `/`; see `setOf`. */
+  readonly set: string;
+  readonly size: number;
+  readonly client: string;
+  /** Distinguishes the requests of one client. */
+  readonly request: number;
+  /** When the caller began to wait. It keeps its place in the queue if the request is suspended or repeated. */
+  readonly since: MonotonicMs;
+}
 
-/** An opaque key for the subject of change notifications: one lock, or one set with one partition count. */
+export type Interest = LockInterest | ShareInterest | PermitInterest;
+
+/** An opaque key for the subject of change notifications: a lock, a set with a partition count, or a permit request. */
 export type Topic = string;
 
 export function lockTopic(name: string): Topic {
@@ -44,6 +59,7 @@ export function shareTopic({ set, size }: ShareId): Topic {
 }
 
 export function topicOf(interest: Interest): Topic {
+  if (interest.kind === "permit") return `\n${interest.client}\n${interest.request}`;
   return interest.kind === "share" ? shareTopic(interest) : lockTopic(interest.name);
 }
 
@@ -54,5 +70,5 @@ export function keyOf(interest: Interest): string {
 
 /** Whether the client wants to be granted a lock. */
 export function isAcquiring(interest: Interest): boolean {
-  return interest.kind === "share" ? interest.more : interest.kind === "lock";
+  return interest.kind === "share" ? interest.more : interest.kind !== "watch";
 }

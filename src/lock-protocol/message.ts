@@ -37,6 +37,19 @@ export interface LockReport {
   readonly rows: readonly LockReportRow[];
   /** Revision 3. The share requests that have changed. At most MAX_LOCK_ROWS together with `rows`. */
   readonly shares?: readonly ShareReportRow[];
+  /** Revision 5. The requests for permits that have changed. They count towards MAX_LOCK_ROWS too. */
+  readonly permits?: readonly PermitReportRow[];
+  /** Revision 5. The member has holds that are neither in this report nor confirmed by this leadership (N12). */
+  readonly isPartial?: true;
+  /** Revision 5. The leadership that has confirmed the member's holds. Absent before the first update (N12). */
+  readonly firstRound?: number;
+}
+
+export interface PermitReportRow {
+  /** Unique within the sidecar process. */
+  readonly id: number;
+  /** For one of the first `size` locks of the set. Null if the request has been granted or withdrawn. */
+  readonly request: { readonly set: string; readonly size: number; readonly waitedMs: number } | null;
 }
 
 export interface ShareReportRow extends Assignee {
@@ -94,13 +107,23 @@ export interface LockUpdate {
   readonly rows: readonly LockUpdateRow[];
   /** Revision 3. The sets of which the receiver requests a share. At most MAX_LOCK_ROWS together with `rows`. */
   readonly shares?: readonly ShareUpdateRow[];
+  /** Revision 5. The requests for permits that were not granted at once. They count towards MAX_LOCK_ROWS too. */
+  readonly permits?: readonly PermitUpdateRow[];
+  /** Revision 5. The update also renews the holds that this leadership has not confirmed (N12). */
+  readonly renewsAll?: true;
+}
+
+export interface PermitUpdateRow {
+  readonly id: number;
+  /** A pod that holds one of the permits, all of which are taken. Null if the table is full, which ends the request. */
+  readonly holder: string | null;
 }
 
 export interface ShareUpdateRow {
   readonly set: string;
   /** The partition count, or null if it is undecided. Clients that use another count are assigned nothing. */
   readonly size: number | null;
-  /** The partitions do not fit into the table (MAX_LOCKS). */
+  /** The partitions do not fit into the table (`maxLocks`). */
   readonly refused: boolean;
 }
 
@@ -110,12 +133,14 @@ export interface LockUpdateRow {
   readonly holder: string | null;
   /** The token under which the receiver holds the lock, or null if the receiver is not the holder. */
   readonly token: FencingToken | null;
-  /** The table is full (MAX_LOCKS). */
+  /** The table is full (`maxLocks`). */
   readonly refused: boolean;
   /** Revision 3. The client that holds the lock as part of a share. Absent if the lock was requested by name. */
   readonly assignee?: Assignee;
   /** Revision 3. Cooperative revocation: the holder should release the lock when it is ready, to rebalance the set. */
   readonly wanted?: true;
+  /** Revision 5. The receiver's request for a permit that this grant serves. */
+  readonly permit?: number;
 }
 
 /** One chunk of the lock table, which a leader sends to its successor directly after the `handover`. */
@@ -210,13 +235,22 @@ export function encodeTableRecipient(recipient: Recipient): Pick<LockTableHolder
   return recipient.kind === "lock" ? { assignee: null } : encodeRowRecipient(recipient);
 }
 
+/** The number of rows of all kinds, which MAX_LOCK_ROWS limits. */
+export function rowCountOf({ rows, shares = [], permits = [] }: LockReport | LockUpdate): number {
+  return rows.length + shares.length + permits.length;
+}
+
 /** Downgrades a message for a peer of revision 4 or earlier. */
 export function withoutRevision5(message: LockMessage): LockMessage {
   switch (message.kind) {
-    case "lockReport":
-      return { ...message, rows: message.rows.map(({ fifo: __, ...row }) => row) };
-    case "lockUpdate":
-      return message;
+    case "lockReport": {
+      const { permits: _, isPartial: __, firstRound: ___, ...known } = message;
+      return { ...known, rows: message.rows.map(({ fifo: ____, ...row }) => row) };
+    }
+    case "lockUpdate": {
+      const { permits: _, renewsAll: __, ...known } = message;
+      return { ...known, rows: message.rows.map(({ permit: ___, ...row }) => row) };
+    }
     case "lockTable": {
       const rows = message.rows.map((row) => ({
         ...row,

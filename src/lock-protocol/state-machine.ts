@@ -19,9 +19,10 @@ import {
   LockOutbox,
   type LockStatus,
   type LockTime,
+  type PermitStatus,
   type ShareStatus,
 } from "./effect.ts";
-import type { Interest, LockInterest, ShareId } from "./interest.ts";
+import type { Interest, LockInterest, PermitInterest, ShareId } from "./interest.ts";
 import { LockLeader } from "./leader/leader.ts";
 import { RecordedKeeps } from "./leader/recorded-keeps.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
@@ -49,7 +50,7 @@ export interface LockStateMachineOptions {
 export class LockStateMachine {
   readonly #options: LockStateMachineOptions;
   readonly #timing: LockTiming;
-  readonly #limits: LockLimits;
+  #limits: LockLimits;
   readonly #member: LockMember;
   readonly #recordedKeeps: RecordedKeeps;
   readonly #assembler = new TableAssembler();
@@ -124,6 +125,15 @@ export class LockStateMachine {
   /** The state of a share request, without its locks or a deadline. Null if the client has not requested it. */
   shareStatus(share: ShareId): ShareStatus | null {
     return this.#member.shares.status(share);
+  }
+
+  permitStatus(interest: PermitInterest): PermitStatus {
+    return this.#member.permitStatus(interest);
+  }
+
+  /** The current limit on the locks of the group. */
+  get maxLocks(): number {
+    return this.#limits.maxLocks;
   }
 
   /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
@@ -217,6 +227,9 @@ export class LockStateMachine {
         return member.revoke(input.name, outbox);
       case "setEligible":
         return member.setEligible(input.eligible, outbox);
+      case "setMaxLocks":
+        this.#limits = { ...this.#limits, maxLocks: input.maxLocks };
+        return this.#leader?.setMaxLocks(input.maxLocks);
       case "skipGracePeriod":
         this.#skipsGracePeriod = true;
         return;

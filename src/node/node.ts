@@ -16,6 +16,7 @@ import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
 import {
   MIN_REVISION_JOBS,
+  MIN_REVISION_LARGE_TABLES,
   MIN_REVISION_TICKETS,
   MIN_REVISION_STRETCH,
   MIN_REVISION_TWO_VOTERS,
@@ -442,6 +443,8 @@ export class TenureNode {
     this.peers.expireTransient(now.monotonicMs);
     if (eventKinds.includes("removed")) return this.#onRemoved();
     if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
+    const isOlder = (member: Member): boolean => !this.peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);
+    replica.namedLocks.setMixed(replica.core.members.some(isOlder));
     replica.reconcileMembership(now);
     replica.checkApplicationActivity(now);
     const manager = this.#leaseManager;

@@ -28,7 +28,7 @@ export interface Entropy {
   readonly seed: () => number;
 }
 
-/** Capacities that tests and the simulator lower so that they are reached. They are not user settings. */
+/** Capacities that tests and the simulator lower so that they are reached. Only `maxLocks` is a user setting. */
 export interface CapacityLimits extends CoreLimits, LockLimits {
   /** Inputs that are queued for the Raft core. Default: MAX_INPUT_QUEUE. */
   readonly maxInputQueue: number;

@@ -6,6 +6,9 @@ import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken } from "../base/types.ts";
 import type { LockReason, ShareReason } from "./named-locks.ts";
 
+/** The optional parts of the protocol that this version supports. An earlier one would ignore their fields. */
+export const SESSION_FEATURES: readonly string[] = ["permits"];
+
 /** One run of a scheduled job. Times are in milliseconds since the Unix epoch. */
 export interface JobRun {
   readonly run: string;
@@ -36,6 +39,8 @@ export interface AcquireMessage {
   readonly try?: boolean;
   /** The request is served in order of arrival, instead of being balanced among the locks of its set. */
   readonly fifo?: boolean;
+  /** Requests one of the locks `NAME/0` to `NAME/(permits - 1)`. */
+  readonly permits?: number;
   readonly job?: JobRun;
   /** Resumes the hold with this token after a reconnect. */
   readonly token?: FencingToken;
@@ -92,7 +97,7 @@ export interface Obstacle {
 }
 
 export type SessionEvent =
-  | { readonly event: "hello"; readonly leaseMs: number }
+  | { readonly event: "hello"; readonly leaseMs: number; readonly features: readonly string[] }
   | ({ readonly event: "granted"; readonly recordsOutcome?: true } & GrantFields & EchoedDeadline)
   | ({ readonly event: "renewed" } & EchoedDeadline)
   | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle & Partial<JobSkip>)

@@ -53,6 +53,10 @@ export const MIN_REVISION_JOBS = 4;
 export const MIN_REVISION_JOB_OUTCOMES = 5;
 /** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
 export const MIN_REVISION_FAIRNESS = 5;
+/** The first protocol revision that supports requests for a permit of a semaphore. */
+export const MIN_REVISION_PERMITS = 5;
+/** The first protocol revision whose leaders renew holds before they know them by name (N12). */
+export const MIN_REVISION_LARGE_TABLES = 5;
 /** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */
 export const MIN_REVISION_STRETCH = 5;
 /**

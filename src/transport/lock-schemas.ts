@@ -9,8 +9,9 @@ import {
   MAX_LOCK_KEEP_MS,
   MAX_MEMBER_SESSIONS,
   MAX_LOCK_ROWS,
-  MAX_LOCKS,
+  MAX_PERMITS,
   MAX_SHARED_LOCKS,
+  MAX_TABLE_CHUNKS,
 } from "../base/limits.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type {
@@ -23,6 +24,8 @@ import type {
   LockUpdate,
   LockUpdateRow,
   Assignee,
+  PermitReportRow,
+  PermitUpdateRow,
   ShareReportRow,
   ShareUpdateRow,
 } from "../lock-protocol/message.ts";
@@ -73,6 +76,11 @@ const reportRow: Schema<LockReportRow> = v.object({
 
 const shareReportRow: Schema<ShareReportRow> = v.object({ set, ...assigneeFields, waitedMs: v.nullable(waitedMs) });
 
+const permitReportRow: Schema<PermitReportRow> = v.object({
+  id: count,
+  request: v.nullable(v.object({ set, size: v.pipe(count, v.minValue(1), v.maxValue(MAX_PERMITS)), waitedMs })),
+});
+
 export const lockReportSchema: Schema<LockReport> = v.object({
   kind: v.literal("lockReport"),
   term: liveTerm,
@@ -82,6 +90,9 @@ export const lockReportSchema: Schema<LockReport> = v.object({
   promisedMs: ttlMs,
   rows: rowsOf(reportRow),
   shares: v.exactOptional(list(shareReportRow, 0, MAX_LOCK_ROWS)),
+  permits: v.exactOptional(list(permitReportRow, 0, MAX_LOCK_ROWS)),
+  isPartial: optionalTrue,
+  firstRound: v.exactOptional(count),
 });
 
 const updateRow: Schema<LockUpdateRow> = v.object({
@@ -91,9 +102,12 @@ const updateRow: Schema<LockUpdateRow> = v.object({
   refused: flag,
   assignee: v.exactOptional(assignee),
   wanted: optionalTrue,
+  permit: v.exactOptional(count),
 });
 
 const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, size: v.nullable(count), refused: flag });
+
+const permitUpdateRow: Schema<PermitUpdateRow> = v.object({ id: count, holder: v.nullable(nameSchema) });
 
 export const lockUpdateSchema: Schema<LockUpdate> = v.object({
   kind: v.literal("lockUpdate"),
@@ -107,6 +121,8 @@ export const lockUpdateSchema: Schema<LockUpdate> = v.object({
   graceMs: v.nullable(ttlMs),
   rows: rowsOf(updateRow),
   shares: v.exactOptional(list(shareUpdateRow, 0, MAX_LOCK_ROWS)),
+  permits: v.exactOptional(list(permitUpdateRow, 0, MAX_LOCK_ROWS)),
+  renewsAll: optionalTrue,
 });
 
 const tablePeer: Schema<LockTablePeer> = v.object({
@@ -138,7 +154,7 @@ export const lockTableChunkSchema: Schema<LockTableChunk> = v.pipe(
     term: liveTerm,
     round: count,
     part: count,
-    parts: v.pipe(count, v.minValue(1), v.maxValue(MAX_LOCKS)),
+    parts: v.pipe(count, v.minValue(1), v.maxValue(MAX_TABLE_CHUNKS)),
     graceMs: v.nullable(ttlMs),
     peers: list(tablePeer, 0, MAX_MEMBER_SESSIONS),
     rows: rowsOf(tableRow),

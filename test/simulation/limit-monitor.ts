@@ -5,6 +5,7 @@
 import { MAX_JOB_OCCURRENCES } from "../../src/base/limits.ts";
 import type { Member, MemberId } from "../../src/base/types.ts";
 import type { CapacityLimits } from "../../src/node/options.ts";
+import { rowCountOf } from "../../src/lock-protocol/message.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
 import type { Environment } from "./environment.ts";
@@ -61,8 +62,9 @@ export class LimitMonitor {
   onSend(to: Member, message: PeerMessage): void {
     if (message.kind === "jobRequest") this.#measure("jobRequestFull", message.operations.length);
     if (message.kind === "snapshotPart") this.#measure("snapshotSplit", message.jobs.length);
-    if (message.kind === "lockReport") this.#measure("reportFull", message.rows.length + (message.shares?.length ?? 0));
-    if (message.kind === "lockUpdate") this.#onUpdate(to, message.rows.length + (message.shares?.length ?? 0));
+    if (message.kind === "lockReport") this.#measure("reportFull", rowCountOf(message));
+    if (message.kind === "lockUpdate") this.#onUpdate(to, rowCountOf(message));
+    if (message.kind === "lockUpdate" && message.renewsAll === true) this.#env.counters.fullRenewal += 1;
     if (message.kind !== "lockTable") return;
     if (message.part < message.parts - 1) this.#measure("tableSplit", message.rows.length);
     for (const { waiting } of message.rows) this.#measure("transferredWaitersFull", waiting.length);

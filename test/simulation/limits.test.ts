@@ -34,10 +34,13 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
     "MAX_NAME_LENGTH",
     "MAX_TOKEN_BASE",
   ],
+  "only a group with an older member reaches it; integration/large-tables.test.ts has one": [
+    "MAX_LOCKS_IN_MIXED_GROUP",
+  ],
   "only a failed assertion reaches it": ["MAX_LOOPBACK_ROWS_PER_ENTRY"],
   "it refuses a request before any state changes": ["MAX_OPERATIONS"],
   "a simulated connection has a single client": ["MAX_CLIENTS_PER_CONNECTION"],
-  "simulated operators do not list locks": ["LOCKS_PER_PAGE", "MAX_PAGES"],
+  "simulated operators do not list locks": ["LOCKS_PER_PAGE", "MAX_CONFIGURED_LOCKS", "MAX_PAGES"],
   "it only shortens a log line": ["MAX_LOGGED_NAMES"],
   "it only delays a membership check by a fraction of a heartbeat interval": ["SMALL_GROUP_SIZE"],
   "it is a unit or a factor, not a threshold": [

@@ -50,6 +50,7 @@ export const LIMIT_EVENTS = {
   reportFull: "maxLockRows",
   updateFull: "maxLockRows",
   sendWindowFull: "maxLockRows",
+  fullRenewal: "maxLockRows",
   tableSplit: "maxLockRows",
   transferredWaitersFull: "maxTransferredWaiters",
   tokenReserveEmpty: "lockTokenReserve",

@@ -1,6 +1,6 @@
 /**
- * Generates the load that a seed's workload describes: bursts of distinct locks, nested locks under one prefix, and a
- * stream of names that are requested once. Each request is one call of a `LockUser`.
+ * Generates the load that a seed's workload describes: bursts of distinct locks, nested locks under one prefix, a
+ * semaphore, and a stream of names that are requested once. Each request is one call of a `LockUser`.
  */
 import type { Environment } from "./environment.ts";
 import { isLoaded } from "./lock-program.ts";
@@ -13,6 +13,7 @@ export const LONGEST_HOLD_PACES = 4;
 export const STREAM_CONCURRENCY = 4;
 /** Acquired after the lock of a pod, which has a lower number, so nested acquisitions cannot deadlock. */
 const INNER_LOCK = "orders/100";
+const SEMAPHORE = "exports";
 
 export class LockLoad {
   readonly #env: Environment;
@@ -32,9 +33,10 @@ export class LockLoad {
 
   start(): void {
     const { prng, swarm, machines } = this.#env;
-    const { burstLocks, hasNestedLocks, hasStream } = swarm.workload;
+    const { burstLocks, hasNestedLocks, hasStream, permits } = swarm.workload;
     if (burstLocks > 0) this.#burst();
     if (hasStream) this.#repeatStream();
+    for (const machine of machines) for (let lane = 0; lane < permits; lane += 2) this.#takePermits(machine);
     if (!hasNestedLocks) return;
     const nesting = prng.pick(machines);
     for (const machine of machines) {
@@ -118,6 +120,18 @@ export class LockLoad {
   /** Requests the inner lock again as soon as it is released, so that the lock always has waiters. */
   #takeTurns(machine: Machine): void {
     this.#whenRunning(machine, () => this.acquire(machine, INNER_LOCK, { onEnd: () => this.#takeTurns(machine) }));
+  }
+
+  /** Queues for the semaphore again and again. Some callers use fewer permits, or request a slot by name as 0.6.0 does. */
+  #takePermits(machine: Machine): void {
+    const { prng, swarm } = this.#env;
+    this.#whenRunning(machine, () => {
+      const timeoutMs = prng.happens(0.2) ? swarm.paceMs * prng.logUniform(0.001, 1) : null;
+      const call = { timeoutMs, isFifo: true, onEnd: () => this.#takePermits(machine) };
+      if (prng.happens(0.15)) return this.acquire(machine, `${SEMAPHORE}/0`, call);
+      const permits = prng.happens(0.2) ? 2 : swarm.workload.permits;
+      this.acquire(machine, SEMAPHORE, { ...call, permits, usesSession: true });
+    });
   }
 
   /** Holds the pod's own lock for as long as it can, and acquires the inner lock repeatedly meanwhile. */

@@ -53,7 +53,7 @@ function retransmissions(swarm: Swarm): number {
 
 /** The number of messages that have a row for every lock of the workload. Bursts use two prefixes. */
 function fullMessages({ workload, namedLocks, limits }: Swarm): number {
-  const locks = 2 * workload.burstLocks + workload.partitions + namedLocks;
+  const locks = 2 * workload.burstLocks + 2 * workload.permits + workload.partitions + namedLocks;
   return Math.ceil(locks / (limits.maxLockRows ?? MAX_LOCK_ROWS));
 }
 

@@ -7,6 +7,7 @@
  * short, and it disconnects when it gives up waiting.
  */
 import type { LockQuery } from "../../src/api/request.ts";
+import { assert } from "../../src/base/assert.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
 import type { Response } from "./api-connection.ts";
 import type { Environment } from "./environment.ts";
@@ -21,6 +22,8 @@ export const KEEP_PACES = 2;
 /** An attempt whose parameters are given instead of drawn. The callbacks may be called from within the sidecar. */
 export interface LockCall {
   readonly lock: string;
+  /** Makes `lock` a semaphore, which requires a session. */
+  readonly permits?: number;
   readonly usesSession: boolean;
   /** Whether the client requests order of arrival, as a mutex does, or may be balanced, as a worker is. */
   readonly isFifo: boolean;
@@ -35,6 +38,8 @@ export interface LockCall {
 export interface Wait {
   readonly machine: Machine;
   readonly lock: string;
+  /** The locks that would end the wait: `lock`, or the slots of a semaphore. */
+  readonly slots: readonly string[];
   readonly isFifo: boolean;
   /** In true time. */
   readonly sinceMs: number;
@@ -72,10 +77,12 @@ export class LockUser extends LockProgram<Attempt> {
     const { lock, style, timeoutMs, usesSession, isFifo } =
       this.#call === null ? this.#draw() : { ...this.#call, style: "longPoll" as const };
     const { machine } = this;
+    const permits = this.#call?.permits;
     const attempt: Attempt = {
       ...session,
       machine,
       lock,
+      slots: permits === undefined ? [lock] : Array.from({ length: permits }, (_, slot) => `${lock}/${slot}`),
       isFifo,
       style,
       sinceMs: scheduler.nowMs,
@@ -116,9 +123,15 @@ export class LockUser extends LockProgram<Attempt> {
     this.multiplex(attempt, {
       name: attempt.lock,
       of: null,
+      permits: this.#call?.permits,
       isTry: attempt.style === "try",
       isFifo: attempt.isFifo,
       onGranted: (hold) => {
+        assert(
+          attempt.hold === null && attempt.slots.includes(hold.lock),
+          "a request must receive one of its locks, once",
+        );
+        if (attempt.slots.length > 1) counters.permitGranted += 1;
         attempt.hold = hold;
         this.#work(attempt);
       },

@@ -24,6 +24,8 @@ export interface RequestOptions {
   readonly name: string;
   /** The partition count of a share; null for a single lock. */
   readonly of: number | null;
+  /** Makes `name` a semaphore. */
+  readonly permits?: number | undefined;
   readonly isTry: boolean;
   readonly isFifo: boolean;
   /** Called from within the sidecar, and only until the request is released or abandoned. */
@@ -174,13 +176,14 @@ export class SessionProcess {
     if (connection !== null) this.#deliver(connection, () => connection.session?.close());
   }
 
-  #submit({ id, name, of, isTry, isFifo, holds, renewed }: SessionRequest): void {
+  #submit({ id, name, of, permits, isTry, isFifo, holds, renewed }: SessionRequest): void {
     const at = this.#now();
     const held = Object.fromEntries([...renewed.keys()].map(({ lock, token }) => [lock, token]));
-    const token: FencingToken | undefined = held[name];
+    const [hold] = renewed.keys();
     if (of !== null) this.#send({ op: "share", id, name, of, at, held });
-    else if (token !== undefined) this.#send({ op: "acquire", id, name, at, token });
-    else if (holds.size === 0) this.#send({ op: "acquire", id, name, at, try: isTry, fifo: isFifo });
+    else if (hold !== undefined) this.#send({ op: "acquire", id, name: hold.lock, at, token: hold.token });
+    else if (holds.size === 0)
+      this.#send({ op: "acquire", id, name, at, try: isTry, fifo: isFifo, ...(permits && { permits }) });
   }
 
   #send(message: ClientMessage): void {

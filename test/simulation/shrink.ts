@@ -60,7 +60,9 @@ const STEPS: readonly ShrinkStep[] = [
       (swarm) =>
         swarm[key] === 0 ? null : { ...swarm, [key]: 0 },
   ),
-  ...(["burstLocks", "hasNestedLocks", "hasStream", "partitions", "hotPod", "disturbsFaultPhase"] as const).map(
+  ...(
+    ["burstLocks", "hasNestedLocks", "hasStream", "permits", "partitions", "hotPod", "disturbsFaultPhase"] as const
+  ).map(
     (key): ShrinkStep =>
       (swarm) =>
         swarm.workload[key] === NO_WORKLOAD[key]

@@ -141,6 +141,7 @@ export const COVERAGE_COUNTERS = [
   "requestInHotPod",
   "nestedLockGranted",
   "streamTimedOut",
+  "permitGranted",
   "largeShareAssigned",
   "handoverAmidFaults",
   "handoverWhileHealthy",

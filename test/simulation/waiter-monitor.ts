@@ -71,20 +71,20 @@ export class WaiterMonitor {
 
   #check(wait: Wait, waits: readonly Wait[], idleBoundMs: number): void {
     const { scheduler, checks, swarm } = this.#world;
-    const { machine, lock, sinceMs } = wait;
+    const { machine, lock, slots, sinceMs } = wait;
     const waitedMs = scheduler.nowMs - Math.max(sinceMs, this.#fromMs);
     if (waitedMs <= idleBoundMs) return;
-    const grants = checks.namedLocks.grantsOf(lock);
+    const grants = slots.reduce((sum, slot) => sum + checks.namedLocks.grantsOf(slot), 0);
     const queueing = this.#queueing.get(wait) ?? { grants, waiters: 0, localWaiters: 0, balancedWaiters: 0 };
     this.#queueing.set(wait, queueing);
-    const rivals = waits.filter((other) => other.lock === lock);
+    const rivals = waits.filter((other) => other.slots[0] === slots[0]);
     queueing.waiters = Math.max(queueing.waiters, rivals.length);
     queueing.localWaiters = Math.max(queueing.localWaiters, rivals.filter((other) => other.machine === machine).length);
     queueing.balancedWaiters = Math.max(queueing.balancedWaiters, rivals.filter(({ isFifo }) => !isFifo).length);
     const [turns, maxTurns] = [grants - queueing.grants, turnBound(queueing)];
     const holdMs = (LONGEST_HOLD_PACES + KEEP_PACES) * swarm.paceMs + 2 * swarm.wallErrorMs;
     const turnMs = holdMs / (1 - swarm.driftBound) + idleBoundMs;
-    const busyUntilMs = checks.namedLocks.busyUntilMs(lock);
+    const busyUntilMs = Math.min(...slots.map((slot) => checks.namedLocks.busyUntilMs(slot)));
     const idleMs = Math.max(0, Math.min(waitedMs, scheduler.nowMs - busyUntilMs));
     const isOverdue = turns > maxTurns || waitedMs > (maxTurns + 1) * turnMs;
     this.#isOverdue ||= isOverdue;

@@ -20,6 +20,8 @@ export interface Workload {
   readonly hasNestedLocks: boolean;
   /** Whether one pod requests a stream of distinct names, each with a short timeout. */
   readonly hasStream: boolean;
+  /** The permits of a semaphore for which all pods queue, or 0. */
+  readonly permits: number;
   /** The partition count of the shared set. */
   readonly partitions: number;
   /** The only pod in which clients start requests, except for those that take turns. Null: all pods. */
@@ -37,6 +39,7 @@ export const NO_WORKLOAD: Workload = {
   burstLocks: 0,
   hasNestedLocks: false,
   hasStream: false,
+  permits: 0,
   partitions: 8,
   hotPod: null,
   handoverInterval: 1,
@@ -59,6 +62,7 @@ export function drawWorkload(prng: Prng, { maxLockRows = Infinity }: LoweredLimi
     burstLocks: prng.happens(0.4) ? drawLocks([12, 24, 48]) : 0,
     hasNestedLocks: prng.happens(0.4),
     hasStream: prng.happens(0.2),
+    permits: prng.happens(0.3) ? prng.pick([2, 3, 5]) : 0,
     partitions: prng.happens(0.15) ? drawLocks([20, 48]) : NO_WORKLOAD.partitions,
     hotPod: prng.happens(0.15) ? prng.pick(["leader", "leader", "first"] as const) : null,
     handoverInterval: prng.between(0.3, 0.8),

@@ -21,6 +21,7 @@ workload.serviceAccountName: { default: "", instead: use serviceAccount.name ins
 lease.applicationTimeout: { default: "" }
 lease.renewalTimeout: { default: "" }
 lease.maxStretch: { default: 4 }
+locks.max: { default: 16384 }
 lease.fastRecovery: { default: true }
 lease.groupDuration: { default: "" }
 serviceAccount.tokenSecret: { default: "" }

@@ -56,6 +56,9 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     {{- with .Values.lease.renewalTimeout | toString }}
     - { name: TENURE_RENEWAL_TIMEOUT, value: {{ . | quote }} }
     {{- end }}
+    {{- if ne (.Values.locks.max | int) 16384 }}
+    - { name: TENURE_MAX_LOCKS, value: {{ .Values.locks.max | int | quote }} }
+    {{- end }}
     {{- if ne (.Values.lease.maxStretch | int) 4 }}
     - { name: TENURE_MAX_LEASE_STRETCH, value: {{ .Values.lease.maxStretch | quote }} }
     {{- end }}

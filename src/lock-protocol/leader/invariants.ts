@@ -22,13 +22,15 @@ export function checkEntry(lock: LockEntry): void {
 /** Checks a grant before it is made. */
 export function checkGrant(
   lock: LockEntry,
-  { session, recipient }: Grantee,
+  { session, recipient, permit }: Grantee,
   index: LogIndex,
   leading: LeadingView,
 ): void {
   assert(index >= leading.firstIndex, "a token must come from an entry of this leadership (N9)");
   assert(index <= leading.commitIndex, "a token must come from a committed entry (N9)");
   assert(index <= leading.lastTokenIndex, "a token must not exceed the ceiling (G8)");
+  if (permit !== undefined)
+    return assert(lock.partition < permit.size, "a permit must be one of its semaphore's slots");
   if (recipient.kind !== "share") return assert(lock.waiters.has(session), "a lock must be granted to a waiter");
   assert(recipient.size === lock.set.size, "a partition must be assigned under the set's partition count");
   assert(lock.partition < recipient.size, "a share must receive only its own partitions");

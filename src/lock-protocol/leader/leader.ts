@@ -42,6 +42,7 @@ import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
 import type { LockEntry } from "./lock-set.ts";
 import { LockTable } from "./lock-table.ts";
+import { PermitQueues } from "./permit-queues.ts";
 import { TokenAllocator } from "./token-allocator.ts";
 
 export interface LeaderOptions {
@@ -58,6 +59,7 @@ export class LockLeader {
   readonly #options: LeaderOptions;
   readonly #bootId: number;
   readonly #table: LockTable;
+  readonly #permits: PermitQueues;
   readonly #tokens: TokenAllocator;
   readonly #gracePeriod: GracePeriod;
   #isGraceOver = false;
@@ -80,6 +82,7 @@ export class LockLeader {
     const { leaseDurationMs } = options.timing;
     this.#options = options;
     this.#table = new LockTable(options.limits.maxLocks, options.limits.maxJobs);
+    this.#permits = new PermitQueues(this.#table);
     this.#bootId = view.bootId;
     this.term = view.term;
     this.firstRound = leading.firstRound;
@@ -102,6 +105,10 @@ export class LockLeader {
     decodeTable(chunks, this.#table, (member, bootId) => this.#sessionOf(member, bootId), now);
     for (const session of this.#sessions.values()) for (const lock of session.holds) session.enqueueLock(lock);
     this.#stopAwaitingTable();
+  }
+
+  setMaxLocks(maxLocks: number): void {
+    this.#table.maxLocks = maxLocks;
   }
 
   /** Safe only if no lock can have been granted before this leadership. */
@@ -136,6 +143,10 @@ export class LockLeader {
       for (const other of this.#currentSessions.values()) this.#due.add(other);
     for (const row of rows) this.#applyRow(session, row, at);
     for (const row of report.shares ?? []) session.enqueueSet(this.#table.applyShareReport(session, row, at));
+    for (const row of report.permits ?? []) this.#permits.applyReport(session, row, at);
+    session.recordProgress(report.isPartial === true);
+    // After handovers to another node and back, the report may count the confirmations of an earlier leadership.
+    if (report.isPartial !== true && report.firstRound === this.firstRound) this.#gracePeriod.onCompleteReport(session);
     this.#due.add(session);
   }
 
@@ -154,30 +165,28 @@ export class LockLeader {
     }
     for (const lock of this.#table.awaited) this.#grantable.add(lock);
     this.#table.retryIncomplete();
+    this.#permits.reviewAll();
   }
 
   /** Grants free locks and sends the updates that are due, provided that this leader is known to be current (N2). */
   grantAndRenew(leading: LeadingView, now: LockTime, outbox: LockOutbox): void {
     if (this.awaitsTable || !mayGrant(leading, now)) return;
     if (!this.#isGraceOver && this.#gracePeriod.isOver(now)) this.#endGracePeriod();
-    for (const set of this.#table.resolveSetSizes(
-      this.#isGraceOver,
-      (session) => this.#isResponsive(session, now),
-      now,
-    )) {
+    const isResponsive = (session: MemberSession<LockEntry>): boolean => this.#isResponsive(session, now);
+    for (const set of this.#table.resolveSetSizes(this.#isGraceOver, isResponsive, now)) {
       for (const { session } of set.requesters) session.enqueueSet(set);
       for (const lock of set.locks) this.#grantable.add(lock);
     }
     for (const lock of this.#grantable) this.#grant(lock, leading, now);
     this.#grantable.clear();
-    for (const lock of this.#table.rebalance((session) => this.#isResponsive(session, now), now))
-      lock.holder?.session.enqueueLock(lock);
+    this.#permits.serve((lock) => this.#grant(lock, leading, now), isResponsive, now);
+    for (const lock of this.#table.rebalance(isResponsive, now)) lock.holder?.session.enqueueLock(lock);
     for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
     this.#due.clear();
   }
 
   get footprint(): number {
-    let entries = this.#table.footprint + this.#grantable.size + this.#bufferedReports.length;
+    let entries = this.#table.footprint + this.#permits.footprint + this.#grantable.size + this.#bufferedReports.length;
     for (const { holds, interests, backlog } of this.#sessions.values()) {
       entries += 1 + holds.size + interests.size + backlog;
     }
@@ -292,6 +301,7 @@ export class LockLeader {
     const isRunning = isCurrent || leading.lastContactOf(member.id)?.origin.bootId === session.bootId;
     if (isRunning && leading.hasMember(member.id)) return;
     this.#table.removeInterests(session, now);
+    this.#permits.removeRequestsOf(session);
     assert(session.interests.size === 0, "no lock may refer to a session that has ended");
     this.#sessions.delete(`${member.id}/${session.bootId}`);
     if (isCurrent) this.#currentSessions.delete(member.id);
@@ -307,12 +317,14 @@ export class LockLeader {
   #endGracePeriod(): void {
     this.#isGraceOver = true;
     this.#table.onGracePeriodEnd();
+    this.#permits.reviewAll();
     for (const lock of this.#table.locks) if (lock.holder === null) this.#announce(lock);
     for (const lock of this.#table.awaited) this.#grantable.add(lock);
   }
 
   /** Queues the lock's new state for all members that wait for it or watch it. */
   #announce(lock: LockEntry): void {
+    this.#permits.onHolderChange(lock);
     for (const session of lock.subscribers) session.enqueueLock(lock);
   }
 
@@ -320,14 +332,17 @@ export class LockLeader {
   #grant(lock: LockEntry, leading: LeadingView, now: LockTime): void {
     if (lock.holder === null && lock.kept === null) this.#loadKeep(lock, now);
     const isFree = lock.holder === null && lock.kept === null && (this.#isGraceOver || lock.isKnown);
-    const next = isFree ? lock.set.chooseGrantee(lock, (session) => this.#isResponsive(session, now), now) : null;
+    if (!isFree) return;
+    const isResponsive = (session: MemberSession<LockEntry>): boolean => this.#isResponsive(session, now);
+    const next = lock.set.chooseGrantee(lock, this.#permits.nextFor(lock, isResponsive), isResponsive, now);
     // An imported waiter keeps its turn until it has contacted this leader, or has been silent for too long.
     if (next === null || next.session.lastContact === null) return;
     const index = this.#tokens.allocate(lock.index, leading);
     if (index === null) return;
     checkGrant(lock, next, index, leading);
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
-    lock.waiters.onGrant(next.recipient.kind === "lock" ? next.session : null);
+    lock.waiters.onGrant(next.recipient.kind === "lock" && next.permit === undefined ? next.session : null);
+    if (next.permit !== undefined) this.#permits.onGrant(lock, next.permit);
     this.#announce(lock);
     next.session.enqueueGrant(lock);
     this.#due.add(next.session);
@@ -355,12 +370,22 @@ export class LockLeader {
     if (grantMs <= 0) return;
     assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");
     const { term, firstRound } = this;
+    const renewsAll = session.isOwedFullRenewal;
+    session.isOwedFullRenewal = false;
+    if (renewsAll) this.#gracePeriod.coverUnnamedHolds(session, monotonicMs(now.monotonicMs + ttlMs), now);
     const until = this.#graceEnd(now);
     const graceMs = until === null ? null : Math.max(0, until - now.monotonicMs);
     do {
       const payload = session.nextUpdate(origin, (name) => this.#rowOf(name, session), now);
       const renewal = { ackedReportAt: session.lastReportAt, origin, ttlMs: grantMs, graceMs };
-      outbox.send(session.member, { kind: "lockUpdate", term, firstRound, ...payload, ...renewal });
+      outbox.send(session.member, {
+        kind: "lockUpdate",
+        term,
+        firstRound,
+        ...payload,
+        ...renewal,
+        ...(renewsAll && { renewsAll }),
+      });
     } while (session.hasSendable);
     session.leaseExpiresAt = monotonicMs(Math.max(session.leaseExpiresAt, now.monotonicMs + ttlMs));
   }
@@ -377,7 +402,9 @@ export class LockLeader {
       const heldRow = { ...row, holder: holder.session.member.name };
       if (holder.session !== session) return heldRow;
       const { recipient, revoking } = holder;
-      return { ...heldRow, token, ...encodeRowRecipient(recipient), ...(revoking.has(lock) && { wanted: true }) };
+      const permit = this.#permits.requestOf(lock);
+      const purpose = permit === undefined ? encodeRowRecipient(recipient) : { permit };
+      return { ...heldRow, token, ...purpose, ...(revoking.has(lock) && { wanted: true }) };
     }
     if (kept !== null) return { ...row, holder: kept.by };
     return waiters.has(session) || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };

@@ -16,6 +16,7 @@ import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type N
 import type { Recipient, ShareRecipient } from "../message.ts";
 import type { Keep } from "./recorded-keeps.ts";
 import type { MemberSession } from "./member-session.ts";
+import type { PermitWaiter } from "./permit-queues.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** One lock in the leader's table. */
@@ -45,6 +46,8 @@ export interface LockEntry {
 export interface Grantee {
   readonly session: MemberSession<LockEntry>;
   readonly recipient: Recipient;
+  /** The request that the grant serves, if that is a request for a permit. */
+  readonly permit?: PermitWaiter;
 }
 
 /** The locks of a set that one client holds. All clients of a pod that request locks by name count as one. */
@@ -177,15 +180,28 @@ export class LockSet {
     this.#hasAssigned = holders.length > 0;
   }
 
-  /** Chooses the next holder of a free lock, fewest first. Returns null if no responsive member waits for it. */
-  chooseGrantee(lock: LockEntry, isResponsive: IsResponsive, now: Now): Grantee | null {
+  /**
+   * Chooses the next holder of a free lock, fewest first. Returns null if no responsive member waits for it.
+   *
+   * @param permit the first request for a permit that accepts the lock. It yields only to an earlier waiter.
+   */
+  chooseGrantee(
+    lock: LockEntry,
+    permit: PermitWaiter | undefined,
+    isResponsive: IsResponsive,
+    now: Now,
+  ): Grantee | null {
     let best: (Grantee & Contender) | null = null;
     const { waiters, isOverdue } = lock.waiters.candidates(isResponsive);
+    if (permit !== undefined && permit.since < (waiters[0]?.since ?? Infinity)) {
+      return { session: permit.session, recipient: BY_NAME, permit };
+    }
     for (const { session, since } of waiters) {
       const contender = { session, recipient: BY_NAME, held: this.#find(session, BY_NAME)?.holds.size ?? 0, since };
       if (best === null || precedes(contender, best)) best = contender;
     }
-    if (isOverdue || !this.includes(lock) || !(this.#hasAssigned || this.isStable(now))) return best;
+    if (isOverdue || permit !== undefined || !this.includes(lock) || !(this.#hasAssigned || this.isStable(now)))
+      return best;
     for (const allocation of this.#allocations) {
       const { session, recipient, since, holds, revoking } = allocation;
       if (since === null || !this.#isAssignable(allocation) || !isResponsive(session)) continue;

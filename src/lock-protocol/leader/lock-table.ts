@@ -18,7 +18,8 @@ import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock
 import { WaitQueue, type Waiter } from "./wait-queue.ts";
 
 export class LockTable {
-  readonly #maxLocks: number;
+  /** The limit on locks in use. */
+  maxLocks: number;
   readonly #maxReleased: number;
   readonly #locks = new Map<string, LockEntry>();
   readonly #sets = new Map<string, LockSet>();
@@ -42,7 +43,7 @@ export class LockTable {
 
   /** @param maxReleased how many released locks may wait out a keep time without counting towards `maxLocks`. */
   constructor(maxLocks: number, maxReleased: number) {
-    this.#maxLocks = maxLocks;
+    this.maxLocks = maxLocks;
     this.#maxReleased = maxReleased;
   }
 
@@ -68,6 +69,13 @@ export class LockTable {
   admit(name: string, isHeld: boolean): LockEntry | null {
     if (!isHeld && !this.#isInUse(name) && this.#freeCapacity <= 0) return null;
     return this.#locks.get(name) ?? this.add(name);
+  }
+
+  /** Like `admit`, for a lock that no member has reported. It is evicted again unless it is granted. */
+  admitUnrequested(name: string, now: Now): LockEntry | null {
+    const lock = this.admit(name, false);
+    if (lock !== null) this.#reindex(lock, now);
+    return lock;
   }
 
   /**
@@ -131,8 +139,10 @@ export class LockTable {
       hasChanged = true;
     }
     // Rebuild the table after a failover: the member holds a grant of an earlier leader (N5). If the table has already
-    // seen the token, that grant has ended and the row is stale.
-    if (lock.holder === null && held && token !== null && token > (lock.token ?? 0)) {
+    // seen the token, that grant has ended and the row is stale. Likewise, a higher token proves that the grant which
+    // another member has reported has ended (N12).
+    if ((lock.holder === null || lock.index === null) && held && token !== null && token > (lock.token ?? 0)) {
+      this.#free(lock);
       this.setHolder(lock, { session, recipient: decodeRowRecipient(row) }, token, null);
       hasChanged = true;
     }
@@ -330,7 +340,7 @@ export class LockTable {
   /** How many more locks may be in use. Idle locks do not count, and released ones have a separate allowance. */
   get #freeCapacity(): number {
     const uncounted = this.#idle.size + Math.min(this.#released.size, this.#maxReleased);
-    return this.#maxLocks - (this.#locks.size - uncounted);
+    return this.maxLocks - (this.#locks.size - uncounted);
   }
 
   #isInUse(name: string): boolean {

@@ -9,7 +9,7 @@
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type { OriginTimestamp } from "../../raft/message.ts";
-import type { LockUpdate, LockUpdateRow, ShareUpdateRow } from "../message.ts";
+import type { LockUpdate, LockUpdateRow, PermitUpdateRow, ShareUpdateRow } from "../message.ts";
 
 /** The size of the send window, in full updates. Grants are sent even when the window is full. */
 const WINDOW_UPDATES = 4;
@@ -22,8 +22,8 @@ interface SetState {
   readonly isUnused: boolean;
 }
 
-/** A set, or the name of a lock: a refused lock has no table entry, and an evicted one may get a new entry. */
-type UpdateItem = string | SetState;
+/** A lock is queued by name: a refused lock has no table entry, and an evicted one may get a new entry. */
+type UpdateItem = string | SetState | PermitUpdateRow;
 
 /** Tracks one member's lease and the updates that it has yet to receive. Table entries are opaque to this class. */
 export class MemberSession<Lock extends { readonly name: string }> {
@@ -40,6 +40,10 @@ export class MemberSession<Lock extends { readonly name: string }> {
   leaseExpiresAt: MonotonicMs;
   /** The send time of the member's latest report, on the member's clock. It is echoed to acknowledge that report. */
   lastReportAt: HolderMs | null = null;
+  /** The next update renews all of the member's holds (N12). */
+  isOwedFullRenewal = false;
+  /** The highest acknowledgement in any report, or -1 before the first. */
+  #highestAck = -1;
   readonly #maxRows: number;
   #lastRenewal: { readonly origin: OriginTimestamp; readonly sentAt: MonotonicMs } | null = null;
   /** Sent ahead of #pending, because a client is blocked on each of them. */
@@ -86,6 +90,15 @@ export class MemberSession<Lock extends { readonly name: string }> {
     }
   }
 
+  /**
+   * A partial report earns a renewal of all holds, but only if it shows progress. A member that receives no updates
+   * could otherwise prolong the grace period forever (N12). Call it after `onAck`.
+   */
+  recordProgress(isPartial: boolean): void {
+    this.isOwedFullRenewal = isPartial && (this.isOwedFullRenewal || this.#ackedSeq > this.#highestAck);
+    this.#highestAck = Math.max(this.#highestAck, this.#ackedSeq);
+  }
+
   /** Queues a lock of which the member's view may be out of date. */
   enqueueLock(lock: Lock): void {
     this.#pending.add(lock.name);
@@ -93,6 +106,10 @@ export class MemberSession<Lock extends { readonly name: string }> {
 
   enqueueSet(set: SetState): void {
     this.#pending.add(set);
+  }
+
+  enqueuePermit(row: PermitUpdateRow): void {
+    this.#pending.add(row);
   }
 
   enqueueGrant(lock: Lock): void {
@@ -144,14 +161,17 @@ export class MemberSession<Lock extends { readonly name: string }> {
     origin: OriginTimestamp,
     rowOf: (name: string) => LockUpdateRow | null,
     now: Now,
-  ): Pick<LockUpdate, "seq" | "baseSeq" | "rows" | "shares"> {
+  ): Pick<LockUpdate, "seq" | "baseSeq" | "rows" | "shares" | "permits"> {
     const rows: LockUpdateRow[] = [];
     const shares: ShareUpdateRow[] = [];
+    const permits: PermitUpdateRow[] = [];
     const last = this.#sentSeq;
-    while (rows.length + shares.length < this.#maxRows && this.hasSendable) {
+    let count = 0;
+    while (count < this.#maxRows && this.hasSendable) {
       const item = this.#dequeue();
       if (item === null) continue;
-      if (typeof item !== "string") {
+      if (typeof item !== "string" && "id" in item) permits.push(item);
+      else if (typeof item !== "string") {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
         if (item.isUnused) continue;
         shares.push({ set: item.name, size: item.size, refused: item.isRefused });
@@ -160,17 +180,18 @@ export class MemberSession<Lock extends { readonly name: string }> {
         if (row === null) continue;
         rows.push(row);
       }
+      count += 1;
       // Deleting first moves the item to the end of the map, which keeps #unacked ordered.
       this.#unacked.delete(item);
       this.#unacked.set(item, { seq: last + 1, sentAt: now.monotonicMs });
     }
     this.#lastRenewal = { origin, sentAt: now.monotonicMs };
     // An empty update only renews the lease, and consumes no sequence number.
-    if (rows.length + shares.length === 0) return { seq: last, baseSeq: last, rows, shares };
+    if (count === 0) return { seq: last, baseSeq: last, rows, shares };
     this.#sentSeq = last + 1;
     const baseSeq = this.#isRetransmitting ? this.#ackedSeq : last;
     this.#isRetransmitting = false;
-    return { seq: last + 1, baseSeq, rows, shares };
+    return { seq: last + 1, baseSeq, rows, shares, ...(permits.length > 0 && { permits }) };
   }
 
   #requeueUnacked(): void {

@@ -9,7 +9,7 @@
  * A session lasts for one leadership. When the leader changes, the member opens a new one and reports everything again.
  */
 import type { HolderMs, Member, Now, Term } from "../../base/types.ts";
-import type { LockUpdate } from "../message.ts";
+import { type LockUpdate, rowCountOf } from "../message.ts";
 
 interface UnacknowledgedReport<Item> {
   /** The leader acknowledges the report by echoing this time, or that of a retransmission. */
@@ -27,7 +27,7 @@ export interface LeaderLink {
   readonly isLoopback: boolean;
 }
 
-/** Decides when to report and which items to include. An item is a lock or a share; the caller builds its row. */
+/** Decides when to report and which items to include. The caller builds the row of each item. */
 export class LeaderSession<Item> {
   readonly leader: Member;
   readonly term: Term;
@@ -119,8 +119,8 @@ export class LeaderSession<Item> {
    * @returns the items of the report that the update acknowledges, or null if the update is stale or a duplicate.
    */
   onUpdate(update: LockUpdate): readonly Item[] | null {
-    const { seq, baseSeq, ackedReportAt, rows, shares = [] } = update;
-    const rowCount = rows.length + shares.length;
+    const { seq, baseSeq, ackedReportAt } = update;
+    const rowCount = rowCountOf(update);
     // An empty update only renews the lease, and repeats the previous sequence number.
     if (rowCount > 0) {
       if (seq <= this.#highestSeq) return null;

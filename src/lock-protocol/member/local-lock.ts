@@ -18,10 +18,11 @@ import {
   type ShareUpdateRow,
 } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
+import type { LocalPermit } from "./local-permits.ts";
 import { dropFromGroup, issuedDeadlineOf, type RenewedHold } from "./renewal-group.ts";
 
 /** The subject of one row in a report. */
-export type ReportItem = LocalLock | LocalShare;
+export type ReportItem = LocalLock | LocalShare | LocalPermit;
 
 export interface Hold extends RenewedHold {
   /** Null during the keep time, when the client has released the lock but the pod retains it. */

@@ -8,7 +8,7 @@
  * Invariants:
  * - A TTL counts from the origin timestamp that the update echoes, on the holder clock. An expired hold is never
  *   resumed (N1).
- * - An update renews only the holds that its leadership has confirmed by name (N6).
+ * - An update renews only the holds that its leadership has confirmed by name (N6), unless it renews all (N12).
  * - Each grant is accepted at most once, and a release names its token (N7).
  * - Updates that are addressed to an earlier process of this sidecar are ignored (N8).
  */
@@ -24,20 +24,23 @@ import {
   type Now,
 } from "../../base/types.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
-import type { LocalHold, LockOutbox, LockStatus } from "../effect.ts";
+import type { LocalHold, LockOutbox, LockStatus, PermitStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
-import { type Interest, type LockInterest, lockTopic } from "../interest.ts";
+import { type Interest, type LockInterest, lockTopic, type PermitInterest } from "../interest.ts";
 import type { LockLimits } from "../limits.ts";
 import { decodeRowRecipient, type LockUpdate, type LockUpdateRow } from "../message.ts";
 import type { LockTiming } from "../timing.ts";
+import { Inventory } from "./inventory.ts";
 import { LeaderSession } from "./leader-session.ts";
-import { expiryOf, LocalLock, type ReportItem } from "./local-lock.ts";
+import { expiryOf, type LocalGrantee, LocalLock, type ReportItem } from "./local-lock.ts";
+import { LocalPermits } from "./local-permits.ts";
 import { LocalShares } from "./local-shares.ts";
 import { dropFromGroup, issuedDeadlineOf, type RenewalGroup, type RenewedGrant } from "./renewal-group.ts";
 import { Tombstones } from "./tombstones.ts";
 
 export class LockMember {
   readonly shares = new LocalShares();
+  readonly #permits = new LocalPermits();
   readonly #timing: LockTiming;
   readonly #maxRows: number;
   #priorGrants: PriorGrantBound;
@@ -52,6 +55,7 @@ export class LockMember {
   readonly #unreported = new Set<LocalLock>();
   /** The session with the current leader, or null if no leader is known. */
   #session: LeaderSession<ReportItem> | null = null;
+  #inventory = new Inventory([]);
   #isEligible = true;
   /** A lower bound on the expiry of all holds. */
   #nextExpiry: HolderMs | null = null;
@@ -81,8 +85,18 @@ export class LockMember {
 
   holdsOf(interest: Interest): readonly LocalHold[] {
     if (interest.kind === "share") return [...this.shares.locksOf(interest)].flatMap(({ held }) => held ?? []);
+    if (interest.kind === "permit") {
+      // Once a deadline has been issued, the hold belongs to a request for the lock by name.
+      const grant = this.#permits.grantOf(interest);
+      const granted = grant === null ? null : this.holdOf(grant.name);
+      return granted !== null && granted.token === grant?.token && granted.issuedDeadline === null ? [granted] : [];
+    }
     const hold = interest.kind === "lock" ? this.holdOf(interest.name) : null;
     return hold?.client === interest.client && hold.share === null ? [hold] : [];
+  }
+
+  permitStatus(interest: PermitInterest): PermitStatus {
+    return this.#permits.status(interest, this.#isEligible);
   }
 
   isRefused(name: string): boolean {
@@ -95,13 +109,15 @@ export class LockMember {
   }
 
   get footprint(): number {
-    const indexes = this.#held.size + this.#blocked.size + this.#kept.size + this.#unreported.size;
-    const parts = this.#tombstones.size + this.shares.size + (this.#session?.backlog ?? 0);
+    const indexes =
+      this.#held.size + this.#blocked.size + this.#kept.size + this.#unreported.size + this.#inventory.size;
+    const parts = this.#tombstones.size + this.shares.size + this.#permits.size + (this.#session?.backlog ?? 0);
     return this.#locks.size + indexes + parts;
   }
 
   request(interest: Interest, now: Now): void {
     if (interest.kind === "share") return this.shares.request(interest, this.#session, now);
+    if (interest.kind === "permit") return this.#permits.request(interest, this.#session);
     const lock = this.#getOrCreate(interest.name);
     if (interest.kind === "lock" && lock.hold?.client === interest.client) return;
     // Repeating a request changes nothing, not even a refusal: otherwise the client would never receive that.
@@ -113,6 +129,7 @@ export class LockMember {
 
   suspend(interest: Interest): void {
     if (interest.kind === "share") return this.shares.cancel(interest, this.#session);
+    if (interest.kind === "permit") return this.#permits.suspend(interest, this.#session);
     if (interest.kind === "watch") return;
     const lock = this.#locks.get(interest.name);
     if (lock?.suspend(interest.client) === true && lock.hold === null) this.#session?.enqueue(lock);
@@ -120,6 +137,9 @@ export class LockMember {
 
   cancel(interest: Interest): void {
     if (interest.kind === "share") return this.shares.cancel(interest, this.#session);
+    // The request of a hold that has no deadline yet is still needed, because only it leads to the hold's release.
+    if (interest.kind === "permit" && this.holdsOf(interest).length > 0) return;
+    if (interest.kind === "permit") return this.#permits.cancel(interest, this.#session);
     const lock = this.#locks.get(interest.name);
     if (lock?.unsubscribe(interest) !== true) return;
     if (lock.hold === null) this.#session?.enqueue(lock);
@@ -163,6 +183,7 @@ export class LockMember {
       this.#markChanged(lock, outbox);
     }
     this.shares.setEligible(isEligible, this.#session, outbox);
+    this.#permits.requeue(this.#session);
   }
 
   /** No current hold gets another deadline. */
@@ -203,7 +224,7 @@ export class LockMember {
     for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
     const unblocked = this.#blocked.takeDue(now.monotonicMs);
     for (const lock of unblocked) this.#session?.enqueue(lock);
-    this.shares.requeueSetsOf(unblocked, this.#session);
+    this.#requeueSetsOf(unblocked);
     for (const lock of this.#tombstones.evictExpired(this.#session, now)) this.#forget(lock);
     this.#syncSession(view, outbox);
   }
@@ -226,7 +247,9 @@ export class LockMember {
     if (graceMs !== null) this.#priorGrants.recordAnnouncement(update.term, monotonicMs(now.monotonicMs + graceMs));
     for (const row of update.rows) this.#applyRow(row, update, session, now, outbox);
     this.shares.applyUpdate(update, outbox);
+    this.#permits.applyUpdate(update.permits ?? [], outbox);
     session.renewals.add(until);
+    if (update.renewsAll === true) this.#inventory.renewAll(until);
     assert(this.#held.size <= this.#locks.size, "every held lock must be known by its name");
     if (this.#held.size > 0) this.#nextExpiry = holderMs(Math.min(this.#nextExpiry ?? until, until));
   }
@@ -240,6 +263,7 @@ export class LockMember {
     // The row of a forgotten lock could contradict that of a new lock with the same name.
     for (const lock of locks) assert(this.#locks.get(lock.name) === lock, "a forgotten lock must not be reported");
     const shares = this.shares.toReportRows(items, this.#blocked.items, now);
+    const permits = this.#permits.toReportRows(items, this.#isEligible, this.#blocked.items, now);
     outbox.send(session.leader, {
       kind: "lockReport",
       term: session.term,
@@ -249,6 +273,9 @@ export class LockMember {
       promisedMs: Math.max(0, this.#priorGrants.end(view) - now.monotonicMs),
       rows: locks.map((lock) => lock.toReportRow(session, this.#isEligible, now)),
       ...(shares.length > 0 && { shares }),
+      ...(permits.length > 0 && { permits }),
+      ...(this.#inventory.isPartialWith(locks) && { isPartial: true }),
+      ...(session.firstRound !== null && { firstRound: session.firstRound }),
     });
   }
 
@@ -263,6 +290,12 @@ export class LockMember {
     const lock = this.#locks.get(name) ?? new LocalLock(name);
     this.#locks.set(name, lock);
     return lock;
+  }
+
+  /** The pod cannot accept a lock of these sets while one is blocked, so their requests are withdrawn for that time. */
+  #requeueSetsOf(locks: readonly LocalLock[]): void {
+    this.shares.requeueSetsOf(locks, this.#session);
+    this.#permits.requeueSetsOf(locks, this.#session);
   }
 
   #markChanged(lock: LocalLock, outbox: LockOutbox): void {
@@ -282,6 +315,7 @@ export class LockMember {
     this.#saveUnreported();
     this.#session = null;
     this.shares.clearResponses(outbox);
+    this.#permits.requeue(null);
     for (const lock of this.#locks.values()) {
       if (!lock.isKnown || lock.hold !== null) continue;
       lock.isKnown = false;
@@ -299,12 +333,14 @@ export class LockMember {
   #openSession(session: LeaderSession<ReportItem>): void {
     this.#saveUnreported();
     this.#session = session;
+    this.#inventory = new Inventory(this.#held);
     for (const lock of this.#held) if (lock.hold?.client !== null) session.enqueue(lock);
     for (const lock of this.#held) session.enqueue(lock);
     for (const lock of this.#unreported) session.enqueue(lock);
     this.#unreported.clear();
     for (const lock of this.#locks.values()) if (lock.hasSubscribers) session.enqueue(lock);
     this.shares.requeue(session);
+    this.#permits.requeue(session);
   }
 
   #saveUnreported(): void {
@@ -345,26 +381,35 @@ export class LockMember {
     now: Now,
     outbox: LockOutbox,
   ): void {
-    const { token, wanted } = row;
+    const { token, wanted, permit } = row;
     if (token === null) return;
     if (lock.hold !== null) {
-      if (lock.token === token) lock.confirm(lock.hold, wanted === true, session);
-      return;
+      if (lock.token !== token) return;
+      this.#inventory.delete(lock);
+      return lock.confirm(lock.hold, wanted === true, session);
     }
-    const recipient = decodeRowRecipient(row);
-    const grantee = recipient.kind === "lock" ? lock.firstWaiter : this.shares.granteeOf(lock.name, recipient, session);
+    const grantee = this.#granteeOf(lock, row, session);
     // A grant is accepted once (N7). If it is a duplicate, or no client can use it, the lock is reported as released.
     const isNew = lock.token === null || token > lock.token;
     if (isNew) lock.token = token;
     if (!isNew || grantee === null || !this.#isEligible || lock.isBlocked(now)) {
       if (isNew) lock.endedIn = session;
+      if (permit !== undefined) this.#permits.onDeclined(permit, session);
       return session.enqueue(lock);
     }
     lock.acquire(grantee, wanted === true, session, now);
     this.#tombstones.delete(lock);
     this.#held.add(lock);
     session.enqueueDeferred(lock);
+    if (permit !== undefined) this.#permits.onAccepted(permit, { name: lock.name, token }, session, outbox);
     outbox.emit({ kind: "lockHeld", name: lock.name, token, waitedMs: now.monotonicMs - grantee.since });
+  }
+
+  /** Returns the client for which the leader has granted the lock, or null if it no longer waits. */
+  #granteeOf(lock: LocalLock, row: LockUpdateRow, session: LeaderSession<ReportItem>): LocalGrantee | null {
+    if (row.permit !== undefined) return this.#permits.granteeOf(row.permit);
+    const recipient = decodeRowRecipient(row);
+    return recipient.kind === "lock" ? lock.firstWaiter : this.shares.granteeOf(lock.name, recipient, session);
   }
 
   /** Ends the holds that have expired (N1). Their clients may still act until the deadlines that were issued. */
@@ -388,7 +433,7 @@ export class LockMember {
       this.#end(lock, outbox);
       outbox.emit({ kind: "lockLapsed", name, token });
     }
-    this.shares.requeueSetsOf(blocked, this.#session);
+    this.#requeueSetsOf(blocked);
     this.#nextExpiry = next === Infinity ? null : holderMs(next);
   }
 
@@ -397,6 +442,7 @@ export class LockMember {
     if (lock.hold.share !== null) outbox.markChanged(lock.hold.share.topic);
     lock.end(lock.hold);
     this.#held.delete(lock);
+    this.#inventory.delete(lock);
     this.#kept.delete(lock);
     this.#session?.enqueue(lock);
     this.#markChanged(lock, outbox);

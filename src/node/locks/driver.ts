@@ -2,6 +2,7 @@
  * Runs the named-lock state machine (src/lock-protocol) for one replica: it supplies inputs and the time, carries out
  * the effects, and sets the timer for the next tick. Nothing here waits for a disk write.
  */
+import { MAX_LOCKS_IN_MIXED_GROUP } from "../../base/limits.ts";
 import type { Member, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { LockInput, LockListing, LockTime } from "../../lock-protocol/effect.ts";
@@ -63,6 +64,12 @@ export class NamedLockDriver {
   /** Sets the listener for the locks and shares whose status has changed, or that have received a first response. */
   listen(listener: (topics: readonly Topic[], event: TopicEvent) => void): void {
     this.#listener = listener;
+  }
+
+  /** While a member is older than 0.7.0, the group keeps the limit of that version, because it may become the leader. */
+  setMixed(isMixed: boolean): void {
+    const maxLocks = Math.min(this.#options.limits.maxLocks, isMixed ? MAX_LOCKS_IN_MIXED_GROUP : Infinity);
+    if (maxLocks !== this.#stateMachine.maxLocks) this.step({ kind: "setMaxLocks", maxLocks });
   }
 
   step(input: LockInput, now = this.#options.clock.now()): void {

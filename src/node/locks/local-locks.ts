@@ -6,14 +6,21 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
-import type { LocalHold, LockFootprint, LockListing, LockStatus, ShareStatus } from "../../lock-protocol/effect.ts";
-import type { Interest, LockInterest, ShareInterest, Topic } from "../../lock-protocol/interest.ts";
+import type {
+  LocalHold,
+  LockFootprint,
+  LockListing,
+  LockStatus,
+  PermitStatus,
+  ShareStatus,
+} from "../../lock-protocol/effect.ts";
+import type { Interest, LockInterest, PermitInterest, ShareInterest, Topic } from "../../lock-protocol/interest.ts";
 import type { RenewalGroup, RenewedGrant } from "../../lock-protocol/member/renewal-group.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LockNotification, LockReason } from "../../ports/named-locks.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { JobRun } from "../../ports/session.ts";
-import { MIN_REVISION_LOCKS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
+import { MIN_REVISION_LOCKS, MIN_REVISION_PERMITS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import { ClientSessions } from "../client-liveness.ts";
 import type { JobOperations } from "../jobs/operations.ts";
@@ -202,6 +209,25 @@ export class LocalLocks {
     return this.#explainShare(share, this.#requests.driver?.state.shareStatus(share) ?? UNKNOWN_SHARE, now);
   }
 
+  /**
+   * Creates or repeats the request for a permit, and returns its status. A grant appears in `holdsOf`. One that the
+   * caller has not accepted before this call is released, and the request resumes its place in the queue.
+   */
+  awaitPermit(interest: PermitInterest, now: Now): Waiting | Refused {
+    const statusNow = (): PermitStatus | undefined => this.#requests.driver?.state.permitStatus(interest);
+    if (statusNow()?.isGranted === true) {
+      for (const hold of this.holdsOf(interest)) this.release(hold);
+      this.cancel(interest);
+    }
+    const refusal = this.#requests.isActive(interest) ? null : this.request(interest);
+    if (refusal !== null) return refusal;
+    const { holder, reason: known } = statusNow() ?? UNKNOWN_LOCK;
+    if (known === "too-many-locks") return this.#refuse(interest);
+    const isLocal = known === "follower" && holder === this.#options.podName;
+    const reason = isLocal ? "other-process" : this.#reasonOf(known, MIN_REVISION_PERMITS, now);
+    return { kind: "waiting", holder, client: null, reason, isAnswered: holder !== null, isTaken: holder !== null };
+  }
+
   /** See `PendingJob`. */
   claimJob(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
     return this.#jobClaims.open(lock, run, now, onChange);
@@ -265,10 +291,10 @@ export class LocalLocks {
     return this.#requests.waiting;
   }
 
-  /** Those of them that request a lock by name and are not suspended. */
+  /** Those of them that are not suspended and request a lock or a permit. A semaphore is named by its set. */
   get waiters(): readonly { readonly name: string; readonly since: MonotonicMs }[] {
     return this.waiting.flatMap(({ interest, since, isSuspended }) =>
-      interest.kind === "lock" && !isSuspended ? { name: interest.name, since } : [],
+      interest.kind === "share" || isSuspended ? [] : { name: "set" in interest ? interest.set : interest.name, since },
     );
   }
 
@@ -325,7 +351,7 @@ export class LocalLocks {
 
   #refuse(interest: Interest): Refused {
     this.#requests.cancel(interest);
-    return groupIsFull(this.#options.limits.maxLocks);
+    return groupIsFull(this.#options.limits.maxLocks, this.#requests.driver?.state.maxLocks);
   }
 
   #notify(topics: readonly Topic[], event: TopicEvent): void {
@@ -334,14 +360,16 @@ export class LocalLocks {
   }
 
   #classify(interest: Interest, event: TopicEvent): LockNotification {
-    if (interest.kind === "share") return event;
+    if (interest.kind === "share" || interest.kind === "permit") return event;
     if (interest.kind === "lock" && this.holdOf(interest.name)?.client === interest.client) return "grant";
     return this.#requests.driver?.state.isRefused(interest.name) === true ? "refusal" : event;
   }
 }
 
-function groupIsFull(maxLocks: number): Refused {
-  const message = `the request would exceed the limit of ${maxLocks} locks per group; retry after locks are released`;
+function groupIsFull(configured: number, maxLocks = configured): Refused {
+  const remedy = maxLocks < configured ? "upgrade all sidecars to 0.7.0 or later" : "raise TENURE_MAX_LOCKS";
+  const problem = `the request would exceed the limit of ${maxLocks} locks per group`;
+  const message = `${problem}; retry after locks are released, or ${remedy}`;
   return { kind: "refused", error: new TenureError("too_many_locks", message) };
 }
 

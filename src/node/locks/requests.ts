@@ -99,6 +99,11 @@ export class PendingRequests {
     return this.#requests.has(keyOf(interest));
   }
 
+  /** Whether the request exists and is not suspended. */
+  isActive(interest: Interest): boolean {
+    return this.#requests.get(keyOf(interest))?.isSuspended === false;
+  }
+
   /** The requests that want a lock and have none. */
   get waiting(): readonly WaitingRequest[] {
     return [...this.#requests.values()].filter(

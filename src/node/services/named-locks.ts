@@ -136,7 +136,7 @@ export class NodeLocks implements NamedLocks, Sessions {
       leader,
       held: holds.map(({ name, token, client }) => ({ name, token, client: clientIdOf(client) })),
       waiting: requests.map(({ interest, since }) => ({
-        name: interest.kind === "share" ? interest.set : interest.name,
+        name: "set" in interest ? interest.set : interest.name,
         client: clientIdOf(interest.client),
         waitedMs: Math.round(now.monotonicMs - since),
       })),

@@ -5,7 +5,7 @@
  * Invariant: the token is chosen once per request, so a request ends at most one hold.
  */
 import { TenureError } from "../../base/errors.ts";
-import { MAX_JOB_RECORDS, MAX_LOCKS } from "../../base/limits.ts";
+import { MAX_CONFIGURED_LOCKS, MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
 import { namedLockTtlMs } from "../../lease/timing.ts";
 import {
@@ -29,7 +29,7 @@ const POLL_INTERVAL_MS = 100;
 /** Added to the time within which a hold should end, because the holder's pod may be slow or have other settings. */
 export const END_MARGIN_MS = 30_000;
 /** More than a pod's requests, or the table with its retained locks and recorded keep times, can fill. */
-const MAX_PAGES = (2 * MAX_LOCKS + 2 * MAX_JOB_RECORDS) / LOCKS_PER_PAGE;
+const MAX_PAGES = (2 * MAX_CONFIGURED_LOCKS + 2 * MAX_JOB_RECORDS) / LOCKS_PER_PAGE;
 
 export class NodeOperator implements Operator {
   readonly #node: TenureNode;

@@ -6,6 +6,7 @@
  * Invariant: a token goes to at most one request. A hold for which a deadline has been issued is never granted again,
  * except to a request that resumes it by its token.
  */
+import { assert } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
@@ -52,6 +53,15 @@ export class LockQueue extends Target {
     if (this.#endIfRefused(request)) return;
     // Only the new request is evaluated, so that its cost does not depend on the length of the queue.
     this.#evaluate([request], now);
+  }
+
+  /** Takes over a grant that has been sent to the client for another kind of request. */
+  adopt(grant: Grant): void {
+    const refusal = this.context.locks.request(this.interest);
+    assert(refusal === null, "the request that has just ended must leave room for this one");
+    this.#lose();
+    this.#grants.set(grant.id, grant);
+    this.#current = grant;
   }
 
   refresh(now: Now): void {

@@ -10,10 +10,18 @@ import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { isLockName, isSetName } from "../../lock-protocol/name.ts";
-import type { AcquireMessage, ClientMessage, Session, SessionEvent, ShareMessage } from "../../ports/session.ts";
+import {
+  type AcquireMessage,
+  type ClientMessage,
+  type Session,
+  SESSION_FEATURES,
+  type SessionEvent,
+  type ShareMessage,
+} from "../../ports/session.ts";
 import { DeadlineTimer } from "../timers.ts";
-import { SessionContext, type SessionHost } from "./context.ts";
+import { type Grant, SessionContext, type SessionHost } from "./context.ts";
 import { LockQueue } from "./lock-queue.ts";
+import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
@@ -26,6 +34,7 @@ export class LockSession implements Session {
   readonly #queues = new Map<string, LockQueue>();
   /** By set name. */
   readonly #shares = new Map<string, SessionShare>();
+  readonly #permits = new Set<PermitRequest>();
   /** By request ID. */
   readonly #requests = new Map<number, Target>();
   /** Includes every target that has a waiting request. */
@@ -45,7 +54,7 @@ export class LockSession implements Session {
       (now) => (this.#silentAt > now.monotonicMs ? this.#silentAt : null),
       () => this.#pauseIfSilent(),
     );
-    send({ event: "hello", leaseMs: host.leaseMs });
+    send({ event: "hello", leaseMs: host.leaseMs, features: SESSION_FEATURES });
   }
 
   receive(messages: readonly ClientMessage[]): void {
@@ -70,6 +79,7 @@ export class LockSession implements Session {
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
+    this.#permits.clear();
     this.#waiting.clear();
     this.#disconnect();
   }
@@ -78,7 +88,9 @@ export class LockSession implements Session {
     if ("at" in message) this.#context.recordTimestamp(message.at, now);
     switch (message.op) {
       case "acquire":
-        return this.#acquire(message, now);
+        return message.permits === undefined
+          ? this.#acquire(message, now)
+          : this.#acquirePermit(message, message.permits, now);
       case "share":
         return this.#share(message, now);
       case "release":
@@ -98,6 +110,33 @@ export class LockSession implements Session {
     const queue = this.#queues.get(name) ?? this.#openQueue(name);
     this.#addRequest(id, queue);
     queue.add(message, now);
+  }
+
+  #acquirePermit(message: AcquireMessage, permits: number, now: Now): void {
+    const { id, name, job, token } = message;
+    if (!this.#admit(id, name, isSetName(name, permits))) return;
+    if (job !== undefined || token !== undefined) {
+      const text = "permits cannot be combined with job or token; resume a permit by the name of its slot";
+      return this.#context.reject(id, new TenureError("message_invalid", text));
+    }
+    const onEnd = (): void => {
+      this.#removeRequest(id);
+      this.#permits.delete(request);
+      this.#waiting.delete(request);
+      request.close();
+    };
+    const request: PermitRequest = new PermitRequest(this.#context, message, onEnd, (grant) => this.#adopt(grant));
+    this.#permits.add(request);
+    this.#addRequest(id, request);
+    request.activate();
+    request.refresh(now);
+  }
+
+  /** A permit that has been granted continues as a hold of its slot. */
+  #adopt(grant: Grant): void {
+    const queue = this.#queues.get(grant.name) ?? this.#openQueue(grant.name);
+    this.#addRequest(grant.id, queue);
+    queue.adopt(grant);
   }
 
   #openQueue(name: string): LockQueue {
@@ -189,6 +228,6 @@ export class LockSession implements Session {
   }
 
   #forEachTarget(action: (target: Target) => void): void {
-    this.#host.locks.batchEach([...this.#queues.values(), ...this.#shares.values()], action);
+    this.#host.locks.batchEach([...this.#queues.values(), ...this.#shares.values(), ...this.#permits], action);
   }
 }

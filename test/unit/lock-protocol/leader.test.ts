@@ -1,5 +1,6 @@
 /** The leader's side of the named-lock rules (docs/internals/named-locks.md). */
 import { describe, expect, it } from "vitest";
+import { MAX_LOCKS } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs } from "../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../src/lock-protocol/effect.ts";
 import type { LockReport, LockReportRow, LockUpdate } from "../../../src/lock-protocol/message.ts";
@@ -37,6 +38,68 @@ function sendReport(
   if (update === undefined) return null;
   return { token: updateRow?.token ?? null, holder: updateRow?.holder ?? null, ttlMs: update.ttlMs };
 }
+
+describe("a partial report (N12)", () => {
+  const HELD = { held: true, token: fencingToken(7) };
+  const partial = (atMs: number, ackedSeq: number) => reportOf(atMs, HELD, { isPartial: true, ackedSeq });
+  const inGracePeriod = (): LockFixture => {
+    const fixture = new LockFixture({ earlierPromiseEnd: monotonicMs(0), leads: {} });
+    fixture.step(0);
+    return fixture;
+  };
+  const updateAfter = (fixture: LockFixture, atMs: number, report: LockReport) =>
+    updatesTo(fixture.receive(atMs, ONE, report), ONE).at(-1);
+
+  it("earns a renewal of all holds, and extends the grace period by a TTL, only if it shows progress", () => {
+    const fixture = inGracePeriod();
+    expect(updateAfter(fixture, 100, partial(100, 0))).toMatchObject({ renewsAll: true, graceMs: TTL });
+    const repeated = updateAfter(fixture, 200, partial(200, 0));
+    expect([repeated?.renewsAll, repeated?.graceMs]).toEqual([undefined, TTL - 100]);
+    expect(updateAfter(fixture, 300, partial(300, 2))).toMatchObject({ renewsAll: true, graceMs: TTL });
+  });
+
+  it("stops extending the grace period once a complete report names this leadership", () => {
+    const fixture = inGracePeriod();
+    const firstRound = updateAfter(fixture, 100, partial(100, 0))?.firstRound ?? Number.NaN;
+    const graceAfter = (changes: Partial<LockReport>) => updateAfter(fixture, 200, reportOf(200, null, changes))?.graceMs;
+    expect(graceAfter({})).toBe(TTL - 100);
+    expect(graceAfter({ firstRound: firstRound - 1 })).toBe(TTL - 100);
+    expect(graceAfter({ firstRound, isPartial: true })).toBe(TTL - 100);
+    expect(graceAfter({ firstRound })).toBe(TTL - D - 200);
+  });
+
+  it("does not reopen a grace period that has ended", () => {
+    expect(updateAfter(leading(), 100, partial(100, 0))).toMatchObject({ renewsAll: true, graceMs: 0 });
+  });
+
+  it("takes a lock from a member that has reported a lower token", () => {
+    const fixture = inGracePeriod();
+    sendReport(fixture, 10, ONE, { held: true, token: fencingToken(5) });
+    expect(sendReport(fixture, 20, TWO, HELD)).toMatchObject({ holder: "m2", token: 7 });
+    expect(sendReport(fixture, 30, ONE, { held: true, token: fencingToken(5) })).toMatchObject({ token: null });
+  });
+});
+
+describe("a request for a permit (P3)", () => {
+  const request = (atMs: number, id: number, waitedMs = 0) =>
+    reportOf(atMs, null, { permits: [{ id, request: { set: "s/", size: 2, waitedMs } }] });
+  const grantsTo = (sent: readonly LockOutgoing[], to: Member) =>
+    updatesTo(sent, to).flatMap(({ rows }) => rows.flatMap(({ name, permit }) => (permit === undefined ? [] : [[name, permit]])));
+
+  it("receives one slot, however often it is repeated", () => {
+    const fixture = leading();
+    expect(grantsTo(fixture.receive(10, ONE, request(10, 1)), ONE)).toEqual([["s/0", 1]]);
+    expect(grantsTo(fixture.receive(20, ONE, request(20, 1)), ONE)).toEqual([]);
+  });
+
+  it("receives a released slot in the same step, if it has waited longest", () => {
+    const fixture = leading();
+    for (const id of [1, 2, 3]) fixture.receive(10, ONE, request(10, id));
+    fixture.receive(20, TWO, request(20, 1, 15));
+    const release = reportOf(30, { name: "s/0", token: fencingToken(1_011) }, { permits: [{ id: 1, request: null }] });
+    expect(grantsTo(fixture.receive(30, ONE, release), TWO)).toEqual([["s/0", 1]]);
+  });
+});
 
 describe("LockLeader", () => {
   it("grants a free lock immediately, to one member only", () => {
@@ -192,9 +255,9 @@ describe("LockLeader", () => {
     expect(updatesTo(fixture.step(320).send, TWO)[0]?.rows).toMatchObject([{ token: 1_012 }]);
   });
 
-  it("refuses the 4,097th lock", () => {
+  it("refuses a lock beyond the limit", () => {
     const fixture = leading();
-    const rows = Array.from({ length: 4_096 }, (_, at) => ({ ...reportOf(0, WAITING).rows[0], name: `lock-${at}` }));
+    const rows = Array.from({ length: MAX_LOCKS }, (_, at) => ({ ...reportOf(0, WAITING).rows[0], name: `lock-${at}` }));
     const report = { ...reportOf(10, null), rows: rows as LockReport["rows"] };
     fixture.receive(10, ONE, report);
     expect(updatesTo(fixture.receive(20, TWO, reportOf(20, WAITING)), TWO)[0]?.rows).toMatchObject([

@@ -1,6 +1,6 @@
 /** The leader's side of shares: assignment of free partitions, rebalancing, and changes of the partition count. */
 import { describe, expect, it } from "vitest";
-import { REBALANCE_DELAY_MS, MAX_REBALANCE_DELAY_MS } from "../../../src/base/limits.ts";
+import { MAX_LOCKS, REBALANCE_DELAY_MS, MAX_REBALANCE_DELAY_MS } from "../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, type MemberId, monotonicMs } from "../../../src/base/types.ts";
 import type { LockEffects, LockOutgoing, LockListing } from "../../../src/lock-protocol/effect.ts";
 import type {
@@ -275,7 +275,7 @@ describe("a request with a different partition count", () => {
 
 it("a set that does not fit into the table is refused as a whole", () => {
   const fixture = new ShareFixture();
-  for (const set of ["a/", "b/", "c/", "d/"]) fixture.requestShare(ONE, { set, size: 1_024 });
+  for (let nth = 0; nth < MAX_LOCKS / 1_024; nth += 1) fixture.requestShare(ONE, { set: `${nth}/`, size: 1_024 });
   fixture.requestShare(ONE, { set: "e/", size: 1 });
   expect(fixture.sets.get(`${ONE.name} e/`)).toEqual({ set: "e/", size: null, refused: true });
 });

@@ -107,6 +107,10 @@ describe("frame validation", () => {
     "denial",
     "states",
     "period",
+    "permit",
+    "permits",
+    "isPartial",
+    "renewsAll",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
@@ -123,6 +127,7 @@ describe("frame validation", () => {
         if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;
         if (wrong === undefined && optional.has(String(field))) continue;
         if (wrong === undefined && field === "state" && !at.includes("denial")) continue;
+        if (wrong === undefined && field === "firstRound" && each.value.kind === "lockAsk") continue;
         // An address is optional except in the handshake.
         if (wrong === undefined && field === "address" && at[0] !== "from") continue;
         const value = changed(each.value, at, wrong);
