@@ -110,7 +110,7 @@ export const MAX_SESSION_MESSAGE_BYTES = 262_144;
 export const MAX_SESSION_OUTPUT_BYTES = 16_777_216;
 /** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
 export const MAX_SESSION_MESSAGES_PER_TURN = 256;
-/** A renewal reports the obstacles of all waiting requests of a session, unless another has done so within this time. */
+/** A renewal reports the obstacles of all waiters of a session, unless another has done so within this time. */
 export const MIN_OBSTACLE_INTERVAL_MS = 40;
 /**
  * Client names that one connection keeps connected. A pooled connection may carry a new name with every request, so the

@@ -102,7 +102,7 @@ export class LockStateMachine {
     return this.#member.shares.issueStatus(share, this.#timing.usableTtlMs, now);
   }
 
-  /** Adds a hold to the group, and records and returns its first deadline. Null if the hold has ended or is draining. */
+  /** Adds a hold to the group, and issues its first deadline. Null if the hold has ended or is draining. */
   joinRenewal<Grant extends RenewedGrant>(
     group: RenewalGroup<Grant>,
     grant: Grant,
@@ -117,7 +117,7 @@ export class LockStateMachine {
     return group.issueDeadline(this.#timing.usableTtlMs, now);
   }
 
-  /** The pod no longer uses this state machine. Its holds leave their groups, unless a successor has taken them over. */
+  /** This state machine is no longer used. Its holds leave their groups, unless a successor has taken them over. */
   retire(): void {
     if (!this.#hasSuccessor) this.#member.drainAll();
   }

@@ -66,7 +66,7 @@ export class NamedLockDriver {
     this.#listener = listener;
   }
 
-  /** While a member is older than 0.7.0, the group keeps the limit of that version, because it may become the leader. */
+  /** A member that is older than 0.7.0 may become the leader, so the group keeps the limit of that version. */
   setMixed(isMixed: boolean): void {
     const maxLocks = Math.min(this.#options.limits.maxLocks, isMixed ? MAX_LOCKS_IN_MIXED_GROUP : Infinity);
     if (maxLocks !== this.#stateMachine.maxLocks) this.step({ kind: "setMaxLocks", maxLocks });

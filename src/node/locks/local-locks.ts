@@ -248,7 +248,7 @@ export class LocalLocks {
     return this.#requests.holdsOf(interest);
   }
 
-  /** Adds a hold to the group, and records and returns its first deadline. Null if the hold has ended or is draining. */
+  /** Adds a hold to the group, and issues its first deadline. Null if the hold has ended or is draining. */
   joinRenewal<Grant extends RenewedGrant>(
     group: RenewalGroup<Grant>,
     grant: Grant,

@@ -61,7 +61,8 @@ describe("a partial report (N12)", () => {
   it("stops extending the grace period once a complete report names this leadership", () => {
     const fixture = inGracePeriod();
     const firstRound = updateAfter(fixture, 100, partial(100, 0))?.firstRound ?? Number.NaN;
-    const graceAfter = (changes: Partial<LockReport>) => updateAfter(fixture, 200, reportOf(200, null, changes))?.graceMs;
+    const graceAfter = (changes: Partial<LockReport>) =>
+      updateAfter(fixture, 200, reportOf(200, null, changes))?.graceMs;
     expect(graceAfter({})).toBe(TTL - 100);
     expect(graceAfter({ firstRound: firstRound - 1 })).toBe(TTL - 100);
     expect(graceAfter({ firstRound, isPartial: true })).toBe(TTL - 100);
@@ -84,7 +85,9 @@ describe("a request for a permit (P3)", () => {
   const request = (atMs: number, id: number, waitedMs = 0) =>
     reportOf(atMs, null, { permits: [{ id, request: { set: "s/", size: 2, waitedMs } }] });
   const grantsTo = (sent: readonly LockOutgoing[], to: Member) =>
-    updatesTo(sent, to).flatMap(({ rows }) => rows.flatMap(({ name, permit }) => (permit === undefined ? [] : [[name, permit]])));
+    updatesTo(sent, to).flatMap(({ rows }) =>
+      rows.flatMap(({ name, permit }) => (permit === undefined ? [] : [[name, permit]])),
+    );
 
   it("receives one slot, however often it is repeated", () => {
     const fixture = leading();
@@ -257,7 +260,10 @@ describe("LockLeader", () => {
 
   it("refuses a lock beyond the limit", () => {
     const fixture = leading();
-    const rows = Array.from({ length: MAX_LOCKS }, (_, at) => ({ ...reportOf(0, WAITING).rows[0], name: `lock-${at}` }));
+    const rows = Array.from({ length: MAX_LOCKS }, (_, at) => ({
+      ...reportOf(0, WAITING).rows[0],
+      name: `lock-${at}`,
+    }));
     const report = { ...reportOf(10, null), rows: rows as LockReport["rows"] };
     fixture.receive(10, ONE, report);
     expect(updatesTo(fixture.receive(20, TWO, reportOf(20, WAITING)), TWO)[0]?.rows).toMatchObject([
