@@ -70,10 +70,8 @@ function initialState({ reportsEnd }: JobClaim, isRetry: boolean): RunState {
 /** J2, J10 and J12. */
 function denialByOccurrence(record: JobRecord, claim: JobClaim, dueAt: number, groupMs: number): Denial | null {
   const { runs, floor } = credibleHistory(record, claim, groupMs);
-  const end = dueAt + (claim.periodMs ?? 0);
-  // The claim's own schedule has no occurrence inside its period, so the latest run belongs to another schedule.
-  const latest = runs.at(-1)?.dueAt ?? 0;
-  if (latest > dueAt && latest < end && periodOf(record, claim, groupMs) !== null) return null;
+  if (followsShorterPeriod(record, claim, runs.at(-1)?.dueAt ?? 0) && periodOf(record, claim, groupMs) !== null)
+    return null;
   const listed = runs.find((each) => each.dueAt === dueAt);
   if (listed !== undefined) {
     if (listed.state === "failed" && claim.retryFailed === true) return null;
@@ -81,6 +79,16 @@ function denialByOccurrence(record: JobRecord, claim: JobClaim, dueAt: number, g
   }
   if (floor === null || dueAt > floor) return null;
   return { cause: record.period?.[1] === dueAt ? "earlierRun" : "tooOld", state: "unknown" };
+}
+
+/** Whether the latest occurrence falls into the claim's period, but belongs to another schedule (J12). */
+function followsShorterPeriod({ period }: JobRecord, claim: JobClaim, latest: number): boolean {
+  const { periodMs, dueAt, calledAt } = claim;
+  if (periodMs === undefined || dueAt === null) return false;
+  // The claim's own schedule has no occurrence inside its period.
+  if (latest !== dueAt) return latest > dueAt && latest < dueAt + periodMs;
+  // Both periods began together. While the shorter one lasts, old and new pods are calling for the same run.
+  return period?.[1] === dueAt && calledAt >= dueAt + period[0];
 }
 
 /**

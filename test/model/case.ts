@@ -68,7 +68,7 @@ const casesOf =
 
 export const tickets = casesOf("recovery-tickets", "tickets");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
-export const jobRetries = casesOf("job-retries", "jobs, retries");
+export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");

@@ -86,7 +86,7 @@ const RULES: readonly Case[] = [
   tokenCeiling("a reinstall after a failover", "holds", "REINSTALL ENTRIES=2 GROUPS=4"),
   tokenCeiling("two quick failovers, a longer pause", "holds", "REINSTALL ENTRIES=1 GROUPS=4 QUICK=2 PAUSE=3"),
   sampled(jobs("an occurrence starts at most once", "holds", "CHANGES=2")),
-  sampled(jobRetries("only a failed run is repeated, on request", "holds", "CHANGES=2")),
+  sampled(jobRetries("only a failure is repeated", "holds", "CHANGES=2")),
   jobRetries("wrong inferences and a 0.6.0 leader", "holds", "LOSSY"),
 ];
 
@@ -230,8 +230,8 @@ const MUTANTS: readonly Case[] = [
   jobs("J4, a batch for another leadership", "refuted", "MUTANT_ANY_LEADERSHIP"),
   jobs("J4, an overtaken batch", "refuted", "MUTANT_ANY_ORDER"),
   jobs("J5, only committed records are carried", "refuted", "MUTANT_CARRIES_COMMITTED_ONLY"),
-  jobRetries("J10, a repeated failure ends the retry", "refuted", "MUTANT_FINISHES_ANY_RUN"),
-  jobRetries("J10, a withdrawn retry erases the failure", "refuted", "MUTANT_WITHDRAWAL_ERASES_FAILURE"),
+  jobRetries("J10, an old failure ends the retry", "refuted", "MUTANT_FINISHES_ANY_RUN"),
+  jobRetries("J10, a withdrawal erases the failure", "refuted", "MUTANT_WITHDRAWAL_ERASES_FAILURE"),
   jobRetries("J11, an interrupted run is retried", "refuted", "MUTANT_RETRIES_INTERRUPTED"),
   jobRetries("J13, an unknown outcome is retried", "refuted", "LOSSY MUTANT_RETRIES_UNKNOWN"),
 ];

@@ -15,9 +15,9 @@
 
 mtype = { unknown, running, retrying, succeeded, failed, interrupted, claim, withdrawal, finish, done };
 
-byte run = NONE;
+byte owner = NONE;
 mtype state = unknown;
-byte committedRun = NONE;
+byte committedOwner = NONE;
 mtype committedState = unknown;
 byte changes = 0;
 
@@ -38,9 +38,9 @@ bool isFinal[CALLS];
 #endif
 
 #ifdef MUTANT_FINISHES_ANY_RUN
-#define IS_OWN (run != NONE)
+#define IS_OWN (owner != NONE)
 #else
-#define IS_OWN (run == _pid)
+#define IS_OWN (owner == _pid)
 #endif
 
 #define IS_OPEN (state != succeeded && state != failed)
@@ -60,17 +60,17 @@ end:
        :: operation[_pid] == claim ->
           accepted = true;
           if
-          :: run == NONE -> run = _pid; state = running
-          :: run != NONE && MAY_RETRY -> run = _pid; state = retrying
-          :: run == _pid && state == interrupted -> state = (retries -> retrying : running)
-          :: else -> accepted = run == _pid && state != failed
+          :: owner == NONE -> owner = _pid; state = running
+          :: owner != NONE && MAY_RETRY -> owner = _pid; state = retrying
+          :: owner == _pid && state == interrupted -> state = (retries -> retrying : running)
+          :: else -> accepted = owner == _pid && state != failed
           fi
-       :: operation[_pid] == withdrawal && run == _pid && IS_OPEN ->
+       :: operation[_pid] == withdrawal && owner == _pid && IS_OPEN ->
           if
 #ifndef MUTANT_WITHDRAWAL_ERASES_FAILURE
           :: state == retrying -> state = failed
 #endif
-          :: else -> run = NONE; state = unknown
+          :: else -> owner = NONE; state = unknown
           fi
        :: operation[_pid] == finish && IS_OWN && IS_OPEN -> state = outcome
        :: else
@@ -116,7 +116,7 @@ active proctype raft() {
 end:
   do
   :: atomic {
-       committedRun = run;
+       committedOwner = owner;
        committedState = state;
        for (each : 0 .. CALLS - 1) { isFinal[each] = isDecided[each] }
        each = 0
@@ -126,7 +126,7 @@ end:
        changes < CHANGES ->
        changes++;
        if
-       :: run = committedRun; state = committedState
+       :: owner = committedOwner; state = committedState
        :: skip
        fi;
        for (each : 0 .. CALLS - 1) { isDecided[each] = false; isFinal[each] = false }
@@ -138,7 +138,7 @@ end:
    * withdrawal any call may repeat the failed run.
    */
   :: atomic { state == running || state == retrying -> state = interrupted }
-  :: atomic { run != NONE -> state = unknown }
+  :: atomic { owner != NONE -> state = unknown }
 #endif
   od
 }

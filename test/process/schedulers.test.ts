@@ -98,8 +98,9 @@ function outcomeOf(due: number, starts: readonly number[], processes: readonly S
       (stoppedAt !== null && wasInterrupted(request, stoppedAt) ? interrupted : completed).push(request);
     }
   }
-  // The only valid reason for a surviving process not to start the job is that the group had recorded a claim.
-  if (completed.some(({ denial }) => denial !== "already-ran")) return "dropped";
+  // The only valid reason for a surviving process not to start the job is that the group had recorded a claim, or
+  // so many later ones that it could not tell.
+  if (completed.some(({ denial }) => denial !== "already-ran" && denial !== "job_unrecorded")) return "dropped";
   if (interrupted.some(({ grantedAt }) => grantedAt !== null || completed.length > 0)) return "claimantDied";
   if (completed.length === 0) return processes.some((each) => wasWaiting(each, due)) ? "notFired" : "dropped";
   const overtakenAt = due + MAX_JOB_OCCURRENCES * PERIOD_MS;

@@ -19,7 +19,7 @@ export interface JobRequest {
   grantedAt: number | null;
   /** When the request was denied or released, or null if the process never completed it. */
   endedAt: number | null;
-  /** The reason, if the request was denied. */
+  /** The reason if the request was denied, or the code if it was rejected. */
   denial?: string | undefined;
 }
 
@@ -28,6 +28,7 @@ interface SessionMessage {
   readonly event?: string;
   readonly id?: number;
   readonly reason?: string;
+  readonly code?: string;
   readonly job?: { readonly dueAt?: number };
 }
 
@@ -101,7 +102,7 @@ export class SchedulerProcess {
   #record(line: string): void {
     // The session starts with an HTTP upgrade, and a killed process can leave an incomplete line.
     if (!/^\{.*\}$/u.test(line)) return;
-    const { op, event, id = 0, reason, job } = JSON.parse(line) as SessionMessage;
+    const { op, event, id = 0, reason, code, job } = JSON.parse(line) as SessionMessage;
     const request = this.#requests.get(id);
     if (request === undefined) {
       if (job === undefined) return;
@@ -109,7 +110,7 @@ export class SchedulerProcess {
       return;
     }
     if (event === "granted") request.grantedAt ??= Date.now();
-    if (event === "denied") request.denial = reason;
+    if (event === "denied" || event === "error") request.denial = reason ?? code;
     if (op === "release" || event === "denied" || event === "error") request.endedAt ??= Date.now();
   }
 }

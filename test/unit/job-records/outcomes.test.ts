@@ -130,6 +130,11 @@ describe("a changed schedule (J12)", () => {
     expect(decide(hourly(hours), calls)).toEqual(["started", "lastRun", "started"]);
   });
 
+  it("runs a longer period that began with the last run, once the shorter one has ended", () => {
+    const calls = [HOUR_MS - 1, HOUR_MS, 2 * HOUR_MS].map((ms) => every(DAY_MS, T + ms));
+    expect(decide(hourly(1), calls)).toEqual(["lastRun", "started", "lastRun"]);
+  });
+
   it("runs each schedule once while old and new pods alternate", () => {
     const calls = hourly(10, T + 3 * HOUR_MS).flatMap((call) => [call, every(DAY_MS, call.calledAt + 1)]);
     const results = decide(hourly(3), calls);
