@@ -15,6 +15,8 @@ func TestOnlyAFailedRunIsRetried(t *testing.T) {
 	testRetries(t, "")
 }
 
+func TestSidecarRetriesOnlyAFailedRun(t *testing.T) { testRetries(t, realSidecar(t)) }
+
 func testRetries(t *testing.T, url string) {
 	failure := errors.New("failed")
 	for name, test := range map[string]struct {

@@ -2,6 +2,7 @@ package tenure_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"runtime"
 	"strconv"
@@ -47,6 +48,42 @@ func TestSidecarSerializesConcurrentCallers(t *testing.T) {
 		}()
 	}
 	callers.Wait()
+}
+
+func TestSidecarServesALongQueueForASemaphore(t *testing.T) {
+	const permits, queueLength = 64, 5000
+	lock := tenure.Lock{URL: realSidecar(t), Name: "exports", Permits: permits}
+	ctx := contextFor(t, patience)
+	var first []*tenure.Hold
+	for range permits {
+		first = append(first, acquire(t, lock))
+	}
+	_, err := lock.TryAcquire(ctx)
+	expectError(t, err, tenure.ErrTimeout)
+
+	var slots sync.Map
+	results := make(chan error, queueLength)
+	for range queueLength {
+		go func() {
+			hold, err := lock.Acquire(ctx)
+			if err == nil {
+				if _, isTaken := slots.LoadOrStore(hold.Name(), true); isTaken {
+					err = errors.New("two holders of " + hold.Name() + " overlapped")
+				}
+				runtime.Gosched()
+				slots.Delete(hold.Name())
+				_ = hold.Release()
+			}
+			results <- err
+		}()
+	}
+	acquire(t, tenure.Lock{URL: lock.URL, Name: "unrelated"})
+	for _, hold := range first {
+		_ = hold.Release()
+	}
+	for range queueLength {
+		expectError(t, receive(t, results), nil)
+	}
 }
 
 func TestSidecarAcceptsEveryValidName(t *testing.T) {

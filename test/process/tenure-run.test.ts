@@ -180,6 +180,29 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
       expect(await start(...everyThirtyDays)).toBe(0);
     });
 
+    it("runs an occurrence again with --retry-failed only if it has failed", async () => {
+      const start = (lock: string, script: string, ...options: readonly string[]): Singleton =>
+        run(["--lock", lock, "--try", "--period", "30d", ...options, "sh", "-c", script]);
+      expect(await start("retried", "exit 3").exited).toBe(3);
+      const skipped = start("retried", "exit 4");
+      expect(await skipped.exited).toBe(0);
+      expect(skipped.output).toMatch(/warning: skipped job "retried": .*already failed/u);
+      const retry = start("retried", "echo again", "--retry-failed");
+      expect(await retry.exited).toBe(0);
+      expect(retry.output).toContain("again\n");
+      const duplicate = start("retried", "exit 5", "--retry-failed");
+      expect(await duplicate.exited).toBe(0);
+      expect(duplicate.output).toMatch(/^tenure-run: skipped job "retried": .*succeeded/u);
+
+      const terminated = start("terminated", "echo up; exec sleep 1000");
+      await waitForOutput(terminated, "up\n");
+      terminated.kill("SIGTERM");
+      expect(await terminated.exited).toBe(143);
+      const late = start("terminated", "exit 6", "--retry-failed");
+      expect(await late.exited).toBe(0);
+      expect(late.output).toContain("interrupted");
+    });
+
     it("stops a program that exceeds --max-hold, and releases its lock", async () => {
       const singleton = run(["--lock", "slow", "--then", "exit", "--max-hold", "1s", "sleep", "1000"]);
       expect(await singleton.exited).toBe(143);
