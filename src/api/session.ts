@@ -2,22 +2,22 @@
  * `GET /session`: upgrades the connection to newline-delimited JSON (docs/reference/session-protocol.md).
  *
  * This module does the framing and enforces the limits. All sessions share a budget of messages per event loop turn, so
- * that no amount of input delays heartbeats or `/leader`. A connection with unprocessed input is paused, which applies
- * TCP backpressure to its client.
+ * that no amount of input delays heartbeats or `/leader`. They also share a limit on unprocessed input. Beyond
+ * it, a connection is paused, which applies TCP backpressure to its client.
  */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { TenureError } from "../base/errors.ts";
 import {
   HTTP_CLOSE_GRACE_MS,
-  MAX_SESSION_MESSAGE_BYTES,
+  MAX_SESSION_INPUT_BYTES,
   MAX_SESSION_MESSAGES_PER_TURN,
   MAX_SESSION_OUTPUT_BYTES,
 } from "../base/limits.ts";
-import type { ClientMessage, Session, SessionEvent, Sessions } from "../ports/session.ts";
+import type { Session, SessionEvent, Sessions } from "../ports/session.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { parseClient, pathOf, queryOf } from "./request.ts";
-import { parseClientMessage } from "./session-codec.ts";
+import { SessionInput } from "./session-input.ts";
 
 export const SESSION_PATH = "/session";
 const SESSION_PROTOCOL = "tenure-session";
@@ -57,6 +57,7 @@ export class SessionServer {
     const connection: SessionConnection = new SessionConnection(socket, {
       open: (send) => this.#sessions.openSession(client, send),
       onInput: () => this.#serve(connection),
+      mayReadAhead: () => this.#backlogBytes < MAX_SESSION_INPUT_BYTES,
       onClose: () => {
         this.#connections.delete(client);
         this.#backlog.delete(connection);
@@ -95,9 +96,18 @@ export class SessionServer {
     return client;
   }
 
+  get #backlogBytes(): number {
+    let bytes = 0;
+    for (const connection of this.#backlog) bytes += connection.inputBytes;
+    return bytes;
+  }
+
   #serve(connection: SessionConnection): void {
     const before = this.#budget;
-    if (before > 0) this.#budget -= connection.process(before);
+    if (before > 0) {
+      this.#budget -= connection.process(before);
+      this.#backlog.delete(connection);
+    }
     if (connection.hasInput) this.#backlog.add(connection);
     if (before === MAX_SESSION_MESSAGES_PER_TURN && this.#budget < before) setImmediate(() => this.#nextTurn());
   }
@@ -106,7 +116,6 @@ export class SessionServer {
     this.#budget = MAX_SESSION_MESSAGES_PER_TURN;
     for (const connection of this.#backlog) {
       if (this.#budget <= 0) return;
-      this.#backlog.delete(connection);
       this.#serve(connection);
     }
   }
@@ -121,69 +130,64 @@ interface ConnectionOptions {
   readonly open: (send: (event: SessionEvent) => void) => Session;
   /** Input has arrived, and `process` has to be called. */
   readonly onInput: () => void;
+  /** Whether more input may be read before the existing input has been processed. */
+  readonly mayReadAhead: () => boolean;
   readonly onClose: () => void;
 }
 
 class SessionConnection {
   readonly #socket: Duplex;
+  readonly #mayReadAhead: () => boolean;
   readonly #onClose: () => void;
   readonly #session: Session;
-  /** Complete lines that have not been processed. Input is kept as Latin-1, so that lengths are byte counts. */
-  #lines: string[] = [];
-  #partialLine = "";
+  readonly #input = new SessionInput();
   #output = "";
   #hasEnded = false;
   #isClosed = false;
 
-  constructor(socket: Duplex, { open, onInput, onClose }: ConnectionOptions) {
+  constructor(socket: Duplex, { open, onInput, mayReadAhead, onClose }: ConnectionOptions) {
     this.#socket = socket;
+    this.#mayReadAhead = mayReadAhead;
     this.#onClose = onClose;
     this.#session = open((event) => this.#send(event));
     socket.on("data", (chunk: Buffer) => {
-      this.#read(chunk.toString("latin1"));
+      if (this.#isClosed) return;
+      this.#input.append(chunk);
       if (this.hasInput) onInput();
-      if (this.hasInput) socket.pause();
+      if (this.hasInput && !mayReadAhead()) socket.pause();
     });
     // A client may release its locks and exit at once, so its remaining input is processed first.
-    socket.on("end", () => {
-      this.#hasEnded = true;
-      if (!this.hasInput) this.close();
-    });
-    socket.on("error", () => this.close());
-    socket.on("close", () => this.close());
+    socket.on("end", () => this.#endAfterInput());
+    const onBroken = (): void => {
+      this.#input.keepReleases();
+      this.#endAfterInput();
+    };
+    socket.on("error", onBroken);
+    socket.on("close", onBroken);
   }
 
   get hasInput(): boolean {
-    return this.#lines.length > 0;
+    return !this.#isClosed && !this.#input.isEmpty;
+  }
+
+  get inputBytes(): number {
+    return this.#input.bytes;
   }
 
   /** Passes up to `limit` lines to the session, and returns their number. */
   process(limit: number): number {
-    const lines = this.#lines.splice(0, limit);
-    const messages: ClientMessage[] = [];
-    let error: TenureError | null = null;
-    for (const line of lines) {
-      const text = line.length > MAX_SESSION_MESSAGE_BYTES ? null : Buffer.from(line, "latin1").toString("utf8");
-      if (text?.trim() === "") continue;
-      const parsed = text === null ? tooLong() : parseClientMessage(text);
-      if (parsed instanceof TenureError) {
-        error = parsed;
-        break;
-      }
-      messages.push(parsed);
-    }
+    const { messages, error, lines } = this.#input.take(limit);
     if (messages.length > 0) this.#session.receive(messages);
     if (error !== null) this.#fail(error);
     else if (!this.hasInput && this.#hasEnded) this.close();
-    else if (!this.hasInput) this.#socket.resume();
-    return lines.length;
+    else if (!this.hasInput || this.#mayReadAhead()) this.#socket.resume();
+    return lines;
   }
 
   /** Ends the session immediately, and the connection once its output has been written. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#lines = [];
     this.#session.close();
     this.#onClose();
     if (this.#socket.destroyed) return;
@@ -191,15 +195,9 @@ class SessionConnection {
     setTimeout(() => this.#socket.destroy(), HTTP_CLOSE_GRACE_MS).unref();
   }
 
-  #read(chunk: string): void {
-    if (this.#isClosed) return;
-    const lines = chunk.split("\n");
-    lines[0] = this.#partialLine + (lines[0] ?? "");
-    const last = lines.pop() ?? "";
-    // An overlong line is rejected when its turn comes, without waiting for its end.
-    if (last.length > MAX_SESSION_MESSAGE_BYTES) lines.push(last);
-    this.#partialLine = last.length > MAX_SESSION_MESSAGE_BYTES ? "" : last;
-    this.#lines = this.#lines.concat(lines);
+  #endAfterInput(): void {
+    this.#hasEnded = true;
+    if (!this.hasInput) this.close();
   }
 
   #fail({ code, message }: TenureError): void {
@@ -216,7 +214,7 @@ class SessionConnection {
   }
 
   #flush(): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#socket.destroyed) return;
     // For a string, `writableLength` would count UTF-16 code units instead of bytes.
     this.#socket.write(Buffer.from(this.#output));
     this.#output = "";
@@ -224,8 +222,4 @@ class SessionConnection {
     this.#socket.destroy();
     this.close();
   }
-}
-
-function tooLong(): TenureError {
-  return new TenureError("message_invalid", `the message is longer than ${MAX_SESSION_MESSAGE_BYTES} bytes`);
 }

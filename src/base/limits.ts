@@ -106,6 +106,8 @@ export const MAX_LOCK_WAITERS = 2_048;
 export const MAX_SESSIONS = 512;
 /** Maximum length of a client's message in a session. The longest valid one resumes MAX_SHARED_LOCKS partitions. */
 export const MAX_SESSION_MESSAGE_BYTES = 262_144;
+/** The unprocessed input of all sessions together. It fits a burst of requests for the default table. */
+export const MAX_SESSION_INPUT_BYTES = 8_388_608;
 /** A session with more unread output is closed. It fits a grant for every request at the default limit. */
 export const MAX_SESSION_OUTPUT_BYTES = 16_777_216;
 /** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
