@@ -72,6 +72,10 @@ export class LockFixture {
     this.locks = new LockStateMachine({ core, self: SELF, timing: TIMING, startedAt: nowOf(startedAtMs) });
   }
 
+  get view(): LeadershipView {
+    return this.#view;
+  }
+
   /** Changes the state that the fake core reports. */
   setView({ leads, ...changes }: Changes): void {
     const leading =
