@@ -3,9 +3,11 @@
  * default lease duration. Goals are printed next to the results, but missing a goal does not fail the run.
  */
 import { parseArgs } from "node:util";
+import { MAX_LOCKS } from "../src/base/limits.ts";
 import { measureClients } from "./clients.ts";
 import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
+import { measureFullTable } from "./full-table.ts";
 import { measureLeaderThroughput, measureServers } from "./leader-throughput.ts";
 import { measureLibraries, measureScale } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
@@ -15,19 +17,26 @@ import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./s
 import { LEASE_MS, measureFailovers, measureHandovers, withGroup } from "./leader-changes.ts";
 import { measureSyncs } from "./sync.ts";
 
-const HELP = `npm run bench -- [--quick] [--only NAME]
+const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
 \`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary.
 
   --quick       use fewer runs (takes a few minutes)
-  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference, clients
+  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference, clients,
+                table
+  --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --help        print this help
 `;
 
 const { values } = parseArgs({
-  options: { quick: { type: "boolean" }, only: { type: "string" }, help: { type: "boolean" } },
+  options: {
+    quick: { type: "boolean" },
+    only: { type: "string" },
+    locks: { type: "string" },
+    help: { type: "boolean" },
+  },
 });
 const quick = values.quick === true;
 const wants = (name: string): boolean => values.only === undefined || values.only === name;
@@ -178,6 +187,7 @@ async function main(): Promise<void> {
   if (wants("processes")) rows.push(...(await processes()));
   if (wants("locks")) rows.push(...(await measureLibraries(quick, log)));
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
+  if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
   if (wants("interference")) rows.push(...(await interference()));
   if (wants("clients")) rows.push(...(await measureClients()));
   console.log(`\n${renderTable(rows)}\n\nlease duration 2 s (default), Node ${process.version}, ${process.platform}`);
