@@ -24,8 +24,8 @@ a crash of the lock-holding process, named locks and client overhead. To compare
 \`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary.
 
   --quick       use fewer runs (takes a few minutes)
-  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference, clients,
-                table
+  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference,
+                clients, table
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --help        print this help
 `;

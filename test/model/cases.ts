@@ -162,7 +162,7 @@ const MUTANTS: readonly Case[] = [
   locks("N8, a grant from before a restart counts", "refuted", "BOOTS=1", "MUTANT_EARLIER_LIFE"),
   locks("N8, a restarted sidecar regains its locks", "refuted", "BOOTS=1", "MUTANT_ADOPTED"),
   locks("N12, the grace period is not extended", "refuted", "PARTIAL", "MUTANT_UNNAMED_NOT_COVERED"),
-  locks("N12, the first report wins", "refuted", "PARTIAL", "MUTANT_FIRST_REPORT_WINS"),
+  locks("N12, the first report wins", "refuted", "PARTIAL", "U=2", "MUTANT_FIRST_REPORT_WINS"),
   locks("N12, a report counts earlier confirmations", "refuted", "PARTIAL", "MUTANT_ANY_CONFIRMATION_COMPLETES"),
   locks(
     "N12, a handover drops the extension",
