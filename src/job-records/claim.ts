@@ -1,4 +1,4 @@
-/** The rules by which the Raft leader accepts or denies a claim, and the record that results (docs/internals/jobs.md). */
+/** How the Raft leader accepts or denies a claim, and the record that results (docs/internals/jobs.md). */
 import {
   MAX_JOB_CLOCK_ERROR_MS,
   MAX_JOB_CLOCK_LEAD_MS,

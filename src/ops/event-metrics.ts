@@ -40,7 +40,7 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
   for (const outcome of JOB_REQUEST_OUTCOMES) jobRequests.inc({ outcome }, 0);
   const jobRuns = factory.counter(
     "tenure_job_runs_total",
-    "Number of job runs whose end this pod has recorded as the Raft leader, by outcome: succeeded, failed, interrupted or unknown.",
+    "Number of ended job runs by outcome: succeeded, failed, interrupted or unknown. Counted by the Raft leader only.",
     ["outcome"],
   );
   for (const outcome of RUN_OUTCOMES) jobRuns.inc({ outcome }, 0);

@@ -47,12 +47,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "Number of named locks by state: held, kept, or wanted (waiters but no holder). Reported by the Raft leader only.",
     ["state"],
   );
-  const jobRecords = gauge("job_records", "Number of job records in this pod's replica. The limit is 8,192.");
-  const jobs = factory.gauge(
-    "tenure_jobs",
-    "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
-    ["outcome"],
-  );
+  const updateJobs = createJobMetrics(factory);
   const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz.");
 
   return (sample, ready) => {
@@ -79,8 +74,23 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     longestWait.set(sample.longestWaitMs / 1_000);
     locks.reset();
     for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);
-    jobRecords.set(sample.jobRecords);
-    for (const outcome of LISTED_OUTCOMES) jobs.set({ outcome }, sample.jobs[outcome]);
+    updateJobs(sample);
     readiness.set(Number(ready));
+  };
+}
+
+function createJobMetrics(factory: MetricFactory): (sample: NodeSample) => void {
+  const records = factory.gauge(
+    "tenure_job_records",
+    "Number of job records in this pod's replica. The limit is 8,192.",
+  );
+  const jobs = factory.gauge(
+    "tenure_jobs",
+    "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
+    ["outcome"],
+  );
+  return (sample) => {
+    records.set(sample.jobRecords);
+    for (const outcome of LISTED_OUTCOMES) jobs.set({ outcome }, sample.jobs[outcome]);
   };
 }

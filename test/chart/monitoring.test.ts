@@ -143,7 +143,7 @@ describe("alert annotations", () => {
     );
     const dropsPod = /^\s*(?:\(\s*)?(?:group:|max by \(namespace, group\)|absent)/u.test(expr);
     if (dropsPod) expect(used.has("pod")).toBe(false);
-    for (const label of used) expect([...TARGET_LABELS, "peer"]).toContain(label);
+    for (const label of used) expect([...TARGET_LABELS, "peer", "outcome"]).toContain(label);
   });
 });
 

@@ -6,6 +6,7 @@
 import { type Now, term } from "../../base/types.ts";
 import { maxStretchOf } from "../../lease/stretch.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
+import type { JobRecord } from "../../job-records/table.ts";
 import type {
   Application,
   ClusterResponse,
@@ -98,9 +99,13 @@ export class NodeOverview implements Overview {
   }
 
   jobs(): JobListResponse {
-    const { options, replica } = this.#node;
-    const jobs = listJobs(replica?.core.jobs.records ?? []);
+    const { options } = this.#node;
+    const jobs = listJobs(this.#jobRecords);
     return { group: options.group, self: options.name, now: unixMs(options.clock), jobs };
+  }
+
+  get #jobRecords(): readonly JobRecord[] {
+    return this.#node.replica?.core.jobs.records ?? [];
   }
 
   /** The current values for a metrics scrape. */
@@ -130,8 +135,7 @@ export class NodeOverview implements Overview {
       eligible: pod.eligible,
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
-      jobs: countJobs(replica?.core.jobs.records ?? []),
-      jobRecords: replica?.core.jobs.size ?? 0,
+      ...sampleJobs(this.#jobRecords),
       ...sampleNamedLocks(pod.locks, now),
     };
   }
@@ -141,6 +145,10 @@ export class NodeOverview implements Overview {
 function usesNamedLocks({ activity, locks }: PodState, now: Now): boolean {
   if (locks.hasBeenUsed && !activity.hasSeenRequest) return true;
   return locks.isInUse(now);
+}
+
+function sampleJobs(records: readonly JobRecord[]): Pick<NodeSample, "jobs" | "jobRecords"> {
+  return { jobs: countJobs(records), jobRecords: records.length };
 }
 
 function sampleNamedLocks(
