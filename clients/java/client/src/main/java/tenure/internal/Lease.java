@@ -112,7 +112,8 @@ public final class Lease {
     /** Throws if no renewal can leave this much time before {@link #stopAt}. */
     public void checkLength(long workTime) {
         // Until a lease has been renewed past its first deadline, the observed length may be only the end of a lease.
-        long length = configuredLength > 0 ? configuredLength : hasOutlivedFirstDeadline ? longestTtl : announcedLength;
+        long length = hasOutlivedFirstDeadline ? longestTtl : announcedLength;
+        if (configuredLength > 0 && (length == 0 || length > configuredLength)) length = configuredLength;
         if (length == 0 || length - stopTime() > workTime) return;
         throw new IllegalArgumentException("tenure: the lease is too short: it lasts " + length / Clock.MS
                 + " ms, but the work needs " + workTime / Clock.MS + " ms plus a stop time of "
