@@ -17,6 +17,18 @@ interface Round {
   readonly stretch: number;
 }
 
+interface Acknowledgement extends Round {
+  /** The part of `stretch` that the member's promise would retain across a restart (L4). The lease rests on this. */
+  readonly durableStretch: number;
+}
+
+/** What a quorum has acknowledged. */
+interface Backing {
+  readonly start: HolderMs;
+  readonly stretch: number;
+  readonly end: HolderMs;
+}
+
 /** The lease state that the previous leader passes on in a handover (L7). */
 export interface TransferredLease {
   /** The previous leader's last round. */
@@ -35,9 +47,11 @@ export class HolderLease {
   /** Rounds that may still be acknowledged, oldest first. */
   readonly #openRounds: Round[] = [];
   /** The newest round that each member has acknowledged. */
-  readonly #acked = new Map<MemberId, Round>();
-  /** The last result of `#quorumRound`. Every poll reads the lease, but only rounds and acknowledgements change it. */
-  #cachedStart: { readonly voters: readonly MemberId[]; readonly round: Round | null } | null = null;
+  readonly #acked = new Map<MemberId, Acknowledgement>();
+  /** The stretch that each member is known to have on its disk, if it exceeds 1. */
+  readonly #stretchOnDisk = new Map<MemberId, number>();
+  /** The last result of `#backing`. Every poll reads the lease, but only rounds and acknowledgements change it. */
+  #cached: { readonly voters: readonly MemberId[]; readonly backing: Backing | null } | null = null;
 
   /** @param usableMs the part of the configured lease duration that the holder may use */
   constructor(self: MemberId, usableMs: number, transferred: TransferredLease, maxOpenRounds: number) {
@@ -57,19 +71,30 @@ export class HolderLease {
     const round = { number: this.#lastRound, sentAt: now, stretch };
     this.#openRounds.push(round);
     if (this.#openRounds.length > this.#maxOpenRounds) this.#openRounds.shift();
-    this.#acked.set(this.#self, round);
-    this.#cachedStart = null;
+    // A member that receives a shorter request may lower the duration on its disk.
+    for (const [member, onDisk] of this.#stretchOnDisk) this.#stretchOnDisk.set(member, Math.min(onDisk, stretch));
+    this.acknowledge(this.#self, round.number);
     return this.#lastRound;
   }
 
-  /** Records an accepted append of this term. Unknown, discarded and duplicate rounds are ignored. */
+  /** Records that the member has the duration of the latest round on its disk. Applies to later acknowledgements. */
+  confirmStretch(member: MemberId): void {
+    const stretch = this.#openRounds.at(-1)?.stretch ?? 1;
+    if (stretch > 1) this.#stretchOnDisk.set(member, stretch);
+  }
+
+  /** Records an accepted append of this term. Unknown, discarded and older rounds are ignored. */
   acknowledge(member: MemberId, round: number): void {
     const acked = this.#openRounds.find((open) => open.number === round);
     if (acked === undefined) return;
     const previous = this.#acked.get(member);
-    if (previous !== undefined && acked.number <= previous.number) return;
-    this.#acked.set(member, acked);
-    this.#cachedStart = null;
+    if (previous !== undefined && acked.number < previous.number) return;
+    const onDisk = Math.max(
+      this.#stretchOnDisk.get(member) ?? 1,
+      previous?.number === round ? previous.durableStretch : 1,
+    );
+    this.#acked.set(member, { ...acked, durableStretch: Math.min(acked.stretch, onDisk) });
+    this.#cached = null;
   }
 
   /** Returns when the round was opened, or null if it is unknown or has been discarded. */
@@ -99,12 +124,12 @@ export class HolderLease {
    * mutated.
    */
   start(voters: readonly MemberId[]): HolderMs | null {
-    return this.#quorumRound(voters)?.sentAt ?? null;
+    return this.#backing(voters)?.start ?? null;
   }
 
-  /** Returns the stretch of the round at which the lease starts, or 1 if there is none. */
+  /** Returns the stretch that a quorum has durably promised since the start of the lease, or 1 if there is none. */
   stretch(voters: readonly MemberId[]): number {
-    return this.#quorumRound(voters)?.stretch ?? 1;
+    return this.#backing(voters)?.stretch ?? 1;
   }
 
   /** The members with a recorded acknowledgement, including this node. */
@@ -115,25 +140,31 @@ export class HolderLease {
   /** Discards the acknowledgements of all other members, so that membership churn does not leak memory. */
   retainMembers(members: readonly MemberId[]): void {
     for (const id of this.#acked.keys()) if (!members.includes(id)) this.#acked.delete(id);
-    this.#cachedStart = null;
+    for (const id of this.#stretchOnDisk.keys()) if (!members.includes(id)) this.#stretchOnDisk.delete(id);
+    this.#cached = null;
   }
 
-  /** Returns the exclusive end of the lease: `start` plus the usable lease, or else the transferred expiry. */
-  end(voters: readonly MemberId[], maxStretch = Infinity): HolderMs | null {
-    const start = this.start(voters);
-    const usableMs = this.#usableMs * Math.min(this.stretch(voters), maxStretch);
-    return start === null ? this.#transferredEnd : holderMs(start + usableMs);
+  /** Returns the exclusive end of the lease: until when a quorum's promises are usable, or else the transferred end. */
+  end(voters: readonly MemberId[]): HolderMs | null {
+    return this.#backing(voters)?.end ?? this.#transferredEnd;
+  }
+
+  #backing(voters: readonly MemberId[]): Backing | null {
+    if (this.#cached?.voters !== voters) {
+      const backing = this.#backingOf(voters.map((voter) => this.#acked.get(voter) ?? null));
+      this.#cached = { voters, backing };
+      if (backing !== null) this.#transferredEnd = null;
+    }
+    return this.#cached.backing;
   }
 
   /** An acknowledgement of a later round counts too, because its promise does not expire earlier (L9). */
-  #quorumRound(voters: readonly MemberId[]): Round | null {
-    if (this.#cachedStart?.voters !== voters) {
-      const rounds = voters.map((voter) => this.#acked.get(voter));
-      const number = largestOfMajority(rounds.map((each) => each?.number ?? null));
-      const round = rounds.find((each) => each?.number === number) ?? null;
-      this.#cachedStart = { voters, round };
-      if (round !== null) this.#transferredEnd = null;
-    }
-    return this.#cachedStart.round;
+  #backingOf(acks: readonly (Acknowledgement | null)[]): Backing | null {
+    const number = largestOfMajority(acks.map((ack) => ack?.number ?? null));
+    const round = acks.find((ack) => ack?.number === number) ?? null;
+    const end = largestOfMajority(acks.map((ack) => ack && holderMs(ack.sentAt + this.#usableMs * ack.durableStretch)));
+    if (round === null || end === null) return null;
+    const since = acks.map((ack) => (ack !== null && ack.number >= round.number ? ack.durableStretch : null));
+    return { start: round.sentAt, stretch: Math.min(round.stretch, largestOfMajority(since) ?? 1), end };
   }
 }

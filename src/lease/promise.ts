@@ -69,6 +69,11 @@ export class VoterPromise {
     this.#longestMs = Math.max(this.#longestMs, leaseCovering(remainingMs));
   }
 
+  /** Returns the part of `longestMs` that covers the given duration and the grants made under a longer lease. */
+  requiredMs(now: MonotonicMs, leaseDurationMs: number): number {
+    return Math.min(this.#longestMs, Math.max(leaseDurationMs, leaseCovering(this.#longGrantsEnd - now)));
+  }
+
   /** Returns the remaining time of the promise, which a vote reply carries (L5). */
   remainingMs(now: MonotonicMs): number {
     return Math.max(0, this.#deadline - now);

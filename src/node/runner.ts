@@ -4,7 +4,7 @@
  *
  * Log writes proceed in the background, like the asynchronous storage writes of etcd, so heartbeats and their replies
  * continue during a sync. The loop waits for the disk, and queues its inputs, in two cases only:
- * - A step has changed the term or the vote, or has lengthened the promise. Every message depends on these.
+ * - A step has changed the term or the vote, or has promised a longer unstretched lease. Every message depends on these.
  * - A sync has stalled. The node then falls silent, so that the group replaces it.
  */
 import { MAX_SLEEP_MS } from "../base/limits.ts";
@@ -14,7 +14,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Core } from "../raft/core.ts";
 import { blocksMessages, durablePart } from "../raft/durability.ts";
-import type { Effects, HardState, Input } from "../raft/effect.ts";
+import type { Effects, Input } from "../raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import { HeldMessages, withFreshOrigin } from "./held-messages.ts";
@@ -51,8 +51,6 @@ export class CoreRunner {
   readonly #writes: WriteQueue;
   readonly #held: HeldMessages;
   readonly #slowSyncMs: number;
-  /** The hard state that the disk will have once all writes are durable. */
-  #hardState: HardState;
   #queue: QueuedInput[] = [];
   #busy = false;
   #running: Promise<void> = Promise.resolve();
@@ -63,10 +61,10 @@ export class CoreRunner {
   constructor(options: RunnerOptions) {
     const { core, clock, timing, storage, saveSnapshot, send } = options;
     this.#options = options;
-    this.#hardState = core.hardState;
     this.#slowSyncMs = SLOW_SYNC_HEARTBEATS * timing.heartbeatIntervalMs;
     this.#writes = new WriteQueue({
       clock,
+      hardState: core.hardState,
       storage,
       saveSnapshot,
       onDurable: (last) => this.#onDurable(last),
@@ -157,7 +155,8 @@ export class CoreRunner {
       await Promise.resolve();
     }
     const messages = results.flatMap((result) => result.send);
-    const isBlocked = this.#queueWrites(results);
+    for (const effects of results) this.#writes.add(effects);
+    const isBlocked = blocksMessages(this.#writes.hardState, this.#writes.unsynced, core.requiredPromiseMs);
     const isStalled = this.syncingMs(steppedAt.monotonicMs) > STALLED_WRITE_LEASES * timing.leaseDurationMs;
     let now = steppedAt;
     if (isBlocked || isStalled) {
@@ -174,19 +173,6 @@ export class CoreRunner {
     afterBatch(results, now);
     for (const queued of batch) queued.done?.();
     return now;
-  }
-
-  /** Returns whether all messages must wait for these writes. */
-  #queueWrites(results: readonly Effects[]): boolean {
-    let isBlocked = false;
-    for (const effects of results) {
-      this.#writes.add(effects);
-      const hardState = effects.persist?.hardState;
-      if (hardState === undefined) continue;
-      isBlocked ||= blocksMessages(this.#hardState, hardState);
-      this.#hardState = hardState;
-    }
-    return isBlocked;
   }
 
   #onDurable(last: Entry | null): void {

@@ -4,12 +4,14 @@
  */
 import { logIndex, type MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Append, Storage } from "../ports/storage.ts";
+import type { Append, HardState, Storage } from "../ports/storage.ts";
 import type { Writes } from "../raft/durability.ts";
 import type { CoreSnapshot, Entry } from "../raft/entry.ts";
 
 export interface WriteQueueOptions {
   readonly clock: Clock;
+  /** The hard state on the disk. */
+  readonly hardState: HardState;
   readonly storage: Pick<Storage, "append">;
   readonly saveSnapshot: (snapshot: CoreSnapshot) => Promise<void>;
   /** Called after each sync, with the last entry that it made durable. */
@@ -21,12 +23,19 @@ export interface WriteQueueOptions {
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
   readonly #unsynced: Writes[] = [];
+  #hardState: HardState;
   #syncingSince: MonotonicMs | null = null;
   #isWriting = false;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(options: WriteQueueOptions) {
     this.#options = options;
+    this.#hardState = options.hardState;
+  }
+
+  /** The durable hard state. */
+  get hardState(): HardState {
+    return this.#hardState;
   }
 
   /** The writes that are not yet durable, in order. */
@@ -72,6 +81,7 @@ export class WriteQueue {
     if (append !== null) await storage.append(append);
     if (snapshot !== null) await saveSnapshot(snapshot);
     this.#syncingSince = null;
+    this.#hardState = append?.hardState ?? this.#hardState;
     this.#unsynced.splice(0, writes.length);
     onDurable(append?.entries.at(-1) ?? null);
   }

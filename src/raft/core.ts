@@ -210,6 +210,11 @@ export class Core {
     return this.#state.hardState;
   }
 
+  /** The promised duration that must be durable before the messages of the last step are sent. */
+  get requiredPromiseMs(): number {
+    return this.#state.requiredPromiseMs;
+  }
+
   /** The committed job records. */
   get jobs(): Pick<JobTable, "get" | "records" | "size"> {
     return this.#state.jobs;

@@ -6,11 +6,16 @@ import type { AppendReply, AppendRequest, Message } from "./message.ts";
 /** The writes of one step. */
 export type Writes = Pick<Effects, "persist" | "snapshot">;
 
-/** Whether all messages must wait until this change is durable. A shorter promise is covered by the one on disk. */
-export function blocksMessages(before: HardState, after: HardState): boolean {
-  return (
-    after.term !== before.term || after.votedFor !== before.votedFor || after.largestPromiseMs > before.largestPromiseMs
-  );
+/**
+ * Whether all messages must wait for the unsynced writes, because a crash could lose the term, the vote or the promise.
+ *
+ * @param durable the hard state on the disk
+ */
+export function blocksMessages(durable: HardState, unsynced: readonly Writes[], requiredPromiseMs: number): boolean {
+  const isInsufficient = ({ term, votedFor, largestPromiseMs }: HardState): boolean =>
+    term !== durable.term || votedFor !== durable.votedFor || largestPromiseMs < requiredPromiseMs;
+  // A crash can leave any of these states on the disk.
+  return isInsufficient(durable) || unsynced.some(({ persist }) => isInsufficient(persist?.hardState ?? durable));
 }
 
 /**

@@ -5,8 +5,9 @@
  * state in memory is then ahead of the disk, and a crash loses the difference. These rules, which durability.ts
  * implements, ensure that nothing outside the process depends on that difference:
  *
- * 1. After a change of the term or the vote, or a longer promise, no later message is sent until that write and all
- *    earlier ones are durable. A vote request therefore describes a durable log.
+ * 1. No message is sent until the term, the vote and `Core.requiredPromiseMs` are durable, together with all earlier
+ *    writes. A vote request therefore describes a durable log. The required promise omits a stretch, which the leader
+ *    relies on only once the member has acknowledged an entry that was written with it or after it (L9).
  * 2. An append reply acknowledges only durable entries. Its round does not wait for them, because the promise depends
  *    on rule 1 alone (L2, L4).
  * 3. A leader sends a configuration, and with two voters any entry, only once it is durable. The append that omits

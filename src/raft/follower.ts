@@ -11,7 +11,7 @@ import { type LogIndex, logIndex, type Member, monotonicMs, type Now } from "../
 import { usableLeaseMs } from "../lease/timing.ts";
 import { commitTo } from "./commit.ts";
 import { type Entry, haveSameMembers } from "./entry.ts";
-import type { AppendRequest } from "./message.ts";
+import type { AppendRequest, LeaseTerms } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { observeHeartbeat } from "./stalls.ts";
 import type { CoreState } from "./state.ts";
@@ -19,7 +19,7 @@ import { becomeFollower } from "./step-down.ts";
 import { onPledgeRequest, pledgeReplyOf } from "./tickets.ts";
 
 /** The fields that appends and snapshots have in common. */
-type LeaderMessage = Pick<AppendRequest, "term" | "round" | "leaseDurationMs" | "longGrantsMs" | "holding">;
+type LeaderMessage = Pick<AppendRequest, "term" | "round" | "holding"> & LeaseTerms;
 
 export function onAppendRequest(state: CoreState, from: Member, request: AppendRequest, now: Now, out: Outbox): void {
   if (!acceptLeaderMessage(state, from, request, now, out)) return;

@@ -24,7 +24,7 @@ import { leaseEnd } from "./leadership.ts";
 import type { AppendReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
-import { observeRenewal } from "./stalls.ts";
+import { observeDurableIndex, observeRenewal } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { onPledgeReply } from "./ticket-list.ts";
@@ -118,6 +118,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
     if (progress.next < before) sendAppend(state, progress, now, out);
     return;
   }
+  observeDurableIndex(leadership, from.id, reply.matchIndex);
   renewLease(state, leadership, from, reply.round, now, out);
   adoptGroupLease(state, leadership, reply);
   onPledgeReply(state, leadership, progress, reply);
@@ -144,7 +145,7 @@ function renewLease(
   const after = leaseEnd(state);
   if (after === before) return;
   out.event({ kind: "renewed" });
-  if (start !== null) observeRenewal(state, start, now);
+  if (start !== null && leadership.lease.start(state.voterIds) !== start) observeRenewal(state, start, now);
 }
 
 /**
@@ -164,6 +165,8 @@ export function onPersisted(state: CoreState, index: LogIndex, entryTerm: Term, 
   if (leadership === null || entryTerm !== state.term || index <= leadership.persisted) return;
   assert(index <= state.log.lastIndex, "the persisted index is within the log");
   leadership.persisted = index;
+  observeDurableIndex(leadership, state.self.id, index);
+  leadership.lease.acknowledge(state.self.id, state.round);
   advanceCommit(state, leadership, now, out);
 }
 

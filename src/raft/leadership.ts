@@ -6,20 +6,12 @@
  */
 import { type HolderMs, holderMs, type LogIndex, monotonicMs, type Now } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
-import type { CoreState, Leadership } from "./state.ts";
+import type { CoreState } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
 /** Returns the expiry of the leader lease (L1, L7), or null if this node is not the leader or has no lease yet. */
 export function leaseEnd(state: CoreState): HolderMs | null {
-  const { leadership, voterIds } = state;
-  if (leadership === null) return null;
-  // A sole voter needs no acknowledgement, so nothing else shows that its longer promise would survive a restart (L4).
-  return leadership.lease.end(voterIds, voterIds.length === 1 ? committedStretch(state, leadership) : Infinity);
-}
-
-/** The leader's stretch (L9), without a rise whose entry is not committed yet. */
-export function committedStretch({ commitIndex }: CoreState, { stretch, lastStretch }: Leadership): number {
-  return lastStretch === null || commitIndex >= lastStretch.index ? stretch : Math.min(stretch, lastStretch.previous);
+  return state.leadership?.lease.end(state.voterIds) ?? null;
 }
 
 export function isLeaseValid(state: CoreState, now: Now): boolean {

@@ -56,6 +56,8 @@ export interface VoteReply {
 export interface LeaseTerms {
   /** The leader's lease duration, which the follower promises (L2). */
   readonly leaseDurationMs: number;
+  /** The unstretched duration, if the lease is stretched. The reply need not wait until more is durable (L9). */
+  readonly baseLeaseMs?: number;
   /** How much longer named locks that were granted under a longer lease may be valid (N10). Absent if none can be. */
   readonly longGrantsMs?: number;
 }

@@ -28,7 +28,7 @@ export function openRound(state: CoreState, leadership: Leadership, now: Now, ou
   leadership.stretch = Math.min(leadership.stretch, state.stretch.factorAt(now.monotonicMs));
   state.leaderLeaseMs = timing.leaseDurationMs * leadership.stretch;
   state.round = leadership.lease.openRound(now.holderMs, leadership.stretch);
-  state.makePromise(now, { leaseDurationMs: state.leaderLeaseMs }, out);
+  state.makePromise(now, { leaseDurationMs: state.leaderLeaseMs, baseLeaseMs: timing.leaseDurationMs }, out);
   pledgeAsLeader(state, leadership, now);
   leadership.nextRoundAt = monotonicMs(now.monotonicMs + timing.heartbeatIntervalMs);
   for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out);

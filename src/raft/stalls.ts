@@ -1,6 +1,5 @@
 /** Detects stalls, and stretches the leader's lease in response (L9). src/lease/stretch.ts determines by how much. */
-import { type HolderMs, logIndex, type Now } from "../base/types.ts";
-import { committedStretch } from "./leadership.ts";
+import { type HolderMs, type LogIndex, logIndex, type MemberId, type Now } from "../base/types.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
@@ -37,6 +36,19 @@ export function stretchWhenDue(state: CoreState, leadership: Leadership, now: No
   leadership.stretch = factor;
   appendAsLeader(state, { kind: "noop", index, term: state.term }, out);
   openRound(state, leadership, now, out);
+}
+
+/**
+ * Called with the last index that a member, possibly the leader, has on its disk. A member writes a longer duration in
+ * the background, but no later than the entry that accompanies it, so that entry shows when the lease may use it (L9).
+ */
+export function observeDurableIndex(leadership: Leadership, member: MemberId, index: LogIndex): void {
+  if (index >= (leadership.lastStretch?.index ?? leadership.firstIndex)) leadership.lease.confirmStretch(member);
+}
+
+/** The leader's stretch, without a rise whose entry is not committed yet. */
+function committedStretch({ commitIndex }: CoreState, { stretch, lastStretch }: Leadership): number {
+  return lastStretch === null || commitIndex >= lastStretch.index ? stretch : Math.min(stretch, lastStretch.previous);
 }
 
 /** The factor by which the TTL of named locks may be stretched now (N3, N10). */

@@ -166,6 +166,8 @@ export class CoreState {
   votedFor: MemberId | null;
   /** The expiry of the promises that this node made in previous terms, or before it started. */
   earlierPromiseEnd: MonotonicMs;
+  /** The part of `largestPromiseMs` that must be durable before a message is sent (L2). */
+  requiredPromiseMs = 0;
   role: Role = "follower";
   leader: MemberId | null = null;
   commitIndex: LogIndex;
@@ -336,17 +338,20 @@ export class CoreState {
   }
 
   /** Promises the lease duration to the leaders of this term (L2, L3), and persists the longest one if it changed. */
-  makePromise(now: Now, { leaseDurationMs, longGrantsMs }: LeaseTerms, out: Outbox): void {
+  makePromise(now: Now, { leaseDurationMs, baseLeaseMs, longGrantsMs }: LeaseTerms, out: Outbox): void {
     const before = this.largestPromiseMs;
     this.promise.make(now.monotonicMs, leaseDurationMs);
     if (longGrantsMs !== undefined) this.promise.learnLongGrants(now.monotonicMs, longGrantsMs);
+    this.requiredPromiseMs = this.promise.requiredMs(now.monotonicMs, baseLeaseMs ?? leaseDurationMs);
     if (this.largestPromiseMs !== before) out.hardStateChanged();
   }
 
   /** Returns the lease terms that this leader sends with an append or a snapshot. */
   leaseTerms(now: Now): LeaseTerms {
     const longGrantsMs = this.promise.longGrantsEnd - now.monotonicMs;
-    return { leaseDurationMs: this.leaderLeaseMs, ...(longGrantsMs > 0 && { longGrantsMs }) };
+    const [leaseDurationMs, baseLeaseMs] = [this.leaderLeaseMs, this.timing.leaseDurationMs];
+    const stretched = leaseDurationMs > baseLeaseMs && { baseLeaseMs };
+    return { leaseDurationMs, ...stretched, ...(longGrantsMs > 0 && { longGrantsMs }) };
   }
 
   setLeader(leader: MemberId | null, out: Outbox): void {

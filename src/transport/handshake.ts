@@ -64,6 +64,7 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["tokenCeiling", 4],
   ["pledge", 4],
   ["withoutTickets", 4],
+  ["baseLeaseMs", 5],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */

@@ -30,6 +30,7 @@ const leaseMs = v.pipe(
 
 const leaseTerms = {
   leaseDurationMs: leaseMs,
+  baseLeaseMs: v.exactOptional(leaseMs),
   longGrantsMs: v.exactOptional(durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS))),
 };
 

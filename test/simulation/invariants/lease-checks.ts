@@ -98,6 +98,7 @@ export class LeaseChecks {
     const { term } = held.tenure;
     check(term === lastView.term, "tenure", () => `n${self} holds in t${lastView.term} by a claim of t${term}`);
     this.#checkBacking(sidecar, lastView, end);
+    this.#checkDurableBacking(sidecar, lastView, end);
     this.#checkContact(sidecar, lastView);
   }
 
@@ -179,6 +180,19 @@ export class LeaseChecks {
       () =>
         `n${machine.position} may act until ${lastMs}; ` +
         `only ${backing} of ${voters.length} voters have promised until then`,
+    );
+  }
+
+  /** If all voters restarted now, the promises that a majority would assume must still outlast the deadline (L4). */
+  #checkDurableBacking({ machine }: NodeProcess, { configuration: { voters } }: CoreView, end: number): void {
+    const { members, clocksInBound, driftBound } = this.#context;
+    if (!clocksInBound) return;
+    const neededMs = ((end - machine.holderNow()) * (1 + driftBound)) / (1 - driftBound) - ROUNDING_MS;
+    const backing = voters.filter(({ id }) => (members.of(id)?.disk.hardState.largestPromiseMs ?? 0) >= neededMs);
+    check(
+      backing.length >= majoritySize(voters.length),
+      "durability",
+      () => `n${machine.position} relies on promises of ${neededMs} ms, which ${backing.length} disks record`,
     );
   }
 

@@ -276,10 +276,11 @@ function removedBy(configurations: readonly Configuration[], before: readonly Me
   return removed;
 }
 
+/** The duration that must be durable when the message is sent. lease-checks.ts covers a stretch when it is used. */
 function promiseOf(message: Message, acknowledged: Append | null): number {
-  if (isAppend(message)) return message.leaseDurationMs;
+  if (isAppend(message)) return message.baseLeaseMs ?? message.leaseDurationMs;
   if (message.kind !== "appendReply" || !message.accepted) return 0;
-  return acknowledged?.leaseDurationMs ?? 0;
+  return acknowledged?.baseLeaseMs ?? acknowledged?.leaseDurationMs ?? 0;
 }
 
 /**

@@ -16,6 +16,9 @@ import { check } from "../violation.ts";
 
 const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 
+/** src/storage replaces its file to save an identity or a snapshot, and syncs both the file and the directory. */
+const REWRITE_SYNCS = 2;
+
 /** The durable state, which is all that survives a restart. */
 export class Disk {
   identity: Identity | null = null;
@@ -103,14 +106,14 @@ export class SimulatedStorage implements Storage {
     return this.#write(() => {
       this.#disk.identity = identity;
       this.#env.members.register(this.#sidecar.machine, this.#disk, identity.id);
-    });
+    }, REWRITE_SYNCS);
   }
 
   saveSnapshot(snapshot: Snapshot): Promise<void> {
     return this.#write(() => {
       this.#disk.replaceSnapshot(snapshot);
       this.#env.checks.onSnapshot(this.#sidecar, snapshot);
-    });
+    }, REWRITE_SYNCS);
   }
 
   append(batch: Append): Promise<void> {
@@ -131,7 +134,7 @@ export class SimulatedStorage implements Storage {
     return Promise.resolve();
   }
 
-  async #write(apply: () => void): Promise<void> {
+  async #write(apply: () => void, syncs = 1): Promise<void> {
     const { machine } = this.#sidecar;
     check(this.#loaded, "disk identity", () => `n${machine.position} writes to a disk that it has not read`);
     check(!this.#closed, "storage", () => `n${machine.position} writes to a storage that it has closed`);
@@ -141,7 +144,7 @@ export class SimulatedStorage implements Storage {
     this.#busy = true;
     const outcome = this.#drawOutcome();
     if (outcome !== "full") this.#disk.inFlight = apply;
-    await this.#diskDelay();
+    await this.#diskDelay(syncs);
     this.#disk.inFlight = null;
     this.#busy = false;
     if (outcome === "kept") apply();
@@ -168,13 +171,13 @@ export class SimulatedStorage implements Storage {
   }
 
   /** Waits for one disk operation. It resolves late if the process is paused, and never if the process has exited. */
-  #diskDelay(): Promise<void> {
+  #diskDelay(syncs = 1): Promise<void> {
     const { scheduler, prng, swarm, isFaultPhase, counters } = this.#env;
     const { machine } = this.#sidecar;
     const syncMs = machine.syncMs?.() ?? prng.exponential(isFaultPhase ? swarm.diskMs : Math.min(swarm.diskMs, 1));
     if (syncMs > 0.2 * swarm.unitMs) counters.slowDisk += 1;
     return new Promise((resolve) => {
-      scheduler.after(syncMs, () => machine.whenAwake(this.#sidecar, resolve));
+      scheduler.after(syncs * syncMs, () => machine.whenAwake(this.#sidecar, resolve));
     });
   }
 }

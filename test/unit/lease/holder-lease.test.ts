@@ -191,3 +191,28 @@ describe("HolderLease", () => {
     );
   });
 });
+
+describe("a stretched round", () => {
+  const voters = [id(0), id(1), id(2)];
+
+  it("counts with its stretch only for members that have the longer duration on disk", () => {
+    const lease = new HolderLease(id(0), 1_000, { round: 0, end: null }, 8);
+    lease.openRound(holderMs(0), 4);
+    lease.confirmStretch(id(1));
+    for (const voter of [1, 2]) lease.acknowledge(id(voter), 1);
+    expect([lease.end(voters), lease.stretch(voters)]).toEqual([1_000, 1]);
+    lease.confirmStretch(id(2));
+    lease.acknowledge(id(2), 1);
+    expect([lease.end(voters), lease.stretch(voters)]).toEqual([4_000, 4]);
+  });
+
+  it("does not count a duration that the members may have lowered since", () => {
+    const lease = new HolderLease(id(0), 1_000, { round: 0, end: null }, 8);
+    lease.openRound(holderMs(0), 4);
+    for (const voter of voters) lease.confirmStretch(voter);
+    lease.openRound(holderMs(10_000), 2);
+    lease.openRound(holderMs(20_000), 4);
+    lease.acknowledge(id(1), 3);
+    expect(lease.end(voters)).toBe(22_000);
+  });
+});

@@ -6,7 +6,7 @@ import { CoreRunner } from "../../../src/node/runner.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { Append } from "../../../src/ports/storage.ts";
 import { Core } from "../../../src/raft/core.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { AppendRequest, Message } from "../../../src/raft/message.ts";
 import type { Effects } from "../../../src/raft/effect.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { noop } from "../../support/entries.ts";
@@ -15,7 +15,7 @@ import { FOREVER } from "../../support/timing.ts";
 
 const TIMING = { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 };
 
-function appendRequest(inTerm: number, fields: Parameters<typeof anyAppendRequest>[1] = {}): Message {
+function appendRequest(inTerm: number, fields: Parameters<typeof anyAppendRequest>[1] = {}): AppendRequest {
   return anyAppendRequest(inTerm, { leaseDurationMs: TIMING.leaseDurationMs, ...fields });
 }
 
@@ -244,6 +244,14 @@ describe("CoreRunner", () => {
     expect(fixture.sent).toMatchObject([{ round: 2, accepted: true }]);
   });
 
+  it("acknowledges a stretched round before the longer promise is durable, but not the entry with it", async () => {
+    const fixture = await follower();
+    const stretched = { leaseDurationMs: 4_000, baseLeaseMs: 1_000 };
+    await receive(fixture, { ...appendRequest(1, { round: 2, entries: [noop(1, 1)] }), ...stretched });
+    await advance(fixture, 10);
+    expect(fixture.sent).toMatchObject([{ round: 2, matchIndex: 0 }]);
+  });
+
   it("falls silent when a sync has taken three lease durations", async () => {
     const fixture = await follower();
     await receive(fixture, appendRequest(1, { round: 2, entries: [noop(1, 1)] }));
@@ -392,7 +400,7 @@ describe("CoreRunner with an input offered from a callback", () => {
         return { persist, snapshot: null, send: [], apply: [], events: [] };
       },
       wakeAt: () => monotonicMs(1_000_000),
-      configuration: { voters: [], learners: [] },
+      hardState: { term: term(0), votedFor: null, largestPromiseMs: 0 },
     };
     const runner: CoreRunner = new CoreRunner({
       maxInputQueue: MAX_INPUT_QUEUE,

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { logIndex, term } from "../../../src/base/types.ts";
 import { blocksMessages, durablePart, supersede, type Writes } from "../../../src/raft/durability.ts";
+import type { HardState } from "../../../src/raft/effect.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { baseOf, noop, votersOf } from "../../support/entries.ts";
@@ -14,15 +15,24 @@ function write(...entries: readonly Entry[]): Writes {
 }
 
 describe("blocksMessages", () => {
-  const before = { term: term(1), votedFor: null, largestPromiseMs: 2_000 };
+  const durable = { term: term(1), votedFor: null, largestPromiseMs: 2_000 };
+  const writeOf = (change: Partial<HardState>): Writes => ({
+    persist: { hardState: { ...durable, ...change }, entries: [] },
+    snapshot: null,
+  });
 
   it.each([
-    [{ term: term(2) }, true],
-    [{ votedFor: memberAt(1).id }, true],
-    [{ largestPromiseMs: 2_001 }, true],
-    [{ largestPromiseMs: 1_000 }, false],
-  ])("for the change %j is %s", (change, blocks) => {
-    expect(blocksMessages(before, { ...before, ...change })).toBe(blocks);
+    [{ term: term(2) }, 2_000, true],
+    [{ votedFor: memberAt(1).id }, 2_000, true],
+    [{ largestPromiseMs: 8_000 }, 2_001, true],
+    [{ largestPromiseMs: 8_000 }, 2_000, false],
+    [{ largestPromiseMs: 1_000 }, 1_000, false],
+  ])("for the unsynced change %j and a required promise of %i ms is %s", (change, requiredMs, blocks) => {
+    expect(blocksMessages(durable, [write(CONFIG), writeOf(change)], requiredMs)).toBe(blocks);
+  });
+
+  it("does not rely on a durable promise that an unsynced write shortens", () => {
+    expect(blocksMessages(durable, [writeOf({ largestPromiseMs: 1_000 }), writeOf({})], 2_000)).toBe(true);
   });
 });
 

@@ -102,6 +102,7 @@ describe("frame validation", () => {
     "evicts",
     "fifo",
     "bypasses",
+    "baseLeaseMs",
     "retryFailed",
     "reportsEnd",
     "denial",
