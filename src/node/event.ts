@@ -15,15 +15,13 @@ export function toNodeEvent(
   core: Core,
   wasPreempted: (token: FencingToken) => boolean,
 ): NodeEvent | null {
+  if (isAboutJobs(event)) return event.kind === "jobsDecided" ? null : event;
   switch (event.kind) {
     case "roleChanged":
     case "electionEnded":
     case "waiting":
     case "renewed":
     case "transferFailed":
-    case "jobEnded":
-    case "jobAhead":
-    case "jobForgotten":
       return event;
     case "leaderChanged":
       return { kind: "leaderChanged", leader: nameOf(event.leader, core), term: event.term };
@@ -37,9 +35,6 @@ export function toNodeEvent(
     }
     case "tenureCommitted":
       // HolderWatch reports a tenure once it is known to be current. This event also fires when an old log is replayed.
-      return null;
-    case "jobsDecided":
-      // The pod that requested the run reports the outcome.
       return null;
     case "transferStarted":
       return { kind: "transferStarted", target: event.target.name, term: event.term };
@@ -56,6 +51,11 @@ export function toNodeEvent(
     default:
       return unreachable(event);
   }
+}
+
+/** The results of a batch are not an event of the node, because the pod that requested a run reports them. */
+function isAboutJobs(event: CoreEvent): event is Extract<CoreEvent, { kind: `job${string}` }> {
+  return event.kind.startsWith("job");
 }
 
 function nameOf(id: MemberId | null, core: Core): string | null {

@@ -160,19 +160,7 @@ export class Replica {
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
     const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
     this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, usableMs, pod, observe, changed });
-    this.jobs = new JobDriver({
-      core,
-      self,
-      clock,
-      maxJobs: this.#limits.maxJobs,
-      operations: pod.jobs,
-      leaseDurationMs: node.timing.leaseDurationMs,
-      supportsRevision: options.supportsRevision,
-      send: (to, message) => {
-        transport.send(to, message);
-      },
-      offer: (input) => this.offer(input),
-    });
+    this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();
     this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
     this.#shutdown = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
@@ -354,6 +342,23 @@ export class Replica {
   stopNamedLocks(): void {
     this.namedLocks.stop();
     this.#options.pod.locks.detach(this.namedLocks);
+  }
+
+  #createJobs(): JobDriver {
+    const { node, pod, self, supportsRevision } = this.#options;
+    return new JobDriver({
+      core: this.core,
+      self,
+      clock: this.#clock,
+      maxJobs: this.#limits.maxJobs,
+      operations: pod.jobs,
+      leaseDurationMs: node.timing.leaseDurationMs,
+      supportsRevision,
+      send: (to, message) => {
+        this.#transport.send(to, message);
+      },
+      offer: (input) => this.offer(input),
+    });
   }
 
   #createNamedLocks(): NamedLockDriver {

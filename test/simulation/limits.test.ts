@@ -41,6 +41,7 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
   "it refuses a request before any state changes": ["MAX_OPERATIONS"],
   "a simulated connection has a single client": ["MAX_CLIENTS_PER_CONNECTION"],
   "simulated operators do not list locks": ["LOCKS_PER_PAGE", "MAX_CONFIGURED_LOCKS", "MAX_PAGES"],
+  "it counts lease durations, which the simulation varies": ["CHECKS_FOR_OWN_RUN", "CHECKS_FOR_SILENT_POD"],
   "it only shortens a log line": ["MAX_LOGGED_NAMES"],
   "it only delays a membership check by a fraction of a heartbeat interval": ["SMALL_GROUP_SIZE"],
   "it is a unit or a factor, not a threshold": [

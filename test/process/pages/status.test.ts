@@ -92,7 +92,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
       longestWaitMs: number === 3_999 ? 3_000 : null,
     }));
     const unavailable = [{ pod: "app-4", message: "app-4 did not respond" }];
-    const job = { name: HOSTILE, pod: "app-2", startedAt: 60_000, dueAt: null, keepUntil: null };
+    const job = { name: HOSTILE, pod: "app-2", startedAt: 60_000, dueAt: null, keepUntil: null, outcome: "failed" };
     const answers: Readonly<Record<string, () => string>> = {
       "/cluster": () => hostile(application.cluster()),
       "/cluster/locks": () => JSON.stringify({ locks, unavailable }),
@@ -115,6 +115,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     expect(await page.locator("#lock-warnings").textContent()).toContain("app-4 did not respond");
     const jobRow = page.locator("#jobs tr", { hasText: HOSTILE });
     expect(await jobRow.textContent()).toMatch(/1970-01-01T00:01:00Z \(5 s ago\)app-2/u);
+    expect(await jobRow.getByText("failed").isVisible()).toBe(true);
     expect(await page.locator("img, b b, #holder *").count()).toBe(0);
     expect(await page.title()).toBe(`app: ${HOSTILE}`);
     expect(await page.locator("#tenures tr", { hasText: "app-0" }).textContent()).toContain("not observed by this pod");
