@@ -1467,6 +1467,12 @@ components:
               type: [number, "null"]
               description: The value of `leftMs` immediately after a renewal. Null if the pod has no group lease yet.
               minimum: 0
+            recoveryTickets:
+              type: array
+              description: |
+                The names of the voters that have a recovery ticket, and so can replace the group within seconds after
+                a loss of quorum. On a follower, a new ticket can take 10 s to appear.
+              items: { type: string }
             bootstrap:
               type: [object, "null"]
               description: |

@@ -11,6 +11,7 @@ import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
 import { diagnose } from "./diagnose.ts";
+import { describeTickets } from "./tickets.ts";
 
 const LABEL_WIDTH = 10;
 const INDENT = " ".repeat(LABEL_WIDTH);
@@ -24,9 +25,11 @@ export function renderStatus(
   locks: LockListResponse | undefined,
 ): string {
   const holder = holderOf(cluster, history);
+  const tickets = describeTickets(cluster);
   const lines = [
     `group     ${cluster.group}, term ${cluster.term}`,
     `${INDENT}${groupLeaseLine(cluster)}`,
+    ...(tickets === null ? [] : [`${INDENT}recovery tickets: ${tickets}`]),
     `holder    ${holderLine(holder, cluster.self)}`,
     `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,
     ...tableBelow(

@@ -7,6 +7,8 @@ import type { LogIndex, Member, MonotonicMs, Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
 import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
+import type { Configuration } from "../raft/entry.ts";
+import { ownerOf } from "../raft/tickets.ts";
 import type { CoreView } from "../raft/view.ts";
 import type { SeenAgo } from "./holder-watch.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
@@ -63,6 +65,18 @@ function roleOf(view: CoreView, member: Member, voter: boolean, isSelf: boolean)
 
 function elapsedMs(at: MonotonicMs | null, now: Now): number | null {
   return at === null ? null : Math.round(now.monotonicMs - at);
+}
+
+/**
+ * The sorted names of the voters that could recover from quorum loss. The Lease alone does not show that, because it
+ * keeps waived tickets until the next successful write.
+ */
+export function ticketOwnersOf({ voters, tickets = [] }: Configuration, record: GroupRecord | null): readonly string[] {
+  const owners = new Set(tickets.filter((ticket) => record?.tickets?.includes(ticket) === true).map(ownerOf));
+  return voters
+    .filter(({ id }) => owners.has(id))
+    .map(({ name }) => name)
+    .toSorted();
 }
 
 /** Describes disconnected voters or a missing Raft leader. Returns null if there is no such problem. */

@@ -7,7 +7,7 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
-import type { Member, Now } from "../base/types.ts";
+import type { HolderMs, Member, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -59,6 +59,8 @@ export class TenureNode {
   /** Receives the operator messages of this group's members. Set by operator/peer-calls.ts. */
   onOperatorMessage: ((from: Member, message: OperatorMessage) => void) | null = null;
   readonly #listeners = new Set<(now?: Now) => void>();
+  /** The expiry of the group lease that was last reported to the observer. Every read repeats the current one. */
+  #reportedExpiry: HolderMs | null = null;
   #failed = false;
   #leaving = false;
 
@@ -146,7 +148,7 @@ export class TenureNode {
   }
 
   /** The Lease as last observed, and the last error in accessing it. */
-  get groupLease(): Pick<GroupLeaseManager, "observed" | "lastError"> {
+  get groupLease(): Pick<GroupLeaseManager, "observed" | "lastError" | "failingMs"> {
     return this.#leaseManager;
   }
 
@@ -414,6 +416,8 @@ export class TenureNode {
       case "extended": {
         if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isInTransition) return;
         this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
+        if (outcome.validity.end === this.#reportedExpiry) return;
+        this.#reportedExpiry = outcome.validity.end;
         const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
         return this.observe({ kind: "groupLeaseRenewed", leftMs });
       }

@@ -15,10 +15,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   const isLeader = gauge("is_leader", "1 if this pod is the leader, 0 otherwise.");
   const token = gauge("fencing_token", "Fencing token of the default lock if this pod is the leader, 0 otherwise.");
   const remaining = gauge("lease_remaining_seconds", "Time remaining on this pod's leader lease, or 0 if it has none.");
-  const groupLease = gauge(
-    "group_lease_remaining_seconds",
-    "Remaining validity of the group lease on this pod. Absent until the pod has a group lease.",
-  );
+  const setGroupLease = createGroupLeaseMetrics(factory);
   const term = gauge("term", "Current Raft term. A rapid increase indicates frequent elections.");
   const role = factory.gauge("tenure_raft_role", "1 for this pod's current Raft role, 0 for the other roles.", [
     "role",
@@ -54,8 +51,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     isLeader.set(Number(sample.isLeader));
     token.set(sample.isLeader ? sample.token : 0);
     remaining.set(sample.leaseRemainingMs / 1_000);
-    if (sample.groupLeaseLeftMs === null) groupLease.remove();
-    else groupLease.set(sample.groupLeaseLeftMs / 1_000);
+    setGroupLease(sample);
     term.set(sample.term);
     for (const each of SAMPLE_ROLES) role.set({ role: each }, Number(sample.role === each));
     leaderless.reset();
@@ -92,5 +88,31 @@ function createJobMetrics(factory: MetricFactory): (sample: NodeSample) => void 
   return (sample) => {
     records.set(sample.jobRecords);
     for (const outcome of LISTED_OUTCOMES) jobs.set({ outcome }, sample.jobs[outcome]);
+  };
+}
+
+function createGroupLeaseMetrics(factory: MetricFactory): (sample: NodeSample) => void {
+  const groupLease = factory.gauge(
+    "tenure_group_lease_remaining_seconds",
+    "Remaining validity of the group lease on this pod. Absent until the pod has a group lease.",
+  );
+  const failing = factory.gauge(
+    "tenure_group_lease_failing_seconds",
+    "Time for which this pod's requests for the group lease have been failing or waiting for a response, or 0.",
+  );
+  const tickets = factory.gauge(
+    "tenure_recovery_tickets",
+    "Number of voters that have a recovery ticket. At 0, a loss of quorum lasts until the group lease expires.",
+  );
+  const expectedTickets = factory.gauge(
+    "tenure_recovery_tickets_expected",
+    "Number of voters that should have a recovery ticket. 0 if a group of this size and with these settings uses none.",
+  );
+  return (sample) => {
+    if (sample.groupLeaseLeftMs === null) groupLease.remove();
+    else groupLease.set(sample.groupLeaseLeftMs / 1_000);
+    failing.set(sample.groupLeaseFailingMs / 1_000);
+    tickets.set(sample.tickets.usable);
+    expectedTickets.set(sample.tickets.expected);
   };
 }

@@ -6,6 +6,7 @@ import { holderOf } from "../cli/holder.ts";
 import { jobRows } from "../cli/jobs.ts";
 import { formatElapsed, printable } from "../cli/format.ts";
 import { diagnose } from "../cli/diagnose.ts";
+import { describeTickets } from "../cli/tickets.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { ClusterLocksResponse } from "../ports/operator.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
@@ -72,6 +73,9 @@ function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
     byId("since"),
     [...since, ...(typeof holder?.token === "number" ? [`token ${holder.token}`] : [])].join(", "),
   );
+  const tickets = describeTickets(cluster);
+  byId("tickets-line").hidden = tickets === null;
+  setText(byId("tickets"), tickets ?? "");
   const diagnoses = diagnose(cluster).map(({ kind, text, hints }) =>
     element("li", kind, text, ...(hints.length === 0 ? [] : [element("pre", "", hints.join("\n"))])),
   );

@@ -99,6 +99,8 @@ export interface GroupLeaseState {
   readonly wholeMs?: number | null;
   /** Null if this pod has a Raft leader, cannot access the Lease, or need not wait. */
   readonly bootstrap?: BootstrapWait | null;
+  /** The names of the voters that have a recovery ticket. Versions before 0.7.0 omit the field. */
+  readonly recoveryTickets?: readonly string[];
 }
 
 /** A persistent error that prevents this pod from connecting to a peer, and that an operator has to fix. */

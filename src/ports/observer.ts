@@ -113,6 +113,10 @@ export interface NodeSample {
   readonly currentLeaseDurationMs: number;
   /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly groupLeaseLeftMs: number | null;
+  /** For how long this pod's requests for the Lease have been failing or waiting, or 0. */
+  readonly groupLeaseFailingMs: number;
+  /** How many voters have a recovery ticket, and how many would have one in a healthy group of this size. */
+  readonly tickets: { readonly usable: number; readonly expected: number };
   readonly term: number;
   readonly role: Role | "learner" | "none";
   readonly commitIndex: number;

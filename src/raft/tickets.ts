@@ -35,12 +35,16 @@ export interface OwnedTicket {
   readonly owner: MemberId;
 }
 
+export function ownerOf(ticket: string): MemberId {
+  return memberId(ticket.slice(0, ticket.indexOf(".")));
+}
+
 /** The listed tickets with their owners. */
 export function ownedTickets(state: CoreState): readonly OwnedTicket[] {
   const tickets = listedTickets(state);
   let owned = OWNED_TICKETS.get(tickets);
   if (owned === undefined) {
-    owned = tickets.map((ticket) => ({ ticket, owner: memberId(ticket.slice(0, ticket.indexOf("."))) }));
+    owned = tickets.map((ticket) => ({ ticket, owner: ownerOf(ticket) }));
     OWNED_TICKETS.set(tickets, owned);
   }
   return owned;

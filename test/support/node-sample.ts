@@ -8,6 +8,8 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     currentLeaseDurationMs: 2_000,
     leaseRemainingMs: 1_583,
     groupLeaseLeftMs: 245_000,
+    groupLeaseFailingMs: 0,
+    tickets: { usable: 2, expected: 3 },
     term: 12,
     role: "leader",
     commitIndex: 41,

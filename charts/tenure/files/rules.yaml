@@ -34,6 +34,14 @@ groups:
             - ignoring (kind) (floor(tenure_members{group!="",kind="voter"} / 2) + 1)
           )
 
+      # Three connected voters survive a failure by themselves, two with the API server, and one does not.
+      - record: group:tenure_voters_connected:max3
+        expr: clamp_max(max by (namespace, group) (tenure_voters_connected{group!=""}), 3)
+
+      # Excludes the additional pods of a rolling update.
+      - record: group:tenure_voters_connected:min10m
+        expr: min_over_time(group:tenure_voters_connected:max3{group!=""}[10m])
+
       # Disk sync latency and event loop delay, as fractions of the pod's lease duration.
       - record: pod:tenure_storage_sync_lease_ratio:p99_10m
         expr: >-
@@ -159,6 +167,33 @@ groups:
             The connected voters of {{ $labels.namespace }}/{{ $labels.group }} are a bare majority or fewer
             ({{ $value | printf "%+.0f" }} relative to quorum).
 
+      # The group removes a lost member after a minute, and does not know how many pods it should have.
+      - alert: TenureRedundancyLost
+        expr: |-
+          group:tenure_voters_connected:max3{group!=""}
+          < max_over_time(group:tenure_voters_connected:min10m{group!=""}[2h])
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureRedundancyLost.md
+          summary: Group {{ $labels.group }} has lost its redundancy.
+          description: >-
+            For 10 minutes, {{ $labels.namespace }}/{{ $labels.group }} has had fewer voters than before (currently
+            {{ $value | printf "%.0f" }}). Two voters need the API server to fail over, and one cannot fail over.
+
+      - alert: TenureNoRecoveryTickets
+        expr: |-
+          max by (namespace, group) (tenure_recovery_tickets{group!=""}) == 0
+          and max by (namespace, group) (tenure_recovery_tickets_expected{group!=""}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureNoRecoveryTickets.md
+          summary: Group {{ $labels.group }} has no recovery tickets.
+          description: >-
+            No voter of {{ $labels.namespace }}/{{ $labels.group }} has had a recovery ticket for 10 minutes. A loss of
+            quorum would last until the group lease expires.
+
       - alert: TenureSlowDisk
         expr: |-
           pod:tenure_storage_sync_lease_ratio:p99_10m{group!=""}
@@ -228,13 +263,26 @@ groups:
             The certificate used by {{ $labels.namespace }}/{{ $labels.pod }} expires in {{ $value | printf "%.1f" }}
             days. At expiry, its peer connections are closed and new ones are rejected.
 
+      # The default group lease of one or two pods can expire 67 s into an outage, so this alert has no pending period.
+      - alert: TenureApiServerUnavailable
+        expr: min by (namespace, group) (tenure_group_lease_failing_seconds{group!=""}) > 20
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureApiServerUnavailable.md
+          summary: No pod of group {{ $labels.group }} can access the API server.
+          description: >-
+            The requests of every pod of {{ $labels.namespace }}/{{ $labels.group }} for the group lease have been
+            failing for {{ $value | humanizeDuration }}. The group loses its leader when that lease expires.
+
+      # Followers renew at one half if the leader cannot, so the threshold is below that.
       # Uses the pod with the most time remaining, because any member can renew the group lease for the whole group.
       - alert: TenureGroupLeaseEnding
         expr: |-
           max by (namespace, group) (
             tenure_group_lease_remaining_seconds{group!=""} / (tenure_group_lease_renewed_seconds{group!=""} > 0)
-          ) < 0.5
-        for: 1m
+          ) < 0.4
+        for: 0m
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/TenureGroupLeaseEnding.md

@@ -140,9 +140,14 @@ export class GroupLeaseManager {
     return (this.#errors.read ?? this.#errors.write)?.message ?? null;
   }
 
+  /** For how long requests have been failing or the current one has been waiting, or 0. */
+  failingMs({ monotonicMs: nowMs }: Now): number {
+    return nowMs - (this.#failingSince ?? this.#requests.sentAt ?? nowMs);
+  }
+
   /** Whether requests have failed for longer than `slowMs`, or the latest one has taken that long (R5). */
-  isStoreUnavailable(slowMs: number, { monotonicMs: nowMs }: Now): boolean {
-    return Math.max(nowMs - (this.#failingSince ?? nowMs), this.#requests.latencyMs(nowMs)) > slowMs;
+  isStoreUnavailable(slowMs: number, now: Now): boolean {
+    return Math.max(this.failingMs(now), this.#requests.lastLatencyMs) > slowMs;
   }
 
   /** Whether a bootstrap write that uses a ticket has been sent, and its result is not known yet. */
@@ -391,9 +396,14 @@ class RequestMonitor {
     return promise;
   }
 
-  /** The duration of the last request, or the age of the one in flight if that is greater. */
-  latencyMs(now: MonotonicMs): number {
-    return Math.max(this.#lastLatencyMs, now - (this.#sentAt ?? now));
+  /** When the request in flight was sent, if there is one. */
+  get sentAt(): MonotonicMs | null {
+    return this.#sentAt;
+  }
+
+  /** The duration of the last completed request. */
+  get lastLatencyMs(): number {
+    return this.#lastLatencyMs;
   }
 
   /** Waits for `work`, and cancels the request that is in flight after `durationMs`. */

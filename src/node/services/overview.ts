@@ -17,7 +17,7 @@ import type {
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
-import { membersOf, describeIdleApplication, describeQuorumProblem } from "../cluster-view.ts";
+import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
 import { countJobs, listJobs } from "../jobs/listing.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { LocalLocks } from "../locks/local-locks.ts";
@@ -67,6 +67,7 @@ export class NodeOverview implements Overview {
       trouble: groupLeaseError,
       wholeMs: durationMs === undefined ? null : usableLeaseMs(durationMs, clockDrift),
       bootstrap: this.#node.bootstrapWait,
+      recoveryTickets: this.#ticketOwners(),
     };
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
@@ -123,6 +124,8 @@ export class NodeOverview implements Overview {
       leaseRemainingMs: status.remainingMs,
       currentLeaseDurationMs: view?.leaderLeaseMs ?? this.#node.options.timing.leaseDurationMs,
       groupLeaseLeftMs: replica?.groupLeaseLeftMs(now) ?? null,
+      groupLeaseFailingMs: this.#node.groupLease.failingMs(now),
+      tickets: this.#sampleTickets(configuration.voters.length),
       term: status.term,
       role: view === null ? "none" : isLearner ? "learner" : view.role,
       commitIndex: view?.commitIndex ?? 0,
@@ -138,6 +141,17 @@ export class NodeOverview implements Overview {
       ...sampleJobs(this.#jobRecords),
       ...sampleNamedLocks(pod.locks, now),
     };
+  }
+
+  #sampleTickets(voters: number): NodeSample["tickets"] {
+    const usesTickets = voters === 2 || (voters > 2 && this.#node.options.fastRecovery);
+    return { usable: this.#ticketOwners().length, expected: usesTickets ? voters : 0 };
+  }
+
+  #ticketOwners(): readonly string[] {
+    const { replica, groupLease } = this.#node;
+    const record = groupLease.observed?.object?.record ?? null;
+    return replica === null ? [] : ticketOwnersOf(replica.core.configuration, record);
   }
 }
 

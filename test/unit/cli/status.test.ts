@@ -201,6 +201,15 @@ try       kubectl get pods -o wide
 `);
   });
 
+  it.each([
+    [["app-0", "app-1", "app-2"], "all 3 voters"],
+    [["app-0", "app-1"], "only app-0, app-1"],
+    [[], "none; quorum loss would last for the group lease"],
+  ])("shows the recovery tickets of %j", (recoveryTickets, expected) => {
+    const groupLease = { leftMs: 123_000, trouble: null, recoveryTickets };
+    expect(text({ cluster: { groupLease } })).toContain(`\n          recovery tickets: ${expected}\n`);
+  });
+
   it("shows why the group lease is not being renewed", () => {
     const groupLease = { leftMs: 123_000, trouble: "the API server is not responding" };
     const shown = text({ cluster: { groupLease } });

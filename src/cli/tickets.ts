@@ -1,0 +1,10 @@
+/** Describes the group's recovery tickets, for `status` and the status page. */
+import type { ClusterResponse } from "../ports/application.ts";
+
+/** Returns null if the pod is in no group or is its only voter, or if the sidecar's version does not report tickets. */
+export function describeTickets({ groupLease: { recoveryTickets }, members }: ClusterResponse): string | null {
+  const voters = members.filter(({ voter }) => voter).length;
+  if (recoveryTickets === undefined || voters < 2) return null;
+  if (recoveryTickets.length === 0) return "none; quorum loss would last for the group lease";
+  return recoveryTickets.length === voters ? `all ${voters} voters` : `only ${recoveryTickets.join(", ")}`;
+}
