@@ -1,6 +1,7 @@
 /** What the last survivor does with its recovery ticket if it cannot hold the lock itself (R3, R6). */
 import { describe, expect, it, vi } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
+import type { ProbeResult } from "../../src/ports/transport.ts";
 import type { NodeWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
@@ -133,6 +134,25 @@ describe("after all pods were deleted gracefully, while DNS still lists them", (
     await world.until("all pods have exited", () => world.ordinals().length === 0);
     await addPod(world, 3);
     await world.until("the replacement holds the lock", () => world.holders().length === 1, 600);
+  });
+
+  it("a replacement that stalls still waits for its probes, which may find a pod with protocol 2", async () => {
+    const world = await settled(1);
+    terminate(world, 0);
+    await world.until("the pod has exited", () => world.ordinals().length === 0);
+    await world.add(1, DEFAULTS, ({ options: { transport } }) => {
+      const response = new Promise<ProbeResult>((resolve) =>
+        world.after(800, () => resolve({ kind: "otherProtocol", name: "app-0" })),
+      );
+      world.directory.size = 1;
+      vi.spyOn(transport, "probe").mockReturnValue(response);
+    });
+    await world.run(100);
+    world.pause(1);
+    await world.run(600);
+    world.resume(1);
+    await world.run(5_000);
+    expect(isReleased(world)).toBe(true);
   });
 
   it.each([0, 300, 600, 900])("a replacement that cannot reach them leads within 1.5 s, offset %i ms", async (ms) => {

@@ -26,6 +26,8 @@ const MAX_BACKOFF_MS = 1_000;
 const LEADER_ONLY_MS_PER_ADDRESS = 2_000;
 /** How long a round waits for its probes after a release, when DNS may still list the deleted pods for a while. */
 const RELEASED_PROBE_TIMEOUT_MS = 500;
+/** That timeout runs down in steps, so that a stall of this process does not use it up while responses are queued. */
+const TIMEOUT_STEP_MS = 50;
 const UNCLEAR: ProbeResult = { kind: "unclear" };
 
 export interface PeerSearchOptions {
@@ -181,13 +183,16 @@ export class PeerSearch {
     return result;
   }
 
-  /** Resolves once every probe has a result, or once the group is released and `releasedTimeoutMs` has passed. */
+  /** Resolves once every probe has a result, or `releasedTimeoutMs` after the group is seen to be released. */
   async #probe(addresses: readonly PeerAddress[], releasedTimeoutMs: number): Promise<Map<string, ProbeResult | null>> {
     const { clock, isReleased, transport } = this.#options;
     const results = new Map<string, ProbeResult | null>(addresses.map((address) => [hostPort(address), UNCLEAR]));
-    const timeoutAt = monotonicMs(clock.monotonic() + releasedTimeoutMs);
     const timeout = Promise.withResolvers<void>();
-    this.#shortenRound = () => void clock.wakeAt(timeoutAt, timeout.resolve);
+    const countDown = (leftMs: number): void => {
+      if (leftMs <= 0) timeout.resolve();
+      else clock.wakeAt(monotonicMs(clock.monotonic() + TIMEOUT_STEP_MS), () => countDown(leftMs - TIMEOUT_STEP_MS));
+    };
+    this.#shortenRound = () => countDown(releasedTimeoutMs);
     if (isReleased()) this.#shortenRound();
     const probe = async (address: PeerAddress): Promise<unknown> =>
       results.set(hostPort(address), await transport.probe(address));

@@ -304,3 +304,10 @@ describe("decide: recovery tickets", () => {
     expect(kindOf({ ...LEADER, probeIntervalMs: 500 }, CURRENT, 500)).toBe("renew");
   });
 });
+
+it("writes during the wait for earlier leaders only while the Lease has a ticket to remove (R4)", () => {
+  const ticketPlan = { leadership: null, keep: ["own"], publish: [], revoke: ["lost"], mustWrite: false };
+  const leader = { ...LEADER, ticketPlan };
+  expect(action(leader, { ...CURRENT, tickets: ["own", "lost"] }, 0)).toMatchObject({ record: { tickets: ["own"] } });
+  expect(kindOf(leader, { ...CURRENT, tickets: ["own"] }, 0)).toBe("wait");
+});
