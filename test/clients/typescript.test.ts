@@ -109,6 +109,19 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
   });
 });
 
+it("a second election does not blame another process", async () => {
+  const { stderr } = await execute(
+    "session",
+    `const elected = Promise.withResolvers();
+     const onElected = (hold) => hold.wait(500).then(elected.resolve);
+     const elections = [tenure.elect({ onElected }), tenure.elect({ onElected })];
+     await elected.promise;
+     await Promise.all(elections.map((election) => election.close()));`,
+  );
+  expect(stderr).toContain("already called elect()");
+  expect(stderr).not.toContain("another process");
+});
+
 it("the node-cron coordinator reports an abandoned run as interrupted, and never guesses a result", async () => {
   const { releases } = await execute(
     "session",

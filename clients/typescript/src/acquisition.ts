@@ -1,7 +1,6 @@
 /** Collects the events of one request, and decides when a grant may start a function. */
 import type { SidecarError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
-import { describeLocalHolder } from "./local-holds.ts";
 import { log, logRejection } from "./log.ts";
 import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
 import type { Condition } from "./waiting.ts";
@@ -13,16 +12,14 @@ export class Acquisition implements RequestListener {
   rejection: SidecarError | null = null;
   /** Why the request is waiting, or was denied. */
   status: WaitStatus | null = null;
-  protected readonly transport: Transport;
-  protected readonly name: string | undefined;
+  readonly #transport: Transport;
   /** The grants under which no function has been started yet. */
   readonly #pending = new Set<Grant>();
   readonly #changed: Condition;
 
   /** @param changed notified whenever the state of the acquisition may have changed */
   constructor(transport: Transport, spec: RequestSpec, changed: Condition) {
-    this.transport = transport;
-    this.name = spec.name;
+    this.#transport = transport;
     this.#changed = changed;
     this.request = transport.open(spec, this);
   }
@@ -31,7 +28,7 @@ export class Acquisition implements RequestListener {
     this.rejection = null;
     this.status = null;
     this.#pending.add(grant);
-    grant.transport = this.transport;
+    grant.transport = this.#transport;
     grant.onChange = this.#changed.notify;
     this.#changed.notify();
   }
@@ -105,8 +102,6 @@ export class PersistentAcquisition extends Acquisition {
     const { reason, client } = status;
     if (reason !== "other-process" || typeof client !== "string" || client === this.#loggedClient) return;
     this.#loggedClient = client;
-    // Each polling request has its own client ID, so the other process can be this one.
-    if (describeLocalHolder(this.transport, [this.name]) !== null) return;
     log(`waiting for another process in this pod to release the lock: ${client}`);
   }
 

@@ -37,6 +37,9 @@ export interface PollResult extends WaitStatus {
   readonly sharesClock: boolean;
 }
 
+/** The IDs of the open requests. Each has its own, so the sidecar reports them to each other as other processes. */
+const ownClients = new Set<string>();
+
 export class PollingApi {
   readonly connection: PersistentConnection;
   readonly #url: string;
@@ -48,8 +51,14 @@ export class PollingApi {
     this.connection = new PersistentConnection(url);
     this.#url = url;
     this.#spec = spec;
+    ownClients.add(this.#client);
     const renewal = spec.isContinuous === true ? "&stretch=true&continuous=true" : "&stretch=true";
     this.#path = `${pollPath(spec)}?client=${this.#client}${spec.name === undefined ? renewal : ""}`;
+  }
+
+  /** Call this once the request has released everything. */
+  retire(): void {
+    ownClients.delete(this.#client);
   }
 
   /** Acquires or renews. `query` may let the sidecar delay its response by up to `waitMs`. */
@@ -109,7 +118,8 @@ export class PollingApi {
   }
 
   #parse(body: ResponseBody, sentMs: number): PollResult {
-    const { index, remainingMs, reason, client, name: holder = null } = body;
+    const { index, remainingMs, reason, name: holder = null } = body;
+    const client = ownClients.has(body.client ?? "") ? null : body.client;
     const locks = body.locks ?? (body.isLeader === true ? [{ name: this.#spec.name, token: body.token }] : []);
     const isValid = locks.every(({ token }) => typeof token === "number" && typeof remainingMs === "number");
     if (typeof index !== "number" || !isValid) throw new Error("the response is not from a tenure sidecar");

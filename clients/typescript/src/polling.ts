@@ -147,8 +147,12 @@ class PollingRequest implements LockRequest, GrantOwner {
   async close(): Promise<void> {
     // The connection is closed first. Otherwise a pending long poll could reacquire the lock.
     this.#end();
-    const { name, of } = this.#spec;
-    if (of !== undefined) return this.#releaseShare();
+    await (this.#spec.of === undefined ? this.#releaseLock() : this.#releaseShare());
+    this.#api.retire();
+  }
+
+  async #releaseLock(): Promise<void> {
+    const { name } = this.#spec;
     const entry = this.#entries.get(name);
     const keepMs = entry?.grant.wasUsed === true ? this.#remainingKeepMs() : 0;
     if (entry?.needsResign === true) {

@@ -48,7 +48,7 @@ export interface WaitStatus {
   /** The pod that holds the lock. */
   readonly holder: string | null;
   readonly reason: string;
-  /** The client ID of the holder, if it is in this pod and the sidecar reports it. */
+  /** The client ID of the holder, if it is another process in this pod and the sidecar reports it. */
   readonly client?: string | null | undefined;
   /** For a job: the sidecar's explanation. */
   readonly message?: string | undefined;
