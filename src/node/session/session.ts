@@ -25,6 +25,9 @@ import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
+/** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many locks are awaited. */
+const OBSTACLE_INTERVAL_PER_WAITER_MS = 0.1;
+
 export class LockSession implements Session {
   readonly #host: SessionHost;
   readonly #context: SessionContext;
@@ -205,7 +208,8 @@ export class LockSession implements Session {
   /** The cost of a renewal depends on the waiting requests, but not on the grants. */
   #renew(now: Now): void {
     const context = this.#context;
-    if (now.monotonicMs - this.#lastObstaclesAt >= MIN_OBSTACLE_INTERVAL_MS) {
+    const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, this.#waiting.size * OBSTACLE_INTERVAL_PER_WAITER_MS);
+    if (now.monotonicMs - this.#lastObstaclesAt >= intervalMs) {
       this.#lastObstaclesAt = now.monotonicMs;
       context.locks.batchEach(this.#waiting, (target) => {
         if (target.isWaiting) target.reportObstacles(now);
