@@ -10,6 +10,7 @@ export type Model =
   | "job-retries"
   | "jobs"
   | "long-grants"
+  | "stretch"
   | "token-ceiling"
   | "tombstones";
 
@@ -71,6 +72,7 @@ export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
 export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
+export const stretch = casesOf("stretch", "stretch");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");
 export const tombstones = casesOf("tombstones", "tombstones");
 

@@ -17,6 +17,7 @@
  * - Raft is reduced to leader completeness: any voter that has all committed entries may be elected at any time. A
  *   round is one step, reaches any set of nodes and carries the whole log. A change of one voter takes one round.
  * - Each leadership picks either duration, whichever node leads. No leader waits for promises (L5).
+ * - With STRETCH, a leader also changes its duration at any time (L9), and appends an entry when it lengthens it.
  * - Only a report that is too early is recorded, as one bit. The worst case is that the other reports are lost.
  * - The end of the grace period that leaders send in `lockTell` is left out. It can only make a report later.
  * - A new group follows a two-voter failover (PAIR) or a release (RELEASE). Every other bootstrap waits for the group
@@ -67,7 +68,11 @@ byte promise[N], latest[N], longest[N], longGrants[N], earlierPromise[N], startE
 /* The voters, the nodes that have all committed entries, and the nodes that have accepted a round of this leader. */
 byte voters = START, complete = START, reached;
 /* The leader (N: none), its duration, and whether it has committed an entry, without which it grants nothing (N2). */
+#ifdef STRETCH
+byte leader, duration = SHORT;
+#else
 byte leader, duration = LONG;
+#endif
 bool committed;
 /* The leader's waits: the voters at its election (0 after a handover), the nodes whose report is too early, and
  * whether its own bound is too early. */
@@ -186,7 +191,7 @@ inline round(set) {
   }
   k = 0; reached = reached | set; complete = complete | set;
   if
-  :: MAJORITY(set, voters) -> committed = 1; complete = reached; ownGrants = S(duration)
+  :: MAJORITY(set, voters) -> committed = 1; complete = reached; ownGrants = MAX(ownGrants, S(duration))
 #ifdef MUTANT_GRANTS_UNCOMMITTED
   :: else -> ownGrants = S(duration)
 #else
@@ -232,6 +237,15 @@ proctype Candidate(byte i; byte wanted) {
   :: d_step {
       leaders < LEADERS && LEADS && committed && i != leader && IN(voters & reached, i) ->
       printf("node %d hands over to node %d\n", leader, i); SET_NEW_GROUP(0); lead(i, wanted, false) }
+#endif
+#ifdef STRETCH
+  :: d_step {
+      leader == i && duration != wanted ->
+      printf("node %d changes its duration to %d\n", i, wanted);
+#ifndef MUTANT_STRETCHES_WITHOUT_ENTRY
+      if :: wanted > duration -> reached = BIT(i) :: else fi;
+#endif
+      duration = wanted; promiseTo(i) }
 #endif
 #ifdef PAIR
   :: d_step {

@@ -22,6 +22,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   handover: "a handover happens during the election wait",
   announcement: "the leader announces a claim that it does not hold",
   eligibility: "an ineligible pod claims, holds and reports the lock",
+  stretch: "a stretched lease shrinks at once",
   "leader stickiness": "a PreVote is granted while the leader is active",
   "one leader at a time": "a voter votes twice in a term, without the assertion",
   "one vote per term": "a voter votes twice in a term, without the assertion",

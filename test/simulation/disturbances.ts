@@ -10,6 +10,11 @@ export function currentLeaseMs({ machines }: Pick<Environment, "machines">): num
   return Math.max(...machines.map(({ settings }) => settings.timing.leaseDurationMs));
 }
 
+/** The longest duration that any pod would request as the leader, if it had just observed a stall (L9). */
+export function stretchedLeaseMs(env: Pick<Environment, "machines" | "swarm">): number {
+  return currentLeaseMs(env) * Math.max(1, env.swarm.maxLeaseStretch);
+}
+
 export function isVoter({ sidecar }: Machine): boolean {
   return sidecar?.core?.configuration.voters.some(({ id }) => id === sidecar.node.self?.id) ?? false;
 }
@@ -46,7 +51,7 @@ export function startHandovers(env: Environment, mayLead: (machine: Machine) => 
 
 /** A duration that outlasts the TTL of every grant, on the slowest clock. */
 export function drawStallMs(env: Environment): number {
-  const leaseMs = currentLeaseMs(env);
+  const leaseMs = stretchedLeaseMs(env);
   return ((namedLockTtlMs(leaseMs) + leaseMs) / (1 - env.swarm.driftBound)) * env.prng.between(1, 1.5);
 }
 

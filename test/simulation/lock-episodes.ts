@@ -5,7 +5,7 @@
  */
 import { MAX_REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
 import { namedLockTtlMs } from "../../src/lease/timing.ts";
-import { currentLeaseMs, drawStallMs, isVoter, stall, startHandovers } from "./disturbances.ts";
+import { drawStallMs, isVoter, stall, startHandovers, stretchedLeaseMs } from "./disturbances.ts";
 import { checkRecovery, connect, describeNodes } from "./liveness.ts";
 import type { LockClients } from "./lock-clients.ts";
 import { isServed, responseMs, ROUND_TRIPS_MS } from "./lock-service.ts";
@@ -85,7 +85,7 @@ function chooseFollower({ machines, env }: World, monitor: WaiterMonitor): Machi
  * message, and waits for one TTL after that.
  */
 function expiryMs(world: World): number {
-  const leaseMs = currentLeaseMs(world);
+  const leaseMs = stretchedLeaseMs(world);
   return (leaseMs + namedLockTtlMs(leaseMs)) / (1 - world.swarm.driftBound);
 }
 

@@ -34,7 +34,7 @@ export class Machine {
   settings: NodeSettings;
   /** The settings of its next pod, if a rollout has changed them. */
   nextSettings: NodeSettings | null = null;
-  /** The longest lease duration with which it has ever run. */
+  /** The longest lease duration with which it has ever run, or to which it has stretched its lease. */
   longestLeaseMs = 0;
   sidecar: NodeProcess | null = null;
   /** Test overrides for the disk's sync time and the timing of API server requests. Null means random. */
@@ -265,7 +265,8 @@ export class Machine {
   #pollAs(sidecar: NodeProcess, process: Application): void {
     const { checks } = this.#env;
     process.connect(sidecar.application);
-    const { isLeader, token, deadlineMonotonicNs } = sidecar.application.leader(process.name);
+    const terms = { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
+    const { isLeader, token, deadlineMonotonicNs } = sidecar.application.leader(process.name, terms);
     checks.onResponse(sidecar, process, token);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
     const leftMs = Number(deadlineMonotonicNs) / NS_PER_MS - sidecar.clock.monotonic();

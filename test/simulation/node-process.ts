@@ -87,7 +87,7 @@ export class NodeProcess {
       group: "simulated",
       name,
       podUid: machine.uid,
-      timing: settings.timing,
+      timing: { ...settings.timing, ...(swarm.maxLeaseStretch > 0 && { maxLeaseStretch: swarm.maxLeaseStretch }) },
       priority: settings.priority,
       drainTimeoutMs: swarm.drainTimeoutMs,
       applicationTimeoutMs: 0,

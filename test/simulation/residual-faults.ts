@@ -4,7 +4,7 @@
  */
 import { majoritySize } from "../../src/lease/majority.ts";
 import type { Configuration } from "../../src/raft/entry.ts";
-import { currentLeaseMs } from "./disturbances.ts";
+import { stretchedLeaseMs } from "./disturbances.ts";
 import { LONGEST_WAIT_BESIDE_INELIGIBLE } from "./liveness.ts";
 import type { Machine } from "./machine.ts";
 import type { Environment } from "./environment.ts";
@@ -69,7 +69,7 @@ export function injectResidualFaults(env: Environment): void {
  */
 function mayExpireInElection(env: Environment): boolean {
   const durationMs = env.groupLease.object?.record?.durationMs ?? Infinity;
-  return durationMs < 2 * LONGEST_WAIT_BESIDE_INELIGIBLE * currentLeaseMs(env);
+  return durationMs < 2 * LONGEST_WAIT_BESIDE_INELIGIBLE * stretchedLeaseMs(env);
 }
 
 function damage({ prng, network, machines }: Environment, machine: Machine, kept: Machine): void {

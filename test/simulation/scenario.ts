@@ -88,6 +88,8 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
     tombstoneHeartbeats,
     limits,
     workload: hasClients ? drawWorkload(prng, limits) : base.workload,
+    // Some seeds do not stretch, because the bounds on progress are then tighter.
+    maxLeaseStretch: prng.pick([1, 1, 2, 4, 4, 4]),
   };
 }
 

@@ -119,6 +119,8 @@ export const COVERAGE_COUNTERS = [
   "rolloutCompleted",
   "leaseShortened",
   "leaseLengthened",
+  "leaseStretched",
+  "leaseShrunk",
   "groupLeaseChanged",
   "defaultGroupLeaseResized",
   "groupLeaseLapsed",
@@ -260,6 +262,8 @@ export interface Swarm {
   readonly operatorEveryMs: number;
   /** The shortest pledge for a recovery ticket; 0: the default. */
   readonly minPledgeMs: number;
+  /** How far stalls may stretch the lease of every node (L9). 0 leaves that to each node's own timing. */
+  readonly maxLeaseStretch: number;
   readonly fastRecovery: boolean;
   /** The probability that a member of the initial group was created by a version without recovery tickets. */
   readonly legacyMember: number;
@@ -332,6 +336,7 @@ export const NO_SCENARIO = {
   limits: {},
   operatorEveryMs: 0,
   minPledgeMs: 0,
+  maxLeaseStretch: 0,
   fastRecovery: true,
   legacyMember: 0,
   endsWithQuorumLoss: false,

@@ -17,6 +17,7 @@ export const RULES = [
   "handover",
   "announcement",
   "eligibility",
+  "stretch",
   "leader stickiness",
   "one leader at a time",
   "one vote per term",

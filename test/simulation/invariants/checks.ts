@@ -27,6 +27,7 @@ import type { IncarnationRegistry } from "../incarnations.ts";
 import { NamedLockChecks } from "./named-lock-checks.ts";
 import type { Network } from "../network.ts";
 import { PromiseChecks } from "./promise-checks.ts";
+import { StretchChecks } from "./stretch-checks.ts";
 import type { Swarm, Counters } from "../swarm.ts";
 import type { Transcript } from "../transcript.ts";
 import { TicketChecks } from "./ticket-checks.ts";
@@ -68,6 +69,7 @@ export class InvariantChecker {
   readonly #disks = new DiskChecks();
   readonly #members: MemberChecks;
   readonly #tickets: TicketChecks;
+  readonly #stretch: StretchChecks;
   readonly #bounds = new BoundChecks();
   /** Maps each outgoing reply to the append that it acknowledges. */
   readonly #appendOfReply = new WeakMap<PeerMessage, Append>();
@@ -78,6 +80,7 @@ export class InvariantChecker {
     this.history = new LockHistory(context);
     this.namedLocks = new NamedLockChecks(context);
     this.groups = new GroupChecks(context);
+    this.#stretch = new StretchChecks(context);
     this.#tickets = new TicketChecks(context);
     this.#members = new MemberChecks(context, this.log);
   }
@@ -98,6 +101,7 @@ export class InvariantChecker {
     this.promises.onStep(sidecar, step);
     this.#members.onStep(sidecar, step);
     this.#stickiness.onStep(sidecar, step);
+    this.#stretch.onStep(sidecar, step);
     this.lease.onStep(sidecar, step);
     this.#bounds.onStep(sidecar, step);
   }

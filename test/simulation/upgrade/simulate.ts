@@ -18,7 +18,7 @@ import { CURRENT, type Release, releaseOfSeed } from "./releases.ts";
 import { UpgradeWorld } from "./world.ts";
 
 /** The default settings. */
-const TIMING = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400 };
+const TIMING = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
 const STEP_MS = 100;
 /** How long a rollout waits for a pod to become ready before it continues regardless. */
 const READY_TIMEOUT_MS = 40_000;
