@@ -206,6 +206,8 @@ export class Pod {
       TENURE_DATA_DIR: volume.directory,
       TENURE_LEASE_DURATION: `${leaseMs}ms`,
       TENURE_HEARTBEAT_INTERVAL: `${heartbeatMs}ms`,
+      // The faults and the bounds of the verdict are multiples of one fixed lease.
+      TENURE_MAX_LEASE_STRETCH: "1",
       TENURE_DRAIN_TIMEOUT: "2s",
       TENURE_DNS_SERVER: this.#dnsAddress,
       TENURE_PEER_HOST: host.address,

@@ -45,6 +45,13 @@ describe("the chart", () => {
     expect(runHelm(["lint", "--strict", CHART, ...args])).toMatchObject({ status: 0 });
   });
 
+  it("passes the low-latency preset on to the sidecar", () => {
+    const { stdout } = runHelm(["template", "app", CHART, "-f", join(CHART, "values-low-latency.yaml")]);
+    expect(stdout).toContain('{ name: TENURE_LEASE_DURATION, value: "550ms" }');
+    expect(stdout).toContain('{ name: TENURE_MAX_LEASE_STRETCH, value: "15" }');
+    expect(stdout).toContain('{ name: TENURE_RENEWAL_TIMEOUT, value: "4s" }');
+  });
+
   it("prints the next steps in its notes", () => {
     const notes = (args: readonly string[]): string =>
       runHelm(["install", "app", CHART, "--dry-run=client", ...args]).stdout.split("NOTES:")[1] ?? "";

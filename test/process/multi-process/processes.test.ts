@@ -42,7 +42,8 @@ describe("multi-process applications", () => {
       const store = new Store();
       const port = await store.start();
       onTestFinished(() => store.close());
-      const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms` };
+      // The lease is fixed, because the bound on a takeover counts from one lease.
+      const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms`, TENURE_MAX_LEASE_STRETCH: "1" };
       const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
       const journal = join(group.directory, "journal");
       checkSafetyAtEnd(() => {
