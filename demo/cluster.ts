@@ -91,9 +91,12 @@ export class DemoCluster {
       size: MEMBERS.length,
       leaseDuration: `${options.leaseDurationMs}ms`,
       heartbeatInterval: `${options.heartbeatIntervalMs}ms`,
-      env: (name) => ({ TENURE_GROUP_LEASE_DURATION: `${GROUP_LEASE_MS}ms`,
+      env: (name) => ({
+        TENURE_GROUP_LEASE_DURATION: `${GROUP_LEASE_MS}ms`,
         // The display and the script assume one lease duration, however often a pod has been frozen.
-        TENURE_MAX_LEASE_STRETCH: "1", ...links.environment(name) }),
+        TENURE_MAX_LEASE_STRETCH: "1",
+        ...links.environment(name),
+      }),
     });
     const links = await ProxyNetwork.create(MEMBERS, group.directory);
     const cluster = new DemoCluster(options, group, links);

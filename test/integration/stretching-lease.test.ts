@@ -116,7 +116,10 @@ describe("the lease", () => {
     const world = await settled(3, { ...TIMING, maxLeaseStretch: 8 });
     await stallLeader(world);
     await stallLeader(world, 3_000);
+    await world.run(1_000);
     const { groupId } = world.node(0);
+    const { ticket, promise } = present(world.core(world.follower()), "the follower has a core");
+    expect(ticket.recoveryAt).toBeGreaterThan(promise.until);
     expect(await failoverMs(world)).toBeGreaterThan(7 * D);
     expect(world.node(world.leader()).groupId).toBe(groupId);
   });

@@ -14,16 +14,21 @@ export const ROOT = join(import.meta.dirname, "..", "..");
 
 /** The parts of the tree that the simulation needs, and the additional parts that the directed tests need. */
 const FOR_SIMULATION = ["src", "test/simulation", "test/mutants", "test/support", "package.json"] as const;
-const FOR_TESTS = ["test", "docs", "tsconfig.json", "vitest.config.ts"] as const;
+const FOR_TESTS = ["test", "docs", "charts", "tsconfig.json", "vitest.config.ts"] as const;
 /** The directed tests for each source directory. They are deterministic, so a failure is caused by the mutant. */
 const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
   "src/job-records/": ["test/unit/job-records", "test/integration/jobs"],
-  "src/raft/": [...CORE_TESTS, "test/integration/jobs"],
+  "src/raft/": [...CORE_TESTS, "test/integration/jobs", "test/integration/stretching-lease"],
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],
-  "src/lock-protocol/": ["test/unit/lock-protocol", "test/simulation/lock-protocol", "test/integration/lock-"],
+  "src/lock-protocol/": [
+    "test/unit/lock-protocol",
+    "test/simulation/lock-protocol",
+    "test/integration/lock-",
+    "test/integration/stretching-lease",
+  ],
   "src/node/": ["test/unit/node", "test/integration"],
   "src/cli/": ["test/integration/total-loss"],
   "src/api/": ["test/contract/api-locks"],
