@@ -13,7 +13,6 @@ import { commitTo } from "./commit.ts";
 import { type Entry, haveSameMembers } from "./entry.ts";
 import type { AppendRequest, LeaseTerms } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
-import { observeHeartbeat } from "./stalls.ts";
 import type { CoreState } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { onPledgeRequest, pledgeReplyOf } from "./tickets.ts";
@@ -68,6 +67,12 @@ export function acceptLeaderMessage(
   state.handedOverTo = null;
   state.electionDeadline = state.firstAttemptAt(now.monotonicMs, state.electionTimeoutMs);
   return true;
+}
+
+/** A late heartbeat is a stall, for which this node stretches the lease if it becomes the leader (L9). */
+function observeHeartbeat({ stretch, lastAppendAt, timing }: CoreState, now: Now): void {
+  if (lastAppendAt === null) return;
+  stretch.observeDelay(now.monotonicMs - lastAppendAt - timing.heartbeatIntervalMs, now.monotonicMs);
 }
 
 /** Promises the leader's lease duration and acknowledges an accepted append or snapshot (L2). */

@@ -9,12 +9,6 @@ export function observeOwnStall({ stretch, leadership, electionDeadline }: CoreS
   stretch.observeDelay(now.monotonicMs - (leadership?.nextRoundAt ?? electionDeadline), now.monotonicMs);
 }
 
-/** Called for each message from the leader of the current term. A follower applies the result if it becomes leader. */
-export function observeHeartbeat({ stretch, lastAppendAt, timing }: CoreState, now: Now): void {
-  if (lastAppendAt === null) return;
-  stretch.observeDelay(now.monotonicMs - lastAppendAt - timing.heartbeatIntervalMs, now.monotonicMs);
-}
-
 /**
  * Called when a quorum has renewed the lease. Rounds that remain unacknowledged are no evidence of a stall: the quorum
  * may be lost, and a longer promise would then delay the recovery.

@@ -111,7 +111,8 @@ function pledgeMs(state: CoreState, { lease, electedAt, stretch }: Leadership, n
 
 /** The shortest pledge with which no ticket is used (R3) before an election under a stretched lease could end. */
 function electionPledgeMs({ leaderLeaseMs, electionTimeoutMs, timing }: CoreState): number {
-  return Math.min(2 * leaderLeaseMs - electionTimeoutMs + timing.heartbeatIntervalMs, MAX_LEASE_DURATION_MS);
+  // One interval has passed since the round from which a pledge counts, and the other is for the election.
+  return Math.min(2 * leaderLeaseMs - electionTimeoutMs + 2 * timing.heartbeatIntervalMs, MAX_LEASE_DURATION_MS);
 }
 
 function usesTickets(state: CoreState): boolean {
