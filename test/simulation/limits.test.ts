@@ -46,7 +46,9 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
   "it only delays a membership check by a fraction of a heartbeat interval": ["SMALL_GROUP_SIZE"],
   "it is a unit or a factor, not a threshold": [
     "BACKLOG_TIMEOUT_LEASES",
+    "EXPIRING_FRACTION",
     "IDS_PER_SEED",
+    "LEASE_PER_STALL",
     "MAX_ELECTION_BACKOFF",
     "MAX_RENEWAL_GAP",
     "MAX_UNIT_BYTES",
@@ -56,6 +58,7 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
     "SEED_RANGE",
     "SLOW_SYNC_HEARTBEATS",
     "STALLED_WRITE_LEASES",
+    "STRETCH_LEASES",
     "SYNC_REVOCATION_FRACTION",
     "SYNC_TIMEOUT_FRACTION",
     "TOKENS_PER_SECOND",
