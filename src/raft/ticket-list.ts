@@ -90,8 +90,14 @@ function isUnresponsive(state: CoreState, leadership: Leadership, id: MemberId, 
   // If the owner has never replied to this leader, the failover has already used up part of its pledge.
   const pauseMs = lastContactAt === null ? 0 : PAUSE_TOLERANCE_FRACTION * configuredPledgeMs(state);
   const backlogMs = hasBacklog(state, now) ? BACKLOG_TIMEOUT_LEASES * timing.leaseDurationMs : 0;
-  const timeoutMs = Math.max(UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs, pauseMs, backlogMs);
+  const missedMs = UNRESPONSIVE_HEARTBEATS * toleratedDelayMs(state, leadership, id);
+  const timeoutMs = Math.max(missedMs, syncMs, pauseMs, backlogMs);
   return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
+}
+
+/** One heartbeat interval, stretched like the member's promise (L9), so that a stalling voter keeps its ticket. */
+function toleratedDelayMs({ timing }: CoreState, { lease }: Leadership, id: MemberId): number {
+  return timing.heartbeatIntervalMs * lease.ackedStretch(id);
 }
 
 /** Two voters rely on their promises alone, and fail over after D. */
@@ -172,7 +178,8 @@ export function reviewTickets(state: CoreState, leadership: Leadership, now: Now
 }
 
 /** The tickets of the voters that have none listed. A listed ticket limits the lease, so its owner must be prompt. */
-function ticketsToList(state: CoreState, { lease, progress }: Leadership, now: Now): readonly string[] {
+function ticketsToList(state: CoreState, leadership: Leadership, now: Now): readonly string[] {
+  const { lease, progress } = leadership;
   const listed = ownedTickets(state);
   const missing = state.voterIds.filter((id) => !listed.some(({ owner }) => owner === id));
   if (missing.length === 0 || !wantsTickets(state) || isInOutage(state)) return [];
@@ -180,7 +187,7 @@ function ticketsToList(state: CoreState, { lease, progress }: Leadership, now: N
   return missing.flatMap((id) => {
     if (id === state.self.id) return state.leaving ? [] : [ownTicket(state)];
     const { ticket = null, leaving = false } = progress.get(id) ?? {};
-    const isPrompt = now.holderMs - (lease.ackedAt(id) ?? -Infinity) <= state.timing.heartbeatIntervalMs;
+    const isPrompt = now.holderMs - (lease.ackedAt(id) ?? -Infinity) <= toleratedDelayMs(state, leadership, id);
     return ticket !== null && isPrompt && !leaving ? [ticket] : [];
   });
 }

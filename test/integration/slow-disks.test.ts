@@ -5,6 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
+import { lockClient } from "./support/lock-clients.ts";
 
 it.each([3, 5])(
   "hands over and responds to /resign immediately when the holder's disk hangs, with %i voters",
@@ -90,6 +91,14 @@ describe("at the default timing", () => {
   describe.each([2, 3, 5])("with %i pods", (size) => {
     it.each([700, 1_500])("a follower's pause of 1 s does not end the tenure if syncs take %i ms", async (syncMs) => {
       const world = await settled(size);
+      const poll = lockClient(world, world.ordinals().findLast((pod) => pod !== world.follower()) ?? 0);
+      await world.until("a named lock is acquired", () => poll().isLeader);
+      const { token } = poll();
+      const renew = (): void => {
+        poll();
+        world.after(500, renew);
+      };
+      renew();
       world.syncMs = () => syncMs;
       await expectSameTenure(world, async () => {
         // Each pause begins at a different point between two heartbeats.
@@ -101,6 +110,7 @@ describe("at the default timing", () => {
           await world.run(5_090);
         }
       });
+      expect(poll()).toMatchObject({ isLeader: true, token });
     });
 
     it("the lease stretches once the disks have the longer duration, and shrinks without a lapse", async () => {
@@ -140,6 +150,14 @@ describe("at the default timing", () => {
       expect(await failoverMs(world)).toBeLessThan(10_000);
       await expectSameTenure(world, () => Promise.resolve());
     });
+  });
+
+  // The revocation opens a round, which shifts the heartbeats by the duration of the write.
+  it.each([40, 150, 300])("a pair keeps its tenure when the follower dies and a write takes %i ms", async (writeMs) => {
+    const world = await settled(2);
+    world.syncMs = () => 900;
+    world.setApiTiming(world.leader(), { requestMs: writeMs, responseMs: 0, timeoutMs: 20_000 });
+    await expectSameTenure(world, () => world.kill(world.follower(), "lost"));
   });
 
   it.each([3, 5])("elects a leader among %i pods if only the candidate's disk is fast", async (size) => {

@@ -53,6 +53,8 @@ export interface LocalState {
   readonly foundNoGroup: boolean;
   /** A pod with an incompatible peer protocol may hold the lock in a group that the Lease does not show. */
   readonly incompatiblePeerMayHold: boolean;
+  /** Such a pod has been found, as opposed to not yet ruled out. */
+  readonly isIncompatiblePeerKnown: boolean;
   /** The pod is ineligible and reaches no other pod, so a group that it bootstraps could not have a holder. */
   readonly isStranded: boolean;
   /** The pod is shutting down. */
@@ -164,10 +166,12 @@ function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
 
 function bootstrapIfAllowed(input: ObservedInput, record: GroupRecord | null, now: Now): GroupLeaseAction {
   const { group, observed } = input;
-  if (input.incompatiblePeerMayHold) return WAIT;
+  // The group of a ticket has held the lock until now. The probe of its dead leader must not delay the failover.
+  const hasTicket = group !== null && mayUseTicket(group, record, now);
+  if (hasTicket ? input.isIncompatiblePeerKnown : input.incompatiblePeerMayHold) return WAIT;
   if (group?.role === "leaderless" && input.isStranded) return WAIT;
   if (mayBootstrap(input, record, now)) return { kind: "bootstrap", predecessor: observed.newest, ticket: null };
-  if (group === null || !mayUseTicket(group, record, now)) return WAIT;
+  if (!hasTicket) return WAIT;
   return { kind: "bootstrap", predecessor: observed.newest, ticket: group.ticket };
 }
 

@@ -91,8 +91,14 @@ export class PeerSearch {
     };
   }
 
-  findings({ monotonicMs: at }: Now): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold"> {
-    return { foundNoGroup: this.#foundNoGroup, incompatiblePeerMayHold: this.incompatiblePeers.mayHold(at) };
+  findings({
+    monotonicMs: at,
+  }: Now): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold" | "isIncompatiblePeerKnown"> {
+    return {
+      foundNoGroup: this.#foundNoGroup,
+      incompatiblePeerMayHold: this.incompatiblePeers.mayHold(at),
+      isIncompatiblePeerKnown: this.incompatiblePeers.isAnyKnown(at),
+    };
   }
 
   /** Whether the Service lists this pod, and every other listed pod has responded that it is in no group. */

@@ -38,6 +38,7 @@ function managerFor(store: MemoryGroupLease): GroupLeaseManager {
       durationMs: 60_000,
       foundNoGroup: false,
       incompatiblePeerMayHold: false,
+      isIncompatiblePeerKnown: false,
       isLeaving: false,
       isBusy: false,
       isStranded: false,

@@ -48,6 +48,7 @@ const DEFAULTS = {
   durationMs: T,
   foundNoGroup: false,
   incompatiblePeerMayHold: false,
+  isIncompatiblePeerKnown: false,
   isLeaving: false,
   isBusy: false,
   isStranded: false,
@@ -277,7 +278,9 @@ describe("decide: recovery tickets", () => {
     expect(kindOf(survivor, PUBLISHED, 499)).toBe("wait");
     expect(kindOf(survivor, { ...CURRENT, tickets: ["other"] }, 500)).toBe("wait");
     expect(kindOf(survivor, { ...EARLIER, tickets: ["own"] }, 500)).toBe("wait");
-    expect(kindOf(survivor, PUBLISHED, 500, { incompatiblePeerMayHold: true })).toBe("wait");
+    const unprobed = { incompatiblePeerMayHold: true };
+    expect(kindOf(survivor, PUBLISHED, 500, { ...unprobed, isIncompatiblePeerKnown: true })).toBe("wait");
+    expect(kindOf(survivor, PUBLISHED, 500, unprobed)).toBe("bootstrap");
   });
 
   it("adds only the tickets that the plan publishes, and clears the pair of an older version (R1)", () => {
