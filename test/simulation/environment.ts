@@ -1,5 +1,5 @@
 /** The state and services of a `World` that are shared by its machines, ports and fault injectors. */
-import type { MemoryGroupLease } from "./ports/memory-group-lease.ts";
+import type { MemoryGroupLease, RequestTiming } from "./ports/memory-group-lease.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Prng } from "./prng.ts";
 import type { InvariantChecker } from "./invariants/checks.ts";
@@ -24,8 +24,13 @@ export interface Environment {
   readonly checks: InvariantChecker;
   readonly machines: readonly Machine[];
   readonly groupLease: MemoryGroupLease;
-  /** Whether the API server is down, and the positions of the machines that are disconnected from it. */
-  readonly api: { isAway: boolean; readonly cutOff: Set<number> };
+  readonly api: {
+    isAway: boolean;
+    /** The positions of the machines that are disconnected from the API server. */
+    readonly cutOff: Set<number>;
+    /** Replaces the random timing of requests while it is set. */
+    timing: ((request: "read" | "write") => RequestTiming) | null;
+  };
   /** The transport that listens at each machine's address, by position. */
   readonly listeners: (SimulatedTransport | null)[];
   readonly spectator: Spectator;

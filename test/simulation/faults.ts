@@ -8,7 +8,7 @@ import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
 import { ticketOwners } from "./liveness.ts";
 import type { Environment } from "./environment.ts";
-import { slowDownDisks } from "./slow-faults.ts";
+import { injectSlowFault } from "./slow-faults.ts";
 import { drawTiming, type RiskyMoment, type FaultKind, FAULT_KINDS } from "./swarm.ts";
 
 interface Burst {
@@ -181,7 +181,9 @@ export class FaultInjector {
       case "quorumLoss":
         return this.#loseQuorum();
       case "slowDisks":
-        return slowDownDisks(this.#env, target);
+      case "slowApi":
+      case "starvation":
+        return injectSlowFault(this.#env, fault, target);
       case "scaleUp":
       case "rollout":
       case "shutdown":

@@ -44,7 +44,7 @@ function intense(alter: Alter): Alter {
   return (swarm) => {
     const { unitMs, faultPhaseMs } = swarm;
     const shortened = { faultPhaseMs: Math.min(faultPhaseMs, INTENSE_FAULT_PHASE_UNITS * unitMs), paceMs: unitMs };
-    return alter({ ...swarm, ...shortened, templates: [], awaitRecovery: 0 });
+    return alter({ ...swarm, ...shortened, templates: [], awaitRecovery: 0, slowEpisodes: 0 });
   };
 }
 
@@ -116,7 +116,7 @@ export const PROFILES = {
     });
     const others = Object.entries(swarm.every).map(([fault, ms]) => [fault, ms * scale * RECOVERY_RARITY] as const);
     return {
-      ...withNodes({ ...swarm, nodes: timings }, [2, 3, 3, 3, 3, 5][swarm.replicas % 6] ?? 3),
+      ...withNodes({ ...swarm, nodes: timings }, [3, 2, 2, 3, 3, 5][swarm.replicas % 6] ?? 3),
       unitMs: RECOVERY_UNIT_MS,
       paceMs: 3 * RECOVERY_UNIT_MS,
       repairMs: RECOVERY_UNIT_MS,
@@ -126,6 +126,7 @@ export const PROFILES = {
       groupLeaseMs: 12 * RECOVERY_UNIT_MS,
       readEveryMs: RECOVERY_UNIT_MS,
       templates: [],
+      slowEpisodes: 0,
       fastRecovery: true,
       legacyMember: 0,
       operatorEveryMs: swarm.operatorEveryMs * scale * RECOVERY_RARITY,
@@ -135,7 +136,9 @@ export const PROFILES = {
       followUpFault: swarm.followUpFault / 4,
       crashInStep: swarm.crashInStep / 4,
       diskFault: swarm.diskFault / 4,
-      ...(hasClients ? { lockClients: 1, shareClients: Math.min(1, swarm.shareClients) } : NO_CLIENTS),
+      ...(hasClients
+        ? { lockClients: 1, shareClients: Math.min(1, swarm.shareClients) }
+        : { ...NO_CLIENTS, maxJobs: 0 }),
       workload: NO_SCENARIO.workload,
       processes: 0,
       stableLeases: 10,

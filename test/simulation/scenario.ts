@@ -26,7 +26,42 @@ const LONGEST_FAULT_PHASE_UNITS = 800;
 /** Covers a round trip and a disk sync after the fault phase. */
 const HEALTHY_ROUND_TRIP_MS = 50;
 
+export const DEFAULT_TIMING: LeaseTiming = {
+  leaseDurationMs: 2_000,
+  clockDrift: 0.1,
+  heartbeatIntervalMs: 400,
+  maxLeaseStretch: 4,
+};
+
+/** The shortest default group lease. A longer one would only prolong the outages of the fault phase. */
+const SLOW_EPISODE_GROUP_LEASE_MS = 120_000;
+
 export function withScenario(base: Swarm, prng: Prng): Swarm {
+  const swarm = withUsage(base, prng);
+  const suitsDefaults = swarm.unitMs === DEFAULT_TIMING.leaseDurationMs && swarm.nodes.length > 1;
+  return suitsDefaults && prng.happens(0.6) ? withSlowEpisodes(swarm, 3) : swarm;
+}
+
+/** Gives all pods the default settings, to which the bounds of slow-episodes.ts apply. */
+export function withSlowEpisodes(swarm: Swarm, slowEpisodes: number): Swarm {
+  const { leaseDurationMs, clockDrift } = DEFAULT_TIMING;
+  return {
+    ...swarm,
+    slowEpisodes,
+    nodes: swarm.nodes.map((node) => ({ ...node, timing: DEFAULT_TIMING })),
+    driftBound: Math.min(swarm.driftBound, clockDrift),
+    templates: [{ leaseFactor: 1, groupLeaseMs: SLOW_EPISODE_GROUP_LEASE_MS }],
+    faultPhaseMs: Math.min(swarm.faultPhaseMs, 100 * leaseDurationMs),
+    reconfigure: 0,
+    minPledgeMs: 0,
+    fastRecovery: true,
+    legacyMember: 0,
+    tokenHeadroom: 0,
+    limits: {},
+  };
+}
+
+function withUsage(base: Swarm, prng: Prng): Swarm {
   const focus = prng.happens(0.75) ? prng.pick(FOCUSES) : null;
   const swarm = focus === null ? base : withFewerFaults(base, focus, prng);
   const templates = drawTemplates(swarm, focus, prng);
@@ -77,6 +112,8 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   const tombstoneHeartbeats = hasClients && prng.happens(0.5) ? prng.pick([1, 1, 2]) : 0;
   const limits = drawLimits(prng);
   sometimes("slowDisks", 0.4, 10);
+  sometimes("slowApi", 0.2, 15);
+  sometimes("starvation", 0.2, 15);
   return {
     ...scenario,
     minPledgeMs,

@@ -54,6 +54,7 @@ const STEPS: readonly ShrinkStep[] = [
       "tokenHeadroom",
       "tombstoneHeartbeats",
       "operatorEveryMs",
+      "slowEpisodes",
     ] as const
   ).map(
     (key): ShrinkStep =>

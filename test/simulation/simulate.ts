@@ -11,6 +11,7 @@ import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { withScenario } from "./scenario.ts";
+import { checkSlowEpisodes } from "./slow-episodes.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 import { isChecked, Violation } from "./violation.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
@@ -78,6 +79,7 @@ function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
+  checkSlowEpisodes(world);
   checkQuorumLoss(world);
   scheduler.after(0, () => injectResidualFaults(env));
   world.runUntil(scheduler.nowMs);

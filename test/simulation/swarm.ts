@@ -51,6 +51,8 @@ export const FAULT_KINDS = [
   "reinstall",
   "quorumLoss",
   "slowDisks",
+  "slowApi",
+  "starvation",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
@@ -134,6 +136,7 @@ export const COVERAGE_COUNTERS = [
   "recoveryTimed",
   "releaseWithTicket",
   "ticketRevoked",
+  "slowEpisode",
   "ticketWaived",
   "revokedFromPoller",
   "revokedFromSession",
@@ -269,6 +272,8 @@ export interface Swarm {
   readonly legacyMember: number;
   /** Whether the liveness phase times the recovery from the loss of all pods but one. */
   readonly endsWithQuorumLoss: boolean;
+  /** How often the liveness phase times a failure under a slow fault. Requires the default settings. */
+  readonly slowEpisodes: number;
   /** Pods start with the first template, and each rollout moves to the next. Empty: `nodes` applies unchanged. */
   readonly templates: readonly PodTemplate[];
   /** The probability that a scheduled fault is skipped while the group has not recovered from earlier ones. */
@@ -340,6 +345,7 @@ export const NO_SCENARIO = {
   fastRecovery: true,
   legacyMember: 0,
   endsWithQuorumLoss: false,
+  slowEpisodes: 0,
   templates: [],
   awaitRecovery: 0,
   bootstrapFault: 0,

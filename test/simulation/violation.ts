@@ -40,6 +40,7 @@ export const RULES = [
   "liveness",
   "heals",
   "recovery",
+  "slow faults",
   "quiet",
   "joins",
   "connections",

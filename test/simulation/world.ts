@@ -83,7 +83,7 @@ export class World {
       checks,
       machines,
       groupLease: new MemoryGroupLease((delayMs, action) => scheduler.after(delayMs, action)),
-      api: { isAway: false, cutOff: new Set() },
+      api: { isAway: false, cutOff: new Set(), timing: null },
       listeners: names.map(() => null),
       isFaultPhase: true,
       spectator,

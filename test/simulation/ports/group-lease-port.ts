@@ -18,7 +18,7 @@ export class SimulatedGroupLease implements GroupLeaseStore {
     this.#sidecar = sidecar;
     this.#env = env;
     this.#store = env.groupLease.connect((request) => {
-      const timing = timingOf(sidecar, env, request === "write" && this.#isBootstrap);
+      const timing = timingOf(sidecar, env, request, request === "write" && this.#isBootstrap);
       env.spectator.onApiRequest(sidecar.machine.position, request, timing);
       return timing;
     });
@@ -46,11 +46,17 @@ export class SimulatedGroupLease implements GroupLeaseStore {
   }
 }
 
-function timingOf({ machine }: NodeProcess, env: Environment, isBootstrap: boolean): RequestTiming {
+function timingOf(
+  { machine }: NodeProcess,
+  env: Environment,
+  request: "read" | "write",
+  isBootstrap: boolean,
+): RequestTiming {
   const { prng, isFaultPhase, swarm, counters, api } = env;
   if (machine.apiTiming !== null) return machine.apiTiming;
   const timeoutMs = swarm.groupLeaseMs / 20;
   if (api.isAway || api.cutOff.has(machine.position)) return { ...UNREACHABLE, timeoutMs };
+  if (api.timing !== null) return api.timing(request);
   const oneWayMs = (): number => Math.min(prng.exponential(timeoutMs / 20), timeoutMs / 3);
   if (isBootstrap) env.onRiskyMoment("bootstrapWrite", machine);
   if (isBootstrap && isFaultPhase && prng.happens(swarm.bootstrapFault)) {

@@ -1,0 +1,41 @@
+/** Checks that the documented times under slow conditions are those of the simulation, and runs each of them once. */
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { faultless } from "./faultless.ts";
+import { outsideMicrotasks } from "./microtasks.ts";
+import { DEFAULT_TIMING, withSlowEpisodes } from "./scenario.ts";
+import { BOUNDS, boundMsOf, type Condition, CONDITIONS, type Failure, runSlowEpisode } from "./slow-episodes.ts";
+import { World } from "./world.ts";
+
+const PAGE = new URL("../../docs/concepts/failure-modes.md", import.meta.url);
+const conditions = Object.keys(CONDITIONS) as Condition[];
+
+function healthyGroup(pods: number): World {
+  const nodes = Array.from({ length: pods }, () => ({ timing: DEFAULT_TIMING, priority: 0 }));
+  const intervals = { groupLeaseMs: 2_000, readEveryMs: 2_000, paceMs: 2_000 };
+  const world = new World(pods, (drawn) => ({ ...withSlowEpisodes(faultless(drawn, nodes, 0.5), 1), ...intervals }));
+  world.env.isFaultPhase = false;
+  world.begin();
+  return world;
+}
+
+describe.each([
+  { pods: 3, bounds: BOUNDS.larger },
+  { pods: 2, bounds: BOUNDS.pair },
+])("the times under slow conditions for $pods pods", ({ pods, bounds }) => {
+  it("are documented", () => {
+    const rows = Object.entries(bounds).map(([failure, seconds]) => [failure, ...seconds.map((each) => `${each} s`)]);
+    const table = [["Failure", ...conditions], ["---", ...conditions.map(() => "---:")], ...rows];
+    expect(readFileSync(PAGE, "utf8")).toContain(table.map((cells) => `| ${cells.join(" | ")} |\n`).join(""));
+  });
+
+  it.each(Object.keys(bounds) as Failure[])("hold for this failure: %s", async (failure) => {
+    for (const condition of conditions) {
+      const boundMs = boundMsOf(pods, condition, failure) ?? 0;
+      const measuredMs = await outsideMicrotasks(() => runSlowEpisode(healthyGroup(pods), condition, failure, boundMs));
+      expect(measuredMs, condition).toBeLessThanOrEqual(boundMs);
+      // The failure must have taken effect.
+      if (failure === "The leader dies") expect(measuredMs, condition).toBeGreaterThan(1_000);
+    }
+  });
+});

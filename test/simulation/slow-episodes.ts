@@ -1,0 +1,151 @@
+/**
+ * Measures the time without a leader while the disks, the API server or the nodes are slow. The bounds are those of
+ * docs/concepts/failure-modes.md, and apply to the default settings.
+ */
+import { isVoter } from "./disturbances.ts";
+import type { Environment } from "./environment.ts";
+import { checkRecovery, describeNodes, ticketOwners, waitUntil } from "./liveness.ts";
+import type { Machine } from "./machine.ts";
+import { DEFAULT_TIMING } from "./scenario.ts";
+import { slowDownApi, slowDownDisks, starve, type Undo } from "./slow-faults.ts";
+import { check } from "./violation.ts";
+import type { World } from "./world.ts";
+
+const STEP_MS = 50;
+/** Stalls reach their full length after this time. A sudden one can end a lease that is not yet stretched. */
+const ONSET_MS = 10_000;
+/** A handover takes a few milliseconds, which the measurement can round up to a step. */
+const TOLERANCE_MS = 2 * STEP_MS;
+/** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
+const OBSERVED_MS = 15_000;
+/** Enough for a stretched lease to shrink, for lost members to be evicted, and for the tickets to be published. */
+const SETTLE_MS = 200_000;
+
+function slowDisks({ machines, prng }: Environment, syncMs: number): Undo {
+  return slowDownDisks(machines, () => syncMs * prng.between(0.8, 1));
+}
+
+/** Keyed by the column headings of the documented table. */
+export const CONDITIONS = {
+  "Disk syncs take 0.9 s": (env) => slowDisks(env, 900),
+  "Disk syncs take 1.5 s": (env) => slowDisks(env, 1_500),
+  "API writes take 3 s": (env) => slowDownApi(env, { writeMs: 3_000 }),
+  "30% of API requests are throttled": (env) => slowDownApi(env, { throttled: 0.3, retryAfterMs: 1_000 }),
+  "All nodes stall for up to 1 s": (env) => starve(env, env.machines, 1_000, ONSET_MS),
+} as const satisfies Record<string, (env: Environment) => Undo>;
+export type Condition = keyof typeof CONDITIONS;
+
+interface Victims {
+  readonly leader: Machine;
+  /** Any other voter. */
+  readonly follower: Machine;
+}
+
+/** Keyed by the row headings of the documented table. */
+export const FAILURES = {
+  None: () => undefined,
+  "A follower pauses for 1 s": ({ follower }, { scheduler }) => {
+    follower.pause();
+    scheduler.after(1_000, () => follower.resume());
+  },
+  "A follower dies": ({ follower }) => follower.crash(),
+  "The leader resigns": ({ leader }) => leader.requests.resign(null),
+  "The leader dies": ({ leader }) => leader.crash(),
+  "A majority dies": ({ follower }, { machines }) => {
+    for (const machine of machines) if (machine !== follower) machine.crash();
+  },
+} as const satisfies Record<string, (victims: Victims, env: Environment) => void>;
+export type Failure = keyof typeof FAILURES;
+
+/** The longest time without a leader in seconds, in the order of `CONDITIONS`. */
+type Bounds = Readonly<Partial<Record<Failure, readonly number[]>>>;
+
+export const BOUNDS: { readonly larger: Bounds; readonly pair: Bounds } = {
+  larger: {
+    None: [0, 0, 0, 0, 0],
+    "A follower pauses for 1 s": [0, 0, 0, 0, 0],
+    "A follower dies": [0, 0, 3, 3, 3],
+    "The leader resigns": [0, 0, 0, 0, 4],
+    "The leader dies": [8, 12, 8, 8, 20],
+    "A majority dies": [17, 21, 15, 20, 20],
+  },
+  pair: {
+    None: [0, 0, 0, 0, 0],
+    "A follower pauses for 1 s": [0, 0, 0, 0, 0],
+    "A follower dies": [0, 0, 7, 7, 15],
+    "The leader resigns": [0, 0, 0, 0, 4],
+    "The leader dies": [10, 15, 10, 12, 20],
+  },
+};
+
+export function boundMsOf(pods: number, condition: Condition, failure: Failure): number | null {
+  const seconds = BOUNDS[pods === 2 ? "pair" : "larger"][failure]?.[Object.keys(CONDITIONS).indexOf(condition)] ?? null;
+  return seconds === null ? null : 1_000 * seconds;
+}
+
+/** Call this when all pods are in one group and no fault is active. The same holds when it returns. */
+export function checkSlowEpisodes(world: World): void {
+  const { env, swarm, machines } = world;
+  for (let episode = 0; episode < swarm.slowEpisodes && machines.length > 1; episode += 1) {
+    const condition = env.prng.pick(Object.keys(CONDITIONS) as Condition[]);
+    const failure = env.prng.pick(Object.keys(FAILURES) as Failure[]);
+    const boundMs = boundMsOf(machines.length, condition, failure);
+    if (boundMs === null) continue;
+    // The documented times assume exact clocks.
+    runSlowEpisode(world, condition, failure, boundMs / (1 - swarm.driftBound));
+    env.counters.slowEpisode += 1;
+  }
+}
+
+/** Injects the failure while the condition lasts, and returns the total time without a leader. */
+export function runSlowEpisode(world: World, condition: Condition, failure: Failure, boundMs: number): number {
+  const { env, scheduler, machines } = world;
+  const undos = [slowDownApi(env, {})];
+  waitUntil(world, () => isCalm(world), {
+    untilMs: scheduler.nowMs + SETTLE_MS,
+    stepMs: DEFAULT_TIMING.leaseDurationMs,
+    rule: "slow faults",
+    missing: "a calm group with all its tickets",
+  });
+  const failsInMs = env.prng.between(ONSET_MS, 2 * ONSET_MS);
+  scheduler.after(0, () => undos.push(CONDITIONS[condition](env)));
+  scheduler.after(failsInMs, () => {
+    const leader = machines.find(({ leads }) => leads);
+    const follower = env.prng.pickOrUndefined(machines.filter((machine) => machine !== leader && isVoter(machine)));
+    if (leader !== undefined && follower !== undefined) FAILURES[failure]({ leader, follower }, env);
+  });
+  let withoutLeaderMs = 0;
+  for (const endMs = scheduler.nowMs + failsInMs + boundMs + OBSERVED_MS; scheduler.nowMs < endMs;) {
+    world.runUntil(scheduler.nowMs + STEP_MS);
+    if (!hasLeader(world)) withoutLeaderMs += STEP_MS;
+    check(
+      withoutLeaderMs <= boundMs + TOLERANCE_MS,
+      "slow faults",
+      () => `no leader for more than ${boundMs} ms (${condition}; failure: ${failure}); ${describeNodes(world)}`,
+    );
+  }
+  scheduler.after(0, () => {
+    for (const undo of undos) undo();
+    for (const machine of machines) machine.start();
+  });
+  world.runUntil(scheduler.nowMs);
+  checkRecovery(world, env);
+  return withoutLeaderMs;
+}
+
+/** Whether a sidecar holds the lock. It may be stalled, as long as its lease is valid. */
+function hasLeader({ machines }: World): boolean {
+  return machines.some(
+    ({ sidecar }) => (sidecar?.node.replica?.core.lockView(sidecar.clock.now()).held ?? null) !== null,
+  );
+}
+
+/** Whether the group has all its voters and their tickets, and no longer remembers any stall. */
+function isCalm(world: World): boolean {
+  const { env, machines } = world;
+  const voters = machines.length === 4 ? 3 : Math.min(machines.length, 5);
+  const isAtRest = ({ sidecar }: Machine): boolean =>
+    sidecar?.core?.promise.largestMs === DEFAULT_TIMING.leaseDurationMs;
+  const isComplete = machines.filter(isVoter).length === voters && ticketOwners(env).length === voters;
+  return isComplete && machines.every(isAtRest) && hasLeader(world);
+}
