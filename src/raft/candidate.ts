@@ -74,11 +74,12 @@ export function startCampaign(state: CoreState, now: Now, out: Outbox): void {
 }
 
 /**
- * Excludes a wait for the disk from the election timeout. It also allows as much time again, up to a lease duration,
- * because the next step of an election is a sync on another voter, whose disk is probably as slow.
+ * Excludes a wait for the disk from the election timeout. It also allows for two syncs on another voter, whose disk is
+ * probably as slow: a voter that learns of the term before the vote request arrives persists the two separately.
  */
 export function extendElectionTimeout(state: CoreState, waitedMs: number): void {
-  state.electionDeadline = monotonicMs(state.electionDeadline + waitedMs + Math.min(waitedMs, state.leaderLeaseMs));
+  const otherVoterMs = 2 * Math.min(waitedMs, state.timing.leaseDurationMs);
+  state.electionDeadline = monotonicMs(state.electionDeadline + waitedMs + otherVoterMs);
 }
 
 export function onPreVoteReply(state: CoreState, from: Member, reply: PreVoteReply, now: Now, out: Outbox): void {

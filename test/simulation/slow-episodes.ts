@@ -65,15 +65,15 @@ export const BOUNDS: { readonly larger: Bounds; readonly pair: Bounds } = {
     None: [0, 0, 0, 0, 0],
     "A follower pauses for 1 s": [0, 0, 0, 0, 0],
     "A follower dies": [0, 0, 3, 3, 3],
-    "The leader resigns": [0, 0, 0, 0, 4],
-    "The leader dies": [8, 12, 8, 8, 20],
+    "The leader resigns": [10, 21, 0, 0, 4],
+    "The leader dies": [10, 21, 8, 8, 20],
     "A majority dies": [17, 21, 15, 20, 20],
   },
   pair: {
     None: [0, 0, 0, 0, 0],
     "A follower pauses for 1 s": [0, 0, 0, 0, 0],
     "A follower dies": [0, 0, 7, 7, 15],
-    "The leader resigns": [0, 0, 0, 0, 4],
+    "The leader resigns": [10, 15, 0, 0, 4],
     "The leader dies": [10, 15, 10, 12, 20],
   },
 };
