@@ -127,6 +127,8 @@ export const PROFILES = {
       readEveryMs: RECOVERY_UNIT_MS,
       templates: [],
       slowEpisodes: 0,
+      // A stretched lease prolongs each recovery, so only a minority of the seeds has one.
+      maxLeaseStretch: swarm.maxLeaseStretch === 2 || hasClients ? swarm.maxLeaseStretch : 1,
       fastRecovery: true,
       legacyMember: 0,
       operatorEveryMs: swarm.operatorEveryMs * scale * RECOVERY_RARITY,

@@ -48,6 +48,7 @@ export function withSlowEpisodes(swarm: Swarm, slowEpisodes: number): Swarm {
   return {
     ...swarm,
     slowEpisodes,
+    maxLeaseStretch: DEFAULT_TIMING.maxLeaseStretch ?? 1,
     nodes: swarm.nodes.map((node) => ({ ...node, timing: DEFAULT_TIMING })),
     driftBound: Math.min(swarm.driftBound, clockDrift),
     templates: [{ leaseFactor: 1, groupLeaseMs: SLOW_EPISODE_GROUP_LEASE_MS }],
