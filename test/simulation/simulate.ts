@@ -56,7 +56,7 @@ export function play(world: World): LivenessResult {
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
       clients.finishSessions();
-      const liveness = runLivenessPhase(world, faults);
+      const liveness = runLivenessPhase(world, faults, clients);
       checkLockLiveness(world, clients, liveness.stableSinceMs, () => jobs?.checkLiveness());
       return liveness;
     });
@@ -70,7 +70,7 @@ export function play(world: World): LivenessResult {
 }
 
 /** Undoes all faults, and checks that the group recovers. */
-function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
+function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClients): LivenessResult {
   const { scheduler, env, checks, network, swarm } = world;
   env.isFaultPhase = false;
   network.settings = swarm.healthyLink;
@@ -80,6 +80,8 @@ function runLivenessPhase(world: World, faults: FaultInjector): LivenessResult {
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
   checkSlowEpisodes(world);
+  // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.
+  if (swarm.slowEpisodes > 0) clients.finishSessions();
   checkQuorumLoss(world);
   scheduler.after(0, () => injectResidualFaults(env));
   world.runUntil(scheduler.nowMs);
