@@ -75,7 +75,7 @@ export class CoreRunner {
       holdMs: this.#slowSyncMs,
       durablePart: (message) => {
         const voters = Math.min(core.configuration.voters.length, core.committedConfiguration.voters.length);
-        return durablePart(message, this.#writes.unsynced, voters);
+        return durablePart(message, this.#writes.unsynced, voters, this.#writes.snapshotIndex);
       },
       send,
     });

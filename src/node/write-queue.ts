@@ -6,6 +6,7 @@ import { logIndex, type MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Append, HardState, Storage } from "../ports/storage.ts";
 import type { Writes } from "../raft/durability.ts";
+import type { Effects } from "../raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../raft/entry.ts";
 
 export interface WriteQueueOptions {
@@ -24,6 +25,7 @@ export class WriteQueue {
   readonly #options: WriteQueueOptions;
   readonly #unsynced: Writes[] = [];
   #hardState: HardState;
+  #snapshotIndex = 0;
   #syncingSince: MonotonicMs | null = null;
   #isWriting = false;
   #writing: Promise<void> = Promise.resolve();
@@ -38,6 +40,11 @@ export class WriteQueue {
     return this.#hardState;
   }
 
+  /** The index of the last snapshot that this queue has written, or 0. */
+  get snapshotIndex(): number {
+    return this.#snapshotIndex;
+  }
+
   /** The writes that are not yet durable, in order. */
   get unsynced(): readonly Writes[] {
     return this.#unsynced;
@@ -49,9 +56,17 @@ export class WriteQueue {
   }
 
   /** Queues the writes of one step. A snapshot follows the append of its own step. */
-  add({ persist, snapshot }: Writes): void {
+  add({ persist, snapshot, events }: Effects): void {
     if (persist !== null) this.#unsynced.push({ persist, snapshot: null });
-    if (snapshot !== null) this.#unsynced.push({ persist: null, snapshot });
+    if (snapshot === null) return;
+    // Snapshots cannot share a sync, and a quorum of faster disks can cause them faster than this one writes them.
+    const isCompaction = events.some((event) => event.kind === "snapshotTaken" && event.from === "self");
+    const queuedAt = this.#unsynced.findLastIndex((writes) => writes.snapshot !== null);
+    // The disk keeps the entries until the next compaction.
+    if (isCompaction && queuedAt >= 0) return;
+    // No entries depend on the last write, and a snapshot has not been started unless it is the first.
+    if (queuedAt > 0 && queuedAt === this.#unsynced.length - 1) this.#unsynced.pop();
+    this.#unsynced.push({ persist: null, snapshot });
   }
 
   /** Starts the queued writes. Resolves once the queue is empty or a write has failed. */
@@ -82,6 +97,7 @@ export class WriteQueue {
     if (snapshot !== null) await saveSnapshot(snapshot);
     this.#syncingSince = null;
     this.#hardState = append?.hardState ?? this.#hardState;
+    this.#snapshotIndex = snapshot?.index ?? this.#snapshotIndex;
     this.#unsynced.splice(0, writes.length);
     onDurable(append?.entries.at(-1) ?? null);
   }

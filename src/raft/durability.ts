@@ -24,10 +24,12 @@ export function blocksMessages(durable: HardState, unsynced: readonly Writes[], 
  *
  * @param unsynced the writes that are not yet durable, in order
  * @param voters the number of voters, or the smaller number during a change
+ * @param snapshotIndex an index that a durable snapshot covers
  */
-export function durablePart(message: Message, unsynced: readonly Writes[], voters: number): Message {
+export function durablePart(message: Message, unsynced: readonly Writes[], voters: number, snapshotIndex = 0): Message {
   if (message.kind === "appendRequest") return withoutUnsyncedEntries(message, unsynced, voters);
-  return message.kind === "appendReply" && message.accepted ? upToDurableIndex(message, unsynced) : message;
+  if (message.kind !== "appendReply" || !message.accepted) return message;
+  return upToDurableIndex(message, unsynced, snapshotIndex);
 }
 
 /**
@@ -56,11 +58,11 @@ function withoutUnsyncedEntries(request: AppendRequest, unsynced: readonly Write
   return request;
 }
 
-function upToDurableIndex(reply: AppendReply, unsynced: readonly Writes[]): AppendReply {
+function upToDurableIndex(reply: AppendReply, unsynced: readonly Writes[], snapshotIndex: number): AppendReply {
   let durableIndex = Infinity;
   for (const { persist, snapshot } of unsynced) {
-    // A snapshot may replace a log that conflicts with the leader's at any index.
-    if (snapshot !== null) durableIndex = 0;
+    // A snapshot may replace a log that conflicts with the leader's at any index after the previous snapshot.
+    if (snapshot !== null) durableIndex = Math.min(durableIndex, snapshotIndex);
     // A truncation is always followed by the entry that caused it.
     const first = persist?.entries[0];
     if (first !== undefined) durableIndex = Math.min(durableIndex, first.index - 1);

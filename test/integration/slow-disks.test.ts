@@ -3,6 +3,7 @@
  * old holder's, and a group-lease renewal is not delayed.
  */
 import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { lockClient } from "./support/lock-clients.ts";
@@ -165,6 +166,25 @@ describe("at the default timing", () => {
     const isCandidate = (pod: number): boolean => world.core(pod)?.lockView(world.clock.now()).role === "candidate";
     world.syncMs = (pod) => (isCandidate(pod) ? 0 : 1_500);
     expect(await failoverMs(world)).toBeLessThan(10_000);
+  });
+
+  it.each([
+    ["follower", 1],
+    ["follower", 64],
+    ["leader", 64],
+  ] as const)("one slow %s keeps up with appends of size %i every 100 ms", async (role, entries) => {
+    const world = await settled(3);
+    const [leader, slow] = [world.leader(), world[role]()];
+    const append = (count: number): void => void world.node(leader).replica?.offer({ kind: "reserve", entries: count });
+    world.syncMs = (pod) => (pod === slow ? 300 : 0);
+    for (let bursts = 0; bursts < 3; bursts += 1) append(64);
+    for (let steps = 0; steps < 150; steps += 1) {
+      append(entries);
+      await world.run(100, 100);
+    }
+    const { lastIndex, peers } = present(world.core(leader), "the leader has a core").view(world.clock.now());
+    const indexes = [world.machine(slow).disk.lastIndex, ...peers.map(({ matchIndex }) => matchIndex)];
+    expect(lastIndex - Math.min(...indexes)).toBeLessThan(20 * entries);
   });
 
   it("replaces a leader whose disk hangs, and then admits the pod that it could not", async () => {

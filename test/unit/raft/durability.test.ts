@@ -56,9 +56,10 @@ describe("durablePart", () => {
     expect(durablePart(reply, [write(noop(5, 2))], 3)).toBe(reply);
   });
 
-  it("acknowledges no index while a snapshot is being written", () => {
+  it("acknowledges only the previous snapshot while another is being written", () => {
     const snapshot = { ...baseOf(votersOf(3)), index: logIndex(4), removed: [], lock: [] };
     expect(durablePart(reply, [{ persist: null, snapshot }], 3)).toMatchObject({ matchIndex: 0 });
+    expect(durablePart(reply, [{ persist: null, snapshot }], 3, 2)).toMatchObject({ matchIndex: 2 });
   });
 });
 
