@@ -12,6 +12,10 @@ import { parseClientMessage } from "./session-codec.ts";
 /** The memory that a line takes in addition to its characters. */
 const LINE_OVERHEAD_BYTES = 64;
 
+/** These select lines without parsing them, because no budget limits the work that is done ahead of a line's turn. */
+const RENEW = /"op"\s*:\s*"renew"/u;
+const RELEASE = /"op"\s*:\s*"release"/u;
+
 export interface InputBatch {
   readonly messages: readonly ClientMessage[];
   /** Why the line after the last message is invalid. The connection must then be closed. */
@@ -44,10 +48,9 @@ export class SessionInput {
     // An overlong line is rejected when its turn comes, without waiting for its end.
     if (last.length > MAX_SESSION_MESSAGE_BYTES) lines.push(last);
     this.#partialLine = last.length > MAX_SESSION_MESSAGE_BYTES ? "" : last;
+    this.#overtakeWithLastRenewal(lines);
+    // The renewal also keeps its place, where it reports the obstacles of the requests that precede it.
     for (const line of lines) {
-      const at = this.#lines.length > MAX_SESSION_MESSAGES_PER_TURN ? renewalTimeOf(line) : null;
-      if (at !== null) this.#overtaking = { at, lines: this.#lines.length, isTaken: false };
-      // The renewal also keeps its place, where it reports the obstacles of the requests that precede it.
       this.#lines.push(line);
       this.#bytes += line.length + LINE_OVERHEAD_BYTES;
     }
@@ -75,9 +78,19 @@ export class SessionInput {
 
   /** Discards all input that a client which has gone no longer needs. Its releases remain. */
   keepReleases(): void {
-    this.#lines = this.#lines.filter((line) => line.includes("release") && opOf(line) === "release");
+    this.#lines = this.#lines.filter((line) => RELEASE.test(line));
     this.#bytes = this.#lines.reduce((sum, line) => sum + line.length + LINE_OVERHEAD_BYTES, 0);
     this.#overtaking = null;
+  }
+
+  /** @param arriving the lines that are about to be appended. */
+  #overtakeWithLastRenewal(arriving: readonly string[]): void {
+    if (this.#lines.length + arriving.length <= MAX_SESSION_MESSAGES_PER_TURN) return;
+    const position = arriving.findLastIndex((line) => RENEW.test(line));
+    const [line, lines] = [arriving[position], this.#lines.length + position];
+    const parsed = line !== undefined && lines > MAX_SESSION_MESSAGES_PER_TURN ? parse(line) : null;
+    if (parsed instanceof TenureError || parsed?.op !== "renew") return;
+    this.#overtaking = { at: parsed.at, lines, isTaken: false };
   }
 }
 
@@ -88,15 +101,4 @@ function parse(line: string): ClientMessage | TenureError | null {
   }
   const text = Buffer.from(line, "latin1").toString("utf8");
   return text.trim() === "" ? null : parseClientMessage(text);
-}
-
-function opOf(line: string): ClientMessage["op"] | null {
-  const parsed = parse(line);
-  return parsed === null || parsed instanceof TenureError ? null : parsed.op;
-}
-
-/** Returns the `at` of a `renew`, and null for any other line. Most lines are ruled out without being parsed. */
-function renewalTimeOf(line: string): number | null {
-  const parsed = line.includes('"renew"') ? parse(line) : null;
-  return parsed !== null && !(parsed instanceof TenureError) && parsed.op === "renew" ? parsed.at : null;
 }

@@ -105,7 +105,9 @@ export class SessionServer {
   #serve(connection: SessionConnection): void {
     const before = this.#budget;
     if (before > 0) {
-      this.#budget -= connection.process(before);
+      // With equal parts of the budget, a renewal does not wait a whole turn for each session that has a backlog.
+      const part = Math.ceil(MAX_SESSION_MESSAGES_PER_TURN / Math.max(1, this.#backlog.size));
+      this.#budget -= connection.process(Math.min(before, part));
       this.#backlog.delete(connection);
     }
     if (connection.hasInput) this.#backlog.add(connection);

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { SessionInput } from "../../../src/api/session-input.ts";
 import { MAX_SESSION_MESSAGES_PER_TURN as TURN } from "../../../src/base/limits.ts";
 
@@ -37,4 +37,20 @@ it("keeps only the releases of a client that has gone", () => {
   ]);
   input.keepReleases();
   expect(input.take(TURN).messages).toEqual([{ op: "release", id: 7 }]);
+});
+
+it("parses one line of a chunk ahead of its turn, however many renewals and releases it contains", () => {
+  const parse = vi.spyOn(JSON, "parse");
+  onTestFinished(() => parse.mockRestore());
+  const input = inputOf(
+    burst(2 * TURN).flatMap(({ id }) => [
+      { op: "release", id },
+      { op: "renew", at: id },
+    ]),
+  );
+  const whenRead = parse.mock.calls.length;
+  expect(input.take(0).messages).toEqual([{ op: "renew", at: 2 * TURN }]);
+  parse.mockClear();
+  input.keepReleases();
+  expect([whenRead, parse.mock.calls.length]).toEqual([1, 0]);
 });
