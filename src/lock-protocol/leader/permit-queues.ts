@@ -7,6 +7,7 @@
  */
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { PermitReportRow } from "../message.ts";
+import { ArrivalOrder } from "./arrival-order.ts";
 import type { IsResponsive, LockEntry } from "./lock-set.ts";
 import type { LockTable } from "./lock-table.ts";
 import type { MemberSession } from "./member-session.ts";
@@ -26,8 +27,7 @@ export interface PermitWaiter {
 
 interface PermitQueue {
   readonly set: string;
-  /** Longest wait first. */
-  readonly waiters: PermitWaiter[];
+  readonly waiters: ArrivalOrder<PermitWaiter>;
   /** The waiters that have received neither a lock nor a response. */
   readonly unanswered: Set<PermitWaiter>;
   /** At least the size of every waiter. */
@@ -48,7 +48,7 @@ export class PermitQueues {
   }
 
   get footprint(): number {
-    return [...this.#queues.values()].reduce((sum, { waiters }) => sum + waiters.length, this.#granted.size);
+    return [...this.#queues.values()].reduce((sum, { waiters }) => sum + waiters.size, this.#granted.size);
   }
 
   /** Registers or withdraws a request. Repeating it has no effect. */
@@ -57,9 +57,9 @@ export class PermitQueues {
     if (request === null) return known && this.#delete(known);
     if (known !== undefined) return this.#expectResponse(known);
     const { set, size, waitedMs } = request;
-    const queue = this.#queues.get(set) ?? { set, waiters: [], unanswered: new Set(), maxSize: 0 };
+    const queue = this.#queues.get(set) ?? { set, waiters: new ArrivalOrder(), unanswered: new Set(), maxSize: 0 };
     const waiter = { session, id, queue, size, since: monotonicMs(now.monotonicMs - waitedMs), isServed: false };
-    queue.waiters.splice(queue.waiters.findLastIndex(({ since }) => since <= waiter.since) + 1, 0, waiter);
+    queue.waiters.add(waiter);
     queue.maxSize = Math.max(queue.maxSize, size);
     this.#queues.set(set, queue);
     this.#waiters.set(session, (this.#waiters.get(session) ?? new Map<number, PermitWaiter>()).set(id, waiter));
@@ -148,9 +148,9 @@ export class PermitQueues {
     const { session, id, queue } = waiter;
     const ofSession = this.#waiters.get(session);
     if (ofSession?.delete(id) === true && ofSession.size === 0) this.#waiters.delete(session);
-    queue.waiters.splice(queue.waiters.indexOf(waiter), 1);
+    queue.waiters.delete(waiter);
     queue.unanswered.delete(waiter);
-    if (queue.waiters.length > 0) return;
+    if (queue.waiters.size > 0) return;
     this.#queues.delete(queue.set);
     this.#changed.delete(queue);
   }
