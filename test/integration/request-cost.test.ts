@@ -1,11 +1,12 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
+import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS, MIN_OBSTACLE_INTERVAL_MS } from "../../src/base/limits.ts";
 import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
 import { RenewalExpiries } from "../../src/lock-protocol/member/leader-session.ts";
 import { LocalLock } from "../../src/lock-protocol/member/local-lock.ts";
+import { PermitRequest } from "../../src/node/session/permit.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -59,6 +60,22 @@ it("a renewal visits none of the session's holds", async () => {
   expect(client.deadlineMs).toBeGreaterThanOrEqual(before);
   expect(client.all("renewed").at(-1)?.ttlMs).toBeGreaterThan(D);
   expect([...visits, lookups].map((spy) => spy.mock.calls.length)).toEqual([0, 0, 1]);
+});
+
+it("frequent renewals visit the waiters of a long queue less often than those of a short one", async () => {
+  const pods = await LockPods.start(1);
+  const client = new SessionClient(pods, 0, "shop");
+  const ids = Array.from({ length: 10_000 }, (_, at) => at + 1);
+  client.isFrozen = true;
+  client.send(...ids.map((id) => ({ op: "acquire", id, name: "exports", permits: 2 }) as const));
+  await client.until("granted", 2);
+  const visits = vi.spyOn(PermitRequest.prototype, "reportObstacles").mockReturnValue();
+  onTestFinished(() => visits.mockRestore());
+  for (let renewals = 0; renewals < 8; renewals += 1) {
+    client.send({ op: "renew" });
+    await pods.world.run(MIN_OBSTACLE_INTERVAL_MS, MIN_OBSTACLE_INTERVAL_MS);
+  }
+  expect(visits.mock.calls.length).toBe(ids.length - 2);
 });
 
 it("the locks of an idle client are released as soon as it disconnects", async () => {
