@@ -16,7 +16,6 @@ import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type N
 import type { Recipient, ShareRecipient } from "../message.ts";
 import type { Keep } from "./recorded-keeps.ts";
 import type { MemberSession } from "./member-session.ts";
-import type { PermitWaiter } from "./permit-queues.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** One lock in the leader's table. */
@@ -42,12 +41,21 @@ export interface LockEntry {
   readonly waiters: WaitQueue<MemberSession<LockEntry>>;
 }
 
+/** A request for one permit of a semaphore (permit-queues.ts). */
+export interface RequestedPermit {
+  readonly session: MemberSession<LockEntry>;
+  readonly id: number;
+  /** The request accepts the partitions below this number. */
+  readonly size: number;
+  readonly since: MonotonicMs;
+}
+
 /** The member to which a lock is granted, and on whose behalf that member holds the lock. */
 export interface Grantee {
   readonly session: MemberSession<LockEntry>;
   readonly recipient: Recipient;
   /** The request that the grant serves, if that is a request for a permit. */
-  readonly permit?: PermitWaiter;
+  readonly permit?: RequestedPermit;
 }
 
 /** The locks of a set that one client holds. All clients of a pod that request locks by name count as one. */
@@ -187,7 +195,7 @@ export class LockSet {
    */
   chooseGrantee(
     lock: LockEntry,
-    permit: PermitWaiter | undefined,
+    permit: RequestedPermit | undefined,
     isResponsive: IsResponsive,
     now: Now,
   ): Grantee | null {
@@ -200,8 +208,7 @@ export class LockSet {
       const contender = { session, recipient: BY_NAME, held: this.#find(session, BY_NAME)?.holds.size ?? 0, since };
       if (best === null || precedes(contender, best)) best = contender;
     }
-    if (isOverdue || permit !== undefined || !this.includes(lock) || !(this.#hasAssigned || this.isStable(now)))
-      return best;
+    if (isOverdue || permit !== undefined || !this.#mayGoToShare(lock, now)) return best;
     for (const allocation of this.#allocations) {
       const { session, recipient, since, holds, revoking } = allocation;
       if (since === null || !this.#isAssignable(allocation) || !isResponsive(session)) continue;
@@ -251,6 +258,10 @@ export class LockSet {
       for (const lock of toRevoke) revoking.add(lock);
       return changed;
     });
+  }
+
+  #mayGoToShare(lock: LockEntry, now: Now): boolean {
+    return this.includes(lock) && (this.#hasAssigned || this.isStable(now));
   }
 
   #usesSize({ recipient }: Allocation): boolean {

@@ -5,22 +5,18 @@
  * This file only decides who receives a free one, so it has no effect on mutual exclusion. The queues are not part of a
  * handover, because members report their requests to every new leader.
  */
-import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import { present } from "../../base/assert.ts";
+import { monotonicMs, type Now } from "../../base/types.ts";
 import type { PermitReportRow } from "../message.ts";
 import { ArrivalOrder } from "./arrival-order.ts";
-import type { IsResponsive, LockEntry } from "./lock-set.ts";
+import type { IsResponsive, LockEntry, RequestedPermit } from "./lock-set.ts";
 import type { LockTable } from "./lock-table.ts";
 import type { MemberSession } from "./member-session.ts";
 
 type Session = MemberSession<LockEntry>;
 
-export interface PermitWaiter {
-  readonly session: Session;
-  readonly id: number;
+interface PermitWaiter extends RequestedPermit {
   readonly queue: PermitQueue;
-  /** The waiter accepts the partitions below this number. */
-  readonly size: number;
-  readonly since: MonotonicMs;
   /** It has been granted a lock. It waits again if that lock becomes free before its pod has withdrawn the request. */
   isServed: boolean;
 }
@@ -86,12 +82,13 @@ export class PermitQueues {
   }
 
   /** Returns the longest waiter that accepts this lock, if any. */
-  nextFor({ set, partition }: LockEntry, isResponsive: IsResponsive): PermitWaiter | undefined {
+  nextFor({ set, partition }: LockEntry, isResponsive: IsResponsive): RequestedPermit | undefined {
     const queue = this.#queues.get(set.name);
     return queue && firstAccepting(queue, partition, isResponsive);
   }
 
-  onGrant(lock: LockEntry, waiter: PermitWaiter): void {
+  onGrant(lock: LockEntry, { session, id }: RequestedPermit): void {
+    const waiter = present(this.#waiters.get(session)?.get(id), "a permit must be granted to a waiter");
     waiter.isServed = true;
     waiter.queue.unanswered.delete(waiter);
     this.#granted.set(lock, waiter);
