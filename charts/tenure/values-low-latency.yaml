@@ -1,5 +1,5 @@
 # Fast failover: after the leader crashes, free named locks are available within 1.5 s instead of 5 s. In return, a step
-# under a named lock has about 0.75 s instead of 3 s. Read docs/operations/tuning.md#low-latency-preset first.
+# under a named lock has about 0.8 s instead of 3 s. Read docs/operations/tuning.md#low-latency-preset first.
 #
 #   helm install app charts/tenure -f charts/tenure/values-low-latency.yaml
 lease:

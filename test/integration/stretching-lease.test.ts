@@ -174,6 +174,32 @@ describe("under a stretched lease", () => {
     expect(poll().remainingMs).toBe(USABLE_TTL_MS);
   });
 
+  it.each([
+    ["a follower", 10_000],
+    ["the leader", 16_000],
+  ])("a quorum loss that %s survives costs at most %i ms", async (role, limitMs) => {
+    const world = await settled(3);
+    await stallLeader(world);
+    await world.run(3 * D);
+    const survivor = role === "the leader" ? world.leader() : world.follower();
+    const { groupId } = world.node(survivor);
+    for (const pod of world.ordinals()) if (pod !== survivor) await world.kill(pod, "lost");
+    const hasRecovered = (): boolean => world.node(survivor).groupId !== groupId && world.holders().length === 1;
+    await world.until("the survivor leads a new group", hasRecovered, limitMs + 100);
+    expect(world.holders()).toEqual([survivor]);
+  });
+
+  it("free locks return after the stretched TTL when the leader crashes", async () => {
+    const world = await settled(3);
+    await stallLeader(world);
+    await world.run(D);
+    const poll = lockClient(world, world.follower());
+    const crashedAtMs = world.clock.nowMs;
+    await world.kill(world.leader(), "lost");
+    await world.until("a free lock is granted", () => poll().isLeader, 40_000);
+    expect(world.clock.nowMs - crashedAtMs).toSatisfy((ms: number) => ms > 19_000 && ms < 20_100);
+  });
+
   it("a named lock survives the slower failover", async () => {
     const world = await settled(3);
     const poll = lockClient(world, world.follower());
