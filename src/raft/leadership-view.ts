@@ -106,8 +106,7 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     voters: state.voterIds,
     members: state.log.members,
     isResigning: resignation !== null,
-    ttlStretchOf: (member) =>
-      member === state.self.id || progress.get(member)?.supportsStretch === true ? grantStretch(state, leadership) : 1,
+    ttlStretchOf: (member) => grantStretch(state, leadership, member),
     hasMember: (member) => state.isMember(member),
     lastContactOf: (member) => {
       const { origin = null, originReceivedAt } = progress.get(member) ?? {};

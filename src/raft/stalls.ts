@@ -45,7 +45,14 @@ function committedStretch({ commitIndex }: CoreState, { stretch, lastStretch }: 
   return lastStretch === null || commitIndex >= lastStretch.index ? stretch : Math.min(stretch, lastStretch.previous);
 }
 
-/** The factor by which the TTL of named locks may be stretched now (N3, N10). */
-export function grantStretch(state: CoreState, leadership: Leadership): number {
+/**
+ * The factor by which the TTL of the member's named locks may be stretched now (N3, N10). A group with an older member
+ * does not stretch it, because that member may pass it on to its clients, or fail to forward the bound of N10.
+ */
+export function grantStretch(state: CoreState, leadership: Leadership, member: MemberId): number {
+  if (leadership.stretch === 1 || (!leadership.progress.has(member) && member !== state.self.id)) return 1;
+  for (const [id, { supportsStretch, lastContactAt }] of leadership.progress) {
+    if (!supportsStretch && (lastContactAt !== null || id === member)) return 1;
+  }
   return Math.min(committedStretch(state, leadership), leadership.lease.stretch(state.voterIds));
 }

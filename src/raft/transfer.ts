@@ -44,7 +44,7 @@ function handOverWhenDue(
   out: Outbox,
 ): void {
   const { claim, to, issuedDeadline, startedAt, stepsDownAt } = resignation;
-  const { leaseDurationMs, heartbeatIntervalMs } = state.timing;
+  const { heartbeatIntervalMs } = state.timing;
   if (stepsDownAt !== null) {
     resignation.stepsDownAt = monotonicMs(Math.max(stepsDownAt, neededUntil(state, leadership, startedAt, now)));
     if (now.monotonicMs >= resignation.stepsDownAt) becomeFollower(state, state.term, null, now, out);
@@ -58,7 +58,8 @@ function handOverWhenDue(
   const successor = isLate ? candidates.find((progress) => isCaughtUp(state, progress)) : candidates[0];
   if (successor !== undefined && haveTenuresEnded) handOver(state, successor, now, out);
   const mayFindSuccessor = candidates.length > 0 || pendingSuccessor(state, to, now) !== null;
-  if (state.leadership === null || (mayFindSuccessor && now.monotonicMs < startedAt + leaseDurationMs)) return;
+  // An election would have to wait for the current, possibly stretched, promises.
+  if (state.leadership === null || (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs)) return;
   // No successor is available. Try to commit the release, then step down and let an election decide.
   if (claim !== null && haveTenuresEnded) appendRelease(state, claim, out);
   openRound(state, leadership, now, out);

@@ -2,9 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
+import { listJobs } from "../../src/node/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
+import { JobPods } from "./support/job-pods.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
 import { starve } from "./support/starvation.ts";
@@ -187,6 +189,36 @@ describe("under a stretched lease", () => {
     const hasRecovered = (): boolean => world.node(survivor).groupId !== groupId && world.holders().length === 1;
     await world.until("the survivor leads a new group", hasRecovered, limitMs + 100);
     expect(world.holders()).toEqual([survivor]);
+  });
+
+  it("a handover waits for a slow successor instead of forcing an election", async () => {
+    const world = await settled(3);
+    await stallLeader(world);
+    await world.run(D);
+    const [leader, fromMs] = [world.leader(), world.clock.nowMs];
+    const replica = present(world.node(leader).replica, "the leader is in a group");
+    const followers = world.ordinals().filter((pod) => pod !== leader);
+    world.syncMs = () => 1_100;
+    for (const pod of followers) world.pause(pod);
+    void replica.perform({ kind: "reserve", entries: 1 });
+    void replica.lock.resign(null, null);
+    await world.run(1_000);
+    for (const pod of followers) world.resume(pod);
+    await world.until("a successor holds the lock", () => world.holders().length === 1);
+    expect(world.clock.nowMs - fromMs).toBeLessThan(3_000);
+  });
+
+  it("the job of a partitioned pod does not count as interrupted while its lock is valid", async () => {
+    const pods = new JobPods(await settled(3));
+    const [leader = 0, runner = 1] = pods.byRole;
+    await pods.run(runner, { dueAt: pods.now(), workMs: 3_600_000 });
+    await stallLeader(pods.world);
+    await pods.world.run(D);
+    pods.world.isolate(runner);
+    const outcome = (): unknown => listJobs(pods.records(leader))[0]?.outcome;
+    await pods.world.run(4 * USABLE_TTL_MS);
+    expect(outcome()).toBe("running");
+    await pods.world.until("the run is interrupted", () => outcome() === "interrupted");
   });
 
   it("free locks return after the stretched TTL when the leader crashes", async () => {

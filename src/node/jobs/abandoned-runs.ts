@@ -58,8 +58,15 @@ export class AbandonedRuns {
       const isOwn = watched.pod === this.#podName;
       const isMissing = isOwn ? !active.has(run) : this.#isSilentSince(watched.pod, previous);
       watched.misses = isMissing ? watched.misses + 1 : 0;
-      if (watched.misses >= (isOwn ? CHECKS_FOR_OWN_RUN : CHECKS_FOR_SILENT_POD)) this.#interrupt(run, watched);
+      const isAbandoned = isOwn ? watched.misses >= CHECKS_FOR_OWN_RUN : this.#haveLocksExpired(watched.misses, now);
+      if (isAbandoned) this.#interrupt(run, watched);
     }
+  }
+
+  /** Locks last longer while the lease is stretched (L9), and for some time after it was longer (N10). */
+  #haveLocksExpired(silentChecks: number, now: Now): boolean {
+    const silentLeases = (silentChecks * this.#intervalMs) / this.#core.lockView(now).leaderLeaseMs;
+    return silentLeases >= CHECKS_FOR_SILENT_POD && now.monotonicMs >= this.#core.leadershipView().longGrantsEnd;
   }
 
   #isSilentSince(pod: string, { holderMs }: Now): boolean {

@@ -244,11 +244,11 @@ export class LeaseChecks {
       state.transferSince = { term, atMs: nowMs, isOverdue: false };
       return;
     }
-    const { leaseDurationMs, heartbeatIntervalMs } = settings.timing;
-    if (!ticked || nowMs - since.atMs < leaseDurationMs + 2 * heartbeatIntervalMs + ROUNDING_MS) return;
+    const { heartbeatIntervalMs } = settings.timing;
+    if (!ticked || nowMs - since.atMs < state.longestLeaseMs + 2 * heartbeatIntervalMs + ROUNDING_MS) return;
     // Two consecutive timers may be late: the one that ends the wait for a voter and the one that ends the handover.
     check(!since.isOverdue, "transfer", () => `n${position} still leads t${term}, which it resigned long ago`);
-    state.transferSince = { term, atMs: nowMs - leaseDurationMs, isOverdue: true };
+    state.transferSince = { term, atMs: nowMs - state.longestLeaseMs, isOverdue: true };
   }
 
   /** The last true time at which the node had two-way connectivity to a running majority. */

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
 import { CoreFixture } from "../../support/core-fixture.ts";
-import { appendReply } from "../../support/messages.ts";
+import { appendReply, type AppendReplyFields } from "../../support/messages.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 /** A holder whose heartbeat has just been late by 0.6 D, so that it requests 4 D. */
@@ -11,6 +11,13 @@ function stalled(voters = 3): CoreFixture {
   node.ackAll();
   node.after(H + 0.6 * D).tick();
   return node;
+}
+
+/** Acknowledges the latest round and the whole log, as a member of the current version. */
+function ack(node: CoreFixture, position: number, fields: AppendReplyFields = {}): void {
+  const { term, lastIndex } = node.view;
+  const message = appendReply(term, { round: node.lastAppendTo(position).round, matchIndex: lastIndex, ...fields });
+  node.step({ kind: "message", from: memberAt(position), message, supportsStretch: true });
 }
 
 function ttlStretchOf(node: CoreFixture, position: number): number | undefined {
@@ -51,19 +58,19 @@ describe("a stretched lease", () => {
 describe("the TTL of named locks", () => {
   it("stretches only once the no-op is committed (N10)", () => {
     const node = stalled();
-    // The leader's own copy of the no-op is not durable yet.
-    node.ackAll();
-    expect(ttlStretchOf(node, 0)).toBe(1);
     node.persisted();
+    ack(node, 1, { matchIndex: node.view.lastIndex - 1 });
+    expect(ttlStretchOf(node, 0)).toBe(1);
+    ack(node, 1);
     expect(ttlStretchOf(node, 0)).toBe(4);
   });
 
-  it("does not stretch for a member with an older version", () => {
+  it("stretches neither for a member of unknown version nor in a group with an older one", () => {
     const node = stalled();
     node.persisted();
-    node.ack(1);
-    const message = appendReply(node.view.term, { round: node.lastAppendTo(2).round });
-    node.step({ kind: "message", from: memberAt(2), message, supportsStretch: true });
-    expect([ttlStretchOf(node, 1), ttlStretchOf(node, 2)]).toEqual([1, 4]);
+    ack(node, 1);
+    expect([ttlStretchOf(node, 1), ttlStretchOf(node, 2)]).toEqual([4, 1]);
+    node.ack(2);
+    expect([ttlStretchOf(node, 0), ttlStretchOf(node, 1)]).toEqual([1, 1]);
   });
 });
