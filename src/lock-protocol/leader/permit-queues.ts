@@ -13,6 +13,9 @@ import type { IsResponsive, LockEntry, RequestedPermit } from "./lock-set.ts";
 import type { LockTable } from "./lock-table.ts";
 import type { MemberSession } from "./member-session.ts";
 
+/** A request that appears to precede its pod's previous one by more than this has been resumed, and keeps its place. */
+const MAX_REPORT_JITTER_MS = 250;
+
 type Session = MemberSession<LockEntry>;
 
 interface PermitWaiter extends RequestedPermit {
@@ -34,6 +37,8 @@ export class PermitQueues {
   readonly #table: LockTable;
   readonly #queues = new Map<string, PermitQueue>();
   readonly #waiters = new Map<Session, Map<number, PermitWaiter>>();
+  /** The latest request of each session. */
+  readonly #latest = new WeakMap<Session, Pick<PermitWaiter, "id" | "since">>();
   /** The held locks that were granted as permits. */
   readonly #granted = new Map<LockEntry, PermitWaiter>();
   /** The queues that may have a waiter and a free permit. */
@@ -54,7 +59,7 @@ export class PermitQueues {
     if (known !== undefined) return this.#expectResponse(known);
     const { set, size, waitedMs } = request;
     const queue = this.#queues.get(set) ?? { set, waiters: new ArrivalOrder(), unanswered: new Set(), maxSize: 0 };
-    const waiter = { session, id, queue, size, since: monotonicMs(now.monotonicMs - waitedMs), isServed: false };
+    const waiter = { session, id, queue, size, since: this.#arrivalOf(session, id, waitedMs, now), isServed: false };
     queue.waiters.add(waiter);
     queue.maxSize = Math.max(queue.maxSize, size);
     this.#queues.set(set, queue);
@@ -134,6 +139,16 @@ export class PermitQueues {
       queue.unanswered.delete(waiter);
       if (isRefused) this.#delete(waiter);
     }
+  }
+
+  /** The delay of a report adds to the arrival time of its requests, but must not reorder the requests of one pod. */
+  #arrivalOf(session: Session, id: number, waitedMs: number, now: Now): MonotonicMs {
+    const latest = this.#latest.get(session);
+    const estimate = now.monotonicMs - waitedMs;
+    const mustFollow = latest !== undefined && id > latest.id && latest.since - estimate < MAX_REPORT_JITTER_MS;
+    const since = monotonicMs(mustFollow ? Math.max(estimate, latest.since) : estimate);
+    this.#latest.set(session, { id, since });
+    return since;
   }
 
   #expectResponse(waiter: PermitWaiter): void {

@@ -95,6 +95,15 @@ describe("a request for a permit (P3)", () => {
     expect(grantsTo(fixture.receive(20, ONE, request(20, 1)), ONE)).toEqual([]);
   });
 
+  it("stays behind an earlier request of its pod whose report took longer to arrive", () => {
+    const fixture = leading();
+    for (const id of [1, 2]) fixture.receive(10, ONE, request(10, id));
+    fixture.receive(60, ONE, request(20, 3));
+    fixture.receive(70, ONE, request(70, 4, 49));
+    const release = reportOf(80, { name: "s/0", token: fencingToken(1_011) }, { permits: [{ id: 1, request: null }] });
+    expect(grantsTo(fixture.receive(80, ONE, release), ONE)).toEqual([["s/0", 3]]);
+  });
+
   it("receives a released slot in the same step, if it has waited longest", () => {
     const fixture = leading();
     for (const id of [1, 2, 3]) fixture.receive(10, ONE, request(10, id));
