@@ -39,6 +39,8 @@ export class FaultInjector {
   readonly #active = new Set<() => void>();
   /** When each kind of moment may next trigger a burst, so that bursts do not feed on each other. */
   readonly #nextBurstMs = new Map<RiskyMoment, number>();
+  /** When the latest quorum loss ends. Most that overlapped it would only prolong the outage. */
+  #quorumLostUntilMs = 0;
 
   constructor(env: Environment) {
     this.#env = env;
@@ -225,7 +227,8 @@ export class FaultInjector {
    * usually without the access to the API server that they need to revoke the ticket.
    */
   #loseQuorum(): boolean {
-    const { prng, machines, api, swarm } = this.#env;
+    const { prng, machines, api, swarm, scheduler } = this.#env;
+    if (scheduler.nowMs < this.#quorumLostUntilMs && prng.happens(0.98)) return false;
     const owners = ticketOwners(this.#env);
     const survivor = prng.pickOrUndefined(owners);
     // A group that is still growing would nearly always be hit while it has two voters.
@@ -234,6 +237,7 @@ export class FaultInjector {
     // The fault ends at about the time of the bootstrap, when the old group can still interfere with it.
     const pledgeMs = owners.length > 2 ? Math.max(swarm.minPledgeMs, 3 * swarm.unitMs) : swarm.unitMs;
     const durationMs = pledgeMs * prng.between(0.8, 1.3) + prng.exponential(swarm.unitMs / 2);
+    this.#quorumLostUntilMs = scheduler.nowMs + durationMs;
     const undoLater = (undo: () => void): true => this.#undoAfter(undo, durationMs + prng.exponential(pledgeMs / 10));
     if (prng.happens(0.35)) {
       for (const machine of others) {

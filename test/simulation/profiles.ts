@@ -108,7 +108,8 @@ export const PROFILES = {
     const { unitMs, driftBound, nodes } = swarm;
     // The fewest heartbeats for a lease. Pods search for a group once a second, so short leases keep that cheap.
     const scale = RECOVERY_UNIT_MS / unitMs;
-    const hasClients = swarm.lockClients === 3;
+    // One seed in about fifteen has lock clients and jobs, which make a recovery several times as expensive.
+    const hasClients = swarm.lockClients === 3 && swarm.maxJobs > 0;
     const timings = nodes.map(({ timing, ...node }) => {
       const { leaseDurationMs } = scaledTiming(timing, scale);
       const heartbeatIntervalMs = usableLeaseMs(leaseDurationMs, Math.min(1 / 3, 1.5 * driftBound)) / 3;
@@ -116,7 +117,7 @@ export const PROFILES = {
     });
     const others = Object.entries(swarm.every).map(([fault, ms]) => [fault, ms * scale * RECOVERY_RARITY] as const);
     return {
-      ...withNodes({ ...swarm, nodes: timings }, [3, 2, 2, 3, 3, 5][swarm.replicas % 6] ?? 3),
+      ...withNodes({ ...swarm, nodes: timings }, [3, 3, 2, 3, 3, 5][swarm.replicas % 6] ?? 3),
       unitMs: RECOVERY_UNIT_MS,
       paceMs: 3 * RECOVERY_UNIT_MS,
       repairMs: RECOVERY_UNIT_MS,
