@@ -4,7 +4,7 @@
  *
  * Log writes proceed in the background, like the asynchronous storage writes of etcd, so heartbeats and their replies
  * continue during a sync. The loop waits for the disk, and queues its inputs, in two cases only:
- * - A step has changed the term or the vote, or has promised a longer unstretched lease. Every message depends on these.
+ * - A step has changed the term or the vote, or has promised a longer unstretched lease. All messages depend on these.
  * - A sync has stalled. The node then falls silent, so that the group replaces it.
  */
 import { MAX_SLEEP_MS } from "../base/limits.ts";
