@@ -319,8 +319,10 @@ export const MAX_JOB_CLOCK_ERROR_MS = 86_400_000;
 export const MAX_JOB_CLOCK_LEAD_MS = 300_000;
 /** Maximum operations on job records per message. The resulting entries fit in one append. */
 export const MAX_JOB_OPERATIONS = 64;
-/** Job records per message of a snapshot: at most an eighth of a frame, so that heartbeats are not delayed. */
-export const SNAPSHOT_PART_RECORDS = 128;
+/** Job records per message of a snapshot: under a quarter of a frame, so that heartbeats are not delayed. */
+export const SNAPSHOT_PART_RECORDS = 120;
+/** The most that a member accepts. Version 0.6.0 has smaller records, and sends this many. */
+export const MAX_SNAPSHOT_PART_RECORDS = 128;
 /** A snapshot transfer is restarted when a part has not been acknowledged for this long. */
 export const SNAPSHOT_STALL_MS = 1_000;
 /** Additional committed entries per job record before the log is compacted, to amortize the larger snapshot. */

@@ -47,6 +47,7 @@ export function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod:
   const state = initialState(claim, isRetry);
   const earlierKeepUntil = current === undefined ? 0 : earlierKeepEnd(current, claim, groupMs);
   const period = periodOf(current, claim, groupMs) ?? current?.period;
+  const replacedRun = current && replacedRunOf(current);
   const record = {
     name,
     run,
@@ -58,8 +59,14 @@ export function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod:
     ...(earlierKeepUntil > 0 && { earlierKeepUntil }),
     ...(period !== undefined && { period }),
     ...(state !== "unknown" && { state }),
+    ...(replacedRun !== undefined && replacedRun !== run && { replacedRun }),
   };
   return withHistory(record, dueAt === null ? history : withRun(history, { dueAt, run, state }));
+}
+
+/** A run with an occurrence stays listed, but nothing else would show that one without has not ended (J11). */
+function replacedRunOf({ run, dueAt, state, replacedRun }: JobRecord): number | undefined {
+  return run !== null && dueAt === null && isRunning(state) ? run : replacedRun;
 }
 
 function initialState({ reportsEnd }: JobClaim, isRetry: boolean): RunState {

@@ -9,6 +9,10 @@ export function stateOf(record: JobRecord, run: number): RunState | null {
   return historyOf(record).runs.find((each) => each.run === run)?.state ?? null;
 }
 
+export function isInProgress(record: JobRecord, run: number): boolean {
+  return record.replacedRun === run || isRunning(stateOf(record, run));
+}
+
 export function withState(record: JobRecord, run: number, state: RunState): JobRecord {
   const { runs, floor } = historyOf(record);
   const history = { runs: runs.map((each) => (each.run === run ? { ...each, state } : each)), floor };
@@ -19,6 +23,7 @@ export function withState(record: JobRecord, run: number, state: RunState): JobR
 
 /** A reported outcome replaces an inferred one. A success or a failure is final. */
 export function afterFinish(record: JobRecord, { run, outcome, durationMs }: JobFinish): JobRecord {
+  if (record.replacedRun === run) return withoutReplacedRun(record);
   const state = stateOf(record, run);
   if (state === null || state === "succeeded" || state === "failed") return record;
   if (durationMs === null) return isRunning(state) ? withState(record, run, outcome) : record;
@@ -33,7 +38,13 @@ export function afterAmendment(record: JobRecord, run: number, keepUntil: number
   return keepUntil === 0 ? afterWithdrawal(amended, run) : amended;
 }
 
+function withoutReplacedRun(record: JobRecord): JobRecord {
+  const { replacedRun: _, ...rest } = record;
+  return rest;
+}
+
 function afterWithdrawal(record: JobRecord, run: number): JobRecord {
+  if (record.replacedRun === run) return withoutReplacedRun(record);
   const state = stateOf(record, run);
   if (state === null || state === "succeeded" || state === "failed") return record;
   // The occurrence has started before, so only another retry may start it.

@@ -77,7 +77,8 @@ export function mergeRecords(current: JobRecord | undefined, other: JobRecord): 
   const known = ours.runs.map((each) => mergeRun(each, theirs));
   const isKnown = new Set(known.map(({ dueAt }) => dueAt));
   const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
-  const newer = other.startedAt > current.startedAt ? other : current;
+  const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
+  const newer = addsOutcome || other.startedAt > current.startedAt ? other : current;
   const isUnchanged = missing.length === 0 && floor === ours.floor && known.every((run, at) => run === ours.runs[at]);
   if (newer === current && isUnchanged) return current;
   const history = trimmed({ runs: [...known, ...missing], floor });
@@ -88,10 +89,15 @@ export function mergeRecords(current: JobRecord | undefined, other: JobRecord): 
 /** An occurrence stays failed only if the other record rules out that a retry has started (J10). */
 function mergeRun(ours: ListedRun, { runs, floor }: History): ListedRun {
   const theirs = runs.find(({ dueAt }) => dueAt === ours.dueAt);
-  const hasEnded = (state: RunState): boolean => !isRunning(state) && state !== "unknown";
   if (theirs === undefined) {
     return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
   }
   if (theirs.run === ours.run) return isRunning(ours.state) && hasEnded(theirs.state) ? theirs : ours;
-  return ours.state === "failed" && theirs.state !== "failed" ? theirs : ours;
+  // A first run that is still listed as running may yet report the failure that the other group has retried.
+  const mayFail = ours.state === "failed" || (ours.state === "running" && theirs.state !== "running");
+  return mayFail && theirs.state !== "failed" ? theirs : ours;
+}
+
+function hasEnded(state: RunState): boolean {
+  return !isRunning(state) && state !== "unknown";
 }

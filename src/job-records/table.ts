@@ -34,6 +34,8 @@ interface RecordDetails {
   readonly keepMs?: number;
   /** The longest period that is in use, and its latest occurrence (J12). */
   readonly period?: readonly [periodMs: number, dueAt: number];
+  /** The latest run without an occurrence that was replaced while in progress, until its end is recorded (J11). */
+  readonly replacedRun?: number;
 }
 
 export interface JobRecord extends RecordDetails {

@@ -163,7 +163,14 @@ export class Replica {
     this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();
     this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
-    this.#shutdown = new GracefulShutdown({ core, clock, perform, lock: this.lock, namedLocks: this.namedLocks });
+    this.#shutdown = new GracefulShutdown({
+      core,
+      clock,
+      perform,
+      lock: this.lock,
+      namedLocks: this.namedLocks,
+      jobs: pod.jobs,
+    });
     this.#statusTimer = new DeadlineTimer(
       clock,
       (now) => this.lock.nextChangeAt(now),

@@ -10,6 +10,7 @@ import type { Input } from "../raft/effect.ts";
 import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";
+import type { JobOperations } from "./jobs/operations.ts";
 import type { NamedLockDriver } from "./locks/driver.ts";
 import { Sleeper } from "./timers.ts";
 
@@ -25,6 +26,7 @@ export interface GracefulShutdownOptions {
   readonly clock: Clock;
   readonly lock: DefaultLock;
   readonly namedLocks: NamedLockDriver;
+  readonly jobs: Pick<JobOperations, "isIdle">;
   /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
 }
@@ -93,10 +95,13 @@ export class GracefulShutdown {
     return "withoutRelease";
   }
 
-  /** Whether this pod holds no named lock, and the Raft leader has acknowledged that or the wait has timed out. */
+  /**
+   * Whether this pod holds no named lock, and either the Raft leader has acknowledged that and the outcomes of the
+   * pod's jobs, or the wait has timed out.
+   */
   #areNamedLocksReleased({ monotonicMs }: Now): boolean {
-    const { namedLocks } = this.#options;
-    if (namedLocks.state.isIdle) return true;
+    const { namedLocks, jobs } = this.#options;
+    if (namedLocks.state.isIdle && jobs.isIdle) return true;
     if (namedLocks.state.holds.length > 0) return false;
     if (this.#releaseReportedAt === null) {
       this.#releaseReportedAt = monotonicMs;

@@ -124,6 +124,7 @@ export const jobRecord: Schema<JobRecord> = v.object({
   states: v.exactOptional(v.pipe(v.string(), v.regex(/^[a-z]+$/u), v.maxLength(MAX_JOB_OCCURRENCES))),
   keepMs: v.exactOptional(count),
   period: v.exactOptional(v.strictTuple([count, jobTime])),
+  replacedRun: v.exactOptional(count),
 });
 const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });
 const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));

@@ -1,6 +1,6 @@
 /** The schemas of the messages in src/ports/job-messages.ts. */
 import * as v from "valibot";
-import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS, SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
+import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS, MAX_SNAPSHOT_PART_RECORDS } from "../base/limits.ts";
 import type { JobReply, JobRequest, SnapshotMessage, SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import { DENIAL_CAUSES, type JobOperation, type JobResult } from "../job-records/operation.ts";
 import { RUN_OUTCOMES, RUN_STATES } from "../job-records/table.ts";
@@ -66,7 +66,7 @@ export function snapshotPartOf(message: Schema<SnapshotMessage>): Schema<Snapsho
     kind: v.literal("snapshotPart"),
     transfer: integer,
     offset: count,
-    jobs: list(jobRecord, 1, SNAPSHOT_PART_RECORDS),
+    jobs: list(jobRecord, 1, MAX_SNAPSHOT_PART_RECORDS),
     message: v.exactOptional(message),
   });
 }

@@ -95,6 +95,54 @@ describe("the outcome of a run", () => {
     expect(eventsOf(pods, "jobEnded")).toMatchObject([{ outcome: "succeeded" }, { outcome: "interrupted" }]);
   });
 
+  async function runNext(pods: JobPods, pod: number, schedule: () => CallOptions): Promise<void> {
+    while ((await pods.run(pod, { ...schedule(), outcome: "succeeded" })) !== "started") await pods.world.run(D / 4);
+  }
+
+  it.each(["process", "pod"])("is counted if its %s crashes and the next run has no due time either", async (crash) => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, runner = 1] = pods.byRole;
+    await pods.run(runner, { workMs: HOUR_MS });
+    await crashes[crash]?.(pods, runner);
+    await runNext(pods, leader, () => ({}));
+    await pods.world.run(8 * D);
+    expect(eventsOf(pods, "jobEnded")).toMatchObject([{ outcome: "succeeded" }, { outcome: "interrupted" }]);
+  });
+
+  it("is interrupted if its sidecar restarts only after the next occurrence has started", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, runner = 1] = pods.byRole;
+    await pods.run(runner, { dueAt: pods.now(), workMs: HOUR_MS });
+    await pods.world.run(2 * D);
+    await pods.world.kill(runner);
+    await runNext(pods, leader, () => ({ dueAt: pods.now() }));
+    await pods.world.start(runner);
+    await pods.world.run(8 * D);
+    expect(pods.records(leader)).toMatchObject([{ states: "is" }]);
+  });
+
+  it("is recorded although the only pod shuts down while it waits for another batch", async () => {
+    const pods = await JobPods.start(1);
+    await pods.run(0, { dueAt: pods.now(), workMs: D, outcome: "succeeded" });
+    await pods.world.run(D - 100);
+    pods.world.syncMs = () => 200;
+    pods.call(0, { lock: "another" });
+    await pods.world.run(100);
+    await pods.replace(0);
+    expect(listed(pods).find(({ name }) => name === "report")).toMatchObject({ outcome: "succeeded" });
+  });
+
+  it("is recorded if a 0.6.0 leader has only confirmed the claim (J13)", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, runner = 1] = pods.byRole;
+    pods.pretendRevision(leader, 4);
+    await pods.run(runner, { dueAt: pods.now(), workMs: D, outcome: "succeeded" });
+    await pods.world.run(2 * D);
+    pods.pretendRevision(leader, 5);
+    await pods.world.run(4 * D);
+    expect(eventsOf(pods, "jobEnded")).toMatchObject([{ outcome: "succeeded" }]);
+  });
+
   it("does not withdraw the occurrence if the release also ends the keep time", async () => {
     const pods = await JobPods.start(1);
     const dueAt = pods.now();

@@ -5,8 +5,8 @@
  * No timer is needed, because the core processes a heartbeat whenever there is a leader.
  */
 import type { Now } from "../../base/types.ts";
-import { stateOf } from "../../job-records/outcome.ts";
-import { isRunning } from "../../job-records/table.ts";
+import { isInProgress } from "../../job-records/outcome.ts";
+import { isRunning, type JobRecord } from "../../job-records/table.ts";
 import type { Core } from "../../raft/core.ts";
 import type { JobOperations } from "./operations.ts";
 
@@ -18,6 +18,8 @@ const CHECKS_FOR_SILENT_POD = 5;
 interface WatchedRun {
   readonly name: string;
   readonly pod: string;
+  /** The pod's sidecar process when this member, as the leader, first checked the run. */
+  bootId?: number;
   /** The number of consecutive checks that have found no sign of the run. */
   misses: number;
   isSubmitted: boolean;
@@ -39,24 +41,27 @@ export class AbandonedRuns {
     this.#intervalMs = intervalMs;
   }
 
+  /** Call it for every committed change, because the next run may replace the last one before a check. */
+  watch({ name, run, pod, state }: JobRecord): void {
+    if (run === null || !isRunning(state) || this.#runs.has(run)) return;
+    this.#runs.set(run, { name, pod, misses: 0, isSubmitted: false });
+  }
+
   checkIfDue(now: Now): void {
     const previous = (this.#lastCheck ??= now);
     if (now.monotonicMs - previous.monotonicMs < this.#intervalMs) return;
     this.#lastCheck = now;
     const { jobs } = this.#core;
-    for (const { name, run, pod, state } of jobs.records) {
-      if (run === null || !isRunning(state) || this.#runs.has(run)) continue;
-      this.#runs.set(run, { name, pod, misses: 0, isSubmitted: false });
-    }
+    for (const record of jobs.records) this.watch(record);
     const active = this.#operations.activeRuns();
     for (const [run, watched] of this.#runs) {
       const record = jobs.get(watched.name);
-      if (record === undefined || !isRunning(stateOf(record, run))) {
+      if (record === undefined || !isInProgress(record, run)) {
         this.#runs.delete(run);
         continue;
       }
       const isOwn = watched.pod === this.#podName;
-      const isMissing = isOwn ? !active.has(run) : this.#isSilentSince(watched.pod, previous);
+      const isMissing = isOwn ? !active.has(run) : this.#isOrphaned(watched, record.run === run, previous);
       watched.misses = isMissing ? watched.misses + 1 : 0;
       const isAbandoned = isOwn ? watched.misses >= CHECKS_FOR_OWN_RUN : this.#haveLocksExpired(watched.misses, now);
       if (isAbandoned) this.#interrupt(run, watched);
@@ -69,10 +74,17 @@ export class AbandonedRuns {
     return silentLeases >= CHECKS_FOR_SILENT_POD && now.monotonicMs >= this.#core.leadershipView().longGrantsEnd;
   }
 
-  #isSilentSince(pod: string, { holderMs }: Now): boolean {
+  /** Whether the run's pod has been silent since the previous check, or will not check the run itself. */
+  #isOrphaned(watched: WatchedRun, isLastRun: boolean, previous: Now): boolean {
     const { leading } = this.#core.leadershipView();
     if (leading === null) return false;
-    return leading.members.every(({ id, name }) => name !== pod || (leading.lastContactOf(id)?.at ?? -1) < holderMs);
+    return leading.members.every(({ id, name }) => {
+      const contact = name === watched.pod ? leading.lastContactOf(id) : null;
+      if (contact === null || contact.at < previous.holderMs) return true;
+      watched.bootId ??= contact.origin.bootId;
+      // A sidecar that has restarted can recognize only the last run as its own.
+      return !isLastRun && contact.origin.bootId !== watched.bootId;
+    });
   }
 
   #interrupt(run: number, watched: WatchedRun): void {

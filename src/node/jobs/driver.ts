@@ -97,7 +97,9 @@ export class JobDriver implements JobReplica {
         if (event.kind === "jobsDecided") this.#leader.onDecided(event.id, event.results, event.index);
       }
       for (const entry of apply) {
-        if (entry.kind === "noop" && entry.job !== undefined) operations.onRecordChanged(entry.job.record.name);
+        if (entry.kind !== "noop" || entry.job === undefined) continue;
+        this.#abandoned.watch(entry.job.record);
+        operations.onRecordChanged(entry.job.record.name);
       }
     }
     this.#abandoned.checkIfDue(now);

@@ -73,6 +73,11 @@ export class JobOperations {
     return this.#driver;
   }
 
+  /** Whether the leader has answered every operation that it supports. */
+  get isIdle(): boolean {
+    return this.#batch.length + this.#queue.length === 0;
+  }
+
   attach(driver: JobReplica | null): void {
     this.#driver = driver;
     this.#sent = null;

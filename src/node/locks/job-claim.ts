@@ -16,6 +16,7 @@ import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
 import type { JobRun, JobSkip, Obstacle, ReleaseMessage } from "../../ports/session.ts";
 import { denialOf, isRepeated } from "../../job-records/claim.ts";
 import type { Denial, JobClaim } from "../../job-records/operation.ts";
+import { isInProgress } from "../../job-records/outcome.ts";
 import { isRunning, type JobRecord, withoutDetails } from "../../job-records/table.ts";
 import {
   type Duplicate,
@@ -246,7 +247,9 @@ export class PendingJob {
     const { name, run, calledAt, dueAt } = this.#claim;
     const wallMs = this.#clientWallMs();
     const isWithdrawn = keepMs === 0 && outcome === undefined;
-    if (!isWithdrawn && this.recordsOutcome) {
+    // A 0.6.0 leader may only have confirmed a claim that its predecessor recorded as running (J13).
+    const record = this.#latest;
+    if (!isWithdrawn && (this.recordsOutcome || (record !== undefined && isInProgress(record, run)))) {
       const unreported = hold === null || hold.isDraining ? "interrupted" : "unknown";
       jobs.finish(name, run, outcome ?? unreported, Math.round(clock.monotonic() - this.#grantedAt));
     }

@@ -99,6 +99,24 @@ it("a merge keeps no failure that the other group may have retried and dropped (
   expect(isDuplicate(merged, claim(99, { dueAt: T, retryFailed: true }))).toBe(true);
 });
 
+it("a merge keeps no run whose delayed failure would let a successful retry start again (J5)", () => {
+  const [first, retry] = [claim(1, { dueAt: T }), claim(2, { dueAt: T, retryFailed: true })];
+  const record = recordOf(first, finish(1, "failed"), retry, finish(2, "succeeded"));
+  const merged = recordOf(first, { kind: "restore", record }, finish(1, "failed"));
+  expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
+});
+
+it("a merge adds the outcome of a run without an occurrence (J5)", () => {
+  const [running, ended] = [recordOf(claim(1)), recordOf(claim(1), finish(1, "succeeded"))];
+  expect([mergeRecords(running, ended), mergeRecords(ended, running)]).toEqual([ended, ended]);
+});
+
+it("a run without an occurrence can end once after later ones have replaced it (J11)", () => {
+  const before = [claim(1), claim(2), finish(2, "succeeded"), claim(3)];
+  expect(recordOf(...before)).toMatchObject({ run: 3, replacedRun: 1 });
+  for (const end of [finish(1, "failed"), amend(1, 0)]) expect(recordOf(...before, end)).toEqual(recordOf(claim(3)));
+});
+
 it("a forgotten job runs any occurrence, and its record can be evicted", () => {
   const runs = Array.from({ length: 12 }, (_, run) => claim(run, { dueAt: T + run, keepMs: DAY_MS }));
   const record = recordOf(...runs, { kind: "forget", name: "report" });

@@ -121,6 +121,7 @@ const jobRecords = (count: number): JobRecord[] =>
     states: "i".repeat(MAX_JOB_OCCURRENCES),
     keepMs: MAX,
     period: [MAX, MAX],
+    replacedRun: MAX,
   }));
 
 const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
@@ -281,6 +282,12 @@ describe("the largest job records", () => {
       job: { record, evicts: record.name },
     }));
     expect(bytesOf(append(entries))).toBeLessThan(MAX_APPEND_CHARACTERS);
+  });
+
+  it("are accepted in a snapshot part with as many as 0.6.0 sends", () => {
+    expect(bytesOf({ kind: "snapshotPart", transfer: MAX, offset: MAX, jobs: jobRecords(128) })).toBeLessThan(
+      MAX_FRAME_BYTES / 4,
+    );
   });
 
   it("fit in the first record of the WAL, with room for the identity and the hard state", () => {
