@@ -7,7 +7,7 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
-import type { HolderMs, Member, Now } from "../base/types.ts";
+import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -222,7 +222,9 @@ export class TenureNode {
     const replica = this.replicas.current;
     if (replica === null) return;
     const { core, groupId } = replica;
-    const ticketOutlook = (now: Now): TicketOutlook => ticketOutlookOf(groupId, core.ticket, this.#leaseManager, now);
+    let waitingSince: MonotonicMs | undefined;
+    const ticketOutlook = (now: Now): TicketOutlook =>
+      ticketOutlookOf(groupId, core.ticket, this.#leaseManager, (waitingSince ??= now.monotonicMs), now);
     const departure = await replica.leave(drainTimeoutMs, ticketOutlook);
     // A bootstrap with this pod's ticket was already under way, and has succeeded.
     if (this.replicas.current !== replica || this.replicas.isInTransition) return this.leave(drainTimeoutMs);

@@ -293,6 +293,7 @@ export class Replica {
       ticket: ticket.id,
       recoveryAt: ticket.recoveryAt,
       ticketPlan: core.ticketPlan(now),
+      expectsRevocation: core.expectsRevocation(now),
       probeIntervalMs: needsProbe ? recoveryTiming.probeIntervalMs : Infinity,
       isVacant: this.#holderWatch.vacantMs(now.monotonicMs) > 2 * node.timing.leaseDurationMs,
     };

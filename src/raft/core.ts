@@ -34,7 +34,7 @@ import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { observeOwnStall } from "./stalls.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
-import { isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
+import { expectsRevocation, isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
 import { runLeaderTasks, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
@@ -194,6 +194,11 @@ export class Core {
   /** Returns what a write of the Lease at `now` does with the tickets, or null if it must leave them as they are. */
   ticketPlan(now: Now): TicketPlan | null {
     return ticketPlanOf(this.#state, now);
+  }
+
+  /** Whether a write of the Lease that is not urgent should wait, because a revocation may be due in a moment. */
+  expectsRevocation(now: Now): boolean {
+    return expectsRevocation(this.#state, now);
   }
 
   /** Whether the change has to wait for a write of the Lease or for a waiver of tickets (see ticket-list.ts). */

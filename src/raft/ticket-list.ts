@@ -223,6 +223,20 @@ export function ticketPlanOf(state: CoreState, now: Now): TicketPlan | null {
   return { leadership: leadershipId(state, leadership), keep: namesOf(keep), publish, revoke, mustWrite };
 }
 
+/**
+ * Whether this leader may have to revoke a ticket in a moment, because its owner has missed a heartbeat or has not yet
+ * acknowledged any. Requests are serial, so a write that starts now would delay that revocation (R4).
+ */
+export function expectsRevocation(state: CoreState, now: Now): boolean {
+  const { leadership, self, timing } = state;
+  if (leadership === null) return false;
+  return outstandingTickets(state, leadership).some(({ ticket, owner }) => {
+    const silentMs = now.holderMs - (leadership.lease.ackedAt(owner) ?? -Infinity);
+    const isLate = silentMs >= UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs;
+    return owner !== self.id && isLate && !leadership.revoking.has(ticket);
+  });
+}
+
 /** Handles the success of a write that followed `plan` (R4). */
 export function onPlanWritten(state: CoreState, plan: TicketPlan): void {
   const { leadership } = state;

@@ -118,6 +118,14 @@ describe("an ineligible voter", () => {
     await world.until("the replacement holds the lock", () => world.holders().includes(3), 6_000);
   });
 
+  it("releases the group if it is terminated long after its pledge has expired", async () => {
+    const { world, voter } = await ineligibleFollower(3);
+    await loseAllBut(world, voter);
+    await world.run(20_000);
+    terminate(world, voter);
+    await world.until("the group is released", () => isReleased(world), 1_000);
+  });
+
   it("uses its ticket as soon as it becomes eligible", async () => {
     const { world, voter } = await ineligibleFollower(3);
     await loseAllBut(world, voter);

@@ -55,6 +55,17 @@ describe.each(Object.entries(DEGRADATIONS))("three voters, while %s", (_, delayM
   });
 });
 
+it.each([1, 2, 3])("fails over in 2 s while writes take 3 s, after renewal %i of the leader", async (renewals) => {
+  const world = await settled(3);
+  degradeApi(world, (request) => (request === "write" ? 3_000 : 750));
+  for (let renewal = 0; renewal < renewals; renewal += 1) {
+    const { object } = world.groupLease;
+    await world.until("the Lease is renewed", () => world.groupLease.object !== object);
+  }
+  await world.kill(world.leader(), "lost");
+  expect(await leaderlessMs(world, 15_000)).toBeLessThanOrEqual(2_000);
+});
+
 describe.each([2, 3])("the leader's node of %i pods stalls and then dies with all pods but one", (size) => {
   async function stalling(): Promise<{ world: NodeWorld; survivor: number; stall: (ms: number) => Promise<void> }> {
     const world = await settled(size);

@@ -38,6 +38,8 @@ export interface LocalGroup {
   readonly recoveryAt: MonotonicMs;
   /** Null unless this node is a Raft leader that may change the published tickets. */
   readonly ticketPlan: TicketPlan | null;
+  /** This Raft leader may have to revoke a ticket in a moment, so writes that are not urgent wait (R4). */
+  readonly expectsRevocation: boolean;
   /** How often a Raft leader writes to detect an API server outage in time (R5), or Infinity if it need not. */
   readonly probeIntervalMs: number;
   /** The default lock has been without a holder for longer than a failover takes. */
@@ -103,6 +105,8 @@ const LEADERLESS_READ_INTERVAL_MS = 1_000;
  * ceiling.
  */
 const MIN_WRITE_INTERVAL_MS = 1_000;
+/** How often a postponed write is reconsidered. No event signals that a late voter has responded. */
+const POSTPONED_WRITE_INTERVAL_MS = 100;
 
 export function decide(input: PolicyInput, now: Now): Decision {
   const { observed, retryAt } = input;
@@ -125,7 +129,9 @@ export function decide(input: PolicyInput, now: Now): Decision {
  */
 function nextReadAt({ group, durationMs, random, observed }: ObservedInput): MonotonicMs {
   const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
-  const isLeaderless = group === null || group.role === "leaderless";
+  // A new leader's first write fails unless it has read its predecessor's last one.
+  const isTakingOver = group?.expectsRevocation === true && group.leader !== observed.object?.record?.leader;
+  const isLeaderless = group === null || group.role === "leaderless" || isTakingOver;
   const refreshAt = group?.isVoter === true ? observed.tokenCachedUntil : Infinity;
   if (!isLeaderless && refreshAt <= observed.lastResponseAt + tenthMs) return monotonicMs(refreshAt);
   const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
@@ -136,6 +142,7 @@ function nextReadAt({ group, durationMs, random, observed }: ObservedInput): Mon
 function upcomingDeadlines({ group, observed, clockDrift }: ObservedInput, now: Now): readonly number[] {
   const record = observed.object?.record;
   if (group === null || record?.groupId !== group.groupId || group.role === "follower") return [];
+  if (group.expectsRevocation) return [now.monotonicMs + POSTPONED_WRITE_INTERVAL_MS];
   const firstSeenAt = now.monotonicMs - (now.holderMs - observed.firstSeenAt);
   const deadlines =
     group.role === "leader"
@@ -208,11 +215,11 @@ function isRenewalDue(
   // A restarted pod cannot tell the age of the version, but may have learned the expiry from its peers.
   const leftMs = group.expiresAt === null ? 0 : group.expiresAt - now.holderMs;
   if (group.role === "follower") return leftMs <= usableMs / 4 || ageMs >= usableMs / 2;
+  if (needsTicketWrite(group.ticketPlan, record) || leftMs <= usableMs / 2) return true;
+  if (group.expectsRevocation) return false;
   const { holder, isVacant } = group;
   const isNewHolder = holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
   return (
-    needsTicketWrite(group.ticketPlan, record) ||
-    leftMs <= usableMs / 2 ||
     group.leader !== record.leader ||
     ageMs >= renewalIntervalMs(group, record, clockDrift) ||
     // An early probe refreshes the token as well as a read would, and saves that request.

@@ -18,6 +18,7 @@ const GROUP: LocalGroup = {
   ticket: "own",
   recoveryAt: monotonicMs(0),
   ticketPlan: null,
+  expectsRevocation: false,
   isVoter: true,
   probeIntervalMs: Infinity,
   isVacant: false,

@@ -37,6 +37,7 @@ const LEADER: LocalGroup = {
   ticket: "own",
   recoveryAt: monotonicMs(0),
   ticketPlan: null,
+  expectsRevocation: false,
   isVoter: true,
   probeIntervalMs: Infinity,
   isVacant: false,
