@@ -66,11 +66,11 @@ export class LockStateMachine {
     this.#timing = lockTimingOf(options.timing);
     this.#limits = options.limits ?? LOCK_LIMITS;
     this.#recordedKeeps = new RecordedKeeps(options.core);
+    const { startedAt } = options;
     this.#member =
-      predecessor === undefined ? new LockMember(this.#timing, this.#limits, options.startedAt) : predecessor.#member;
-    if (predecessor === undefined) return;
-    predecessor.#hasSuccessor = true;
-    this.#member.enterRecoveredGroup(options.startedAt);
+      predecessor === undefined
+        ? new LockMember(this.#timing, this.#limits, startedAt)
+        : predecessor.#passOn(startedAt);
   }
 
   /** @param isBatched if true, nothing is reported or granted until a later step, which the caller must make. */
@@ -175,6 +175,12 @@ export class LockStateMachine {
   /** Lists the locks of the whole group, or returns null if this node does not lead. */
   table(now: LockTime): readonly LockListing[] | null {
     return this.#leader?.list(now) ?? null;
+  }
+
+  #passOn(startedAt: Now): LockMember {
+    this.#hasSuccessor = true;
+    this.#member.enterRecoveredGroup(startedAt);
+    return this.#member;
   }
 
   /** Creates and discards the leader's side as the core gains and loses leadership, and transfers the table. */

@@ -117,7 +117,7 @@ export const lockUpdateSchema: Schema<LockUpdate> = v.object({
   baseSeq: count,
   ackedReportAt: v.nullable(timestamp),
   origin: originTimestamp,
-  ttlMs: ttlMs,
+  ttlMs,
   graceMs: v.nullable(ttlMs),
   rows: rowsOf(updateRow),
   shares: v.exactOptional(list(shareUpdateRow, 0, MAX_LOCK_ROWS)),

@@ -6,7 +6,7 @@
  * handover, because members report their requests to every new leader.
  */
 import { present } from "../../base/assert.ts";
-import { monotonicMs, type Now } from "../../base/types.ts";
+import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { PermitReportRow } from "../message.ts";
 import { ArrivalOrder } from "./arrival-order.ts";
 import type { IsResponsive, LockEntry, RequestedPermit } from "./lock-set.ts";

@@ -1,6 +1,7 @@
 /**
- * A member's state of one lock (LocalLock) and of one client's share of a set (LocalShare): the local holder and
- * waiters, and the leader's latest response. LockMember drives the transitions.
+ * A member's state of one lock (LocalLock), of one client's share of a set (LocalShare) and of one request for a
+ * permit (LocalPermit): the local holder and waiters, and the leader's latest response. LockMember drives the
+ * transitions.
  *
  * A hold expires on the holder clock (N1). Every deadline that is issued to a client is recorded, because the client
  * may act until then even if the hold ends earlier.
@@ -9,16 +10,16 @@ import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
-import { type LockInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
+import { type LockInterest, type PermitInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
 import {
   encodeRowRecipient,
   type LockReportRow,
   type LockUpdateRow,
+  type PermitUpdateRow,
   type ShareReportRow,
   type ShareUpdateRow,
 } from "../message.ts";
 import type { LeaderSession } from "./leader-session.ts";
-import type { LocalPermit } from "./local-permits.ts";
 import { dropFromGroup, issuedDeadlineOf, type RenewedHold } from "./renewal-group.ts";
 
 /** The subject of one row in a report. */
@@ -381,5 +382,21 @@ export class LocalShare {
     if (this.#row === null) return "unknown";
     if (this.#row.refused) return "too-many-locks";
     return this.#row.size === null || this.#row.size === this.id.size ? "waiting" : "other-size";
+  }
+}
+
+export class LocalPermit {
+  /** Identifies the request to the leader. This sidecar process never uses it again. */
+  readonly id: number;
+  /** Null once the request has been granted or cancelled. */
+  interest: PermitInterest | null;
+  grant: { readonly name: string; readonly token: FencingToken } | null = null;
+  /** The current leader's response, if it has not granted a permit at once. */
+  response: PermitUpdateRow | null = null;
+  wasReported = false;
+
+  constructor(id: number, interest: PermitInterest | null) {
+    this.id = id;
+    this.interest = interest;
   }
 }

@@ -2,29 +2,13 @@
  * The requests of this pod's clients for one permit of a semaphore. Each is reported to the leader as one row, however
  * many permits there are. A permit is one of the semaphore's slots, and becomes an ordinary hold once it is granted.
  */
-import type { FencingToken, Now } from "../../base/types.ts";
+import type { Now } from "../../base/types.ts";
 import type { LockOutbox, PermitStatus } from "../effect.ts";
 import { keyOf, type PermitInterest, topicOf } from "../interest.ts";
 import type { PermitReportRow, PermitUpdateRow } from "../message.ts";
 import { setOf } from "../name.ts";
 import type { LeaderSession } from "./leader-session.ts";
-import type { LocalGrantee, LocalLock, ReportItem } from "./local-lock.ts";
-
-export class LocalPermit {
-  /** Identifies the request to the leader. This sidecar process never uses it again. */
-  readonly id: number;
-  /** Null once the request has been granted or cancelled. */
-  interest: PermitInterest | null;
-  grant: { readonly name: string; readonly token: FencingToken } | null = null;
-  /** The current leader's response, if it has not granted a permit at once. */
-  response: PermitUpdateRow | null = null;
-  wasReported = false;
-
-  constructor(id: number, interest: PermitInterest | null) {
-    this.id = id;
-    this.interest = interest;
-  }
-}
+import { type LocalGrantee, type LocalLock, LocalPermit, type ReportItem } from "./local-lock.ts";
 
 export class LocalPermits {
   /** By `keyOf`. A request that has been granted stays until its client cancels it. */

@@ -289,7 +289,7 @@ describe("protocol versions", () => {
 
   it("names both versions and the fix, in a message that is correct at either end", () => {
     const advice = "run the same version of tenure in every pod of the group";
-    const messageOf = (decode: (body: Buffer) => unknown, value: object): string => {
+    const errorOf = (decode: (body: Buffer) => unknown, value: object): string => {
       try {
         decode(Buffer.from(JSON.stringify(value)));
         return "nothing";
@@ -298,15 +298,15 @@ describe("protocol versions", () => {
       }
     };
     const later = { ...hello, protocol: 5, version: "0.9.0" };
-    expect(messageOf(decodeHello, later)).toBe(
+    expect(errorOf(decodeHello, later)).toBe(
       `the dialler (tenure "0.9.0") uses protocol 5, but the acceptor uses ${PROTOCOL}: ${advice}`,
     );
-    expect(messageOf(decodeHandshakeResponse, { ...later, kind: "welcome" })).toBe(
+    expect(errorOf(decodeHandshakeResponse, { ...later, kind: "welcome" })).toBe(
       `the acceptor (tenure "0.9.0") uses protocol 5, but the dialler uses ${PROTOCOL}: ${advice}`,
     );
     const strange = { magic: "tenure", protocol: "x".repeat(9_000), version: "y".repeat(9_000) };
-    expect(messageOf(decodeHello, strange).length).toBeLessThan(MAX_REJECTION_REASON_LENGTH);
-    expect(messageOf(decodeHello, { magic: "tenure" })).toContain("the dialler uses protocol none");
+    expect(errorOf(decodeHello, strange).length).toBeLessThan(MAX_REJECTION_REASON_LENGTH);
+    expect(errorOf(decodeHello, { magic: "tenure" })).toContain("the dialler uses protocol none");
   });
 });
 
