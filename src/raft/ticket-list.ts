@@ -224,14 +224,15 @@ export function ticketPlanOf(state: CoreState, now: Now): TicketPlan | null {
 }
 
 /**
- * Whether this leader may have to revoke a ticket in a moment, because its owner has missed a heartbeat or has not yet
- * acknowledged any. Requests are serial, so a write that starts now would delay that revocation (R4).
+ * Whether this leader may have to revoke a ticket in a moment, because its owner has been silent for two heartbeats or
+ * has never replied. Requests are serial, so a write that starts now would delay that revocation (R4).
  */
 export function expectsRevocation(state: CoreState, now: Now): boolean {
   const { leadership, self, timing } = state;
   if (leadership === null) return false;
   return outstandingTickets(state, leadership).some(({ ticket, owner }) => {
-    const silentMs = now.holderMs - (leadership.lease.ackedAt(owner) ?? -Infinity);
+    // Any reply counts, so that an owner whose replies are steadily late does not postpone the writes forever.
+    const silentMs = now.monotonicMs - (leadership.progress.get(owner)?.lastContactAt ?? -Infinity);
     const isLate = silentMs >= UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs;
     return owner !== self.id && isLate && !leadership.revoking.has(ticket);
   });

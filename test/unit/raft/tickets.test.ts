@@ -8,7 +8,7 @@ import type { PledgeReply, PledgeRequest } from "../../../src/raft/message.ts";
 import type { TicketPolicy } from "../../../src/raft/ticket-state.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { CoreFixture, type CoreFixtureOptions, only } from "../../support/core-fixture.ts";
-import { baseOf, votersOf } from "../../support/entries.ts";
+import { baseOf, nowOf, votersOf } from "../../support/entries.ts";
 import { appendReply, appendRequest, voteReply } from "../../support/messages.ts";
 import { D, H, TIMING, U } from "../../support/timing.ts";
 
@@ -184,6 +184,15 @@ describe("revocation (R4)", () => {
     node.writeLease();
     expect(listed(node)).toEqual([ticketOf(0), ticketOf(1)]);
     expect(node.core.isChangeBlocked({ kind: "remove", id: memberAt(2).id })).toBe(false);
+  });
+
+  it("is expected while an owner is silent, but not while its replies are merely late", () => {
+    const node = leader();
+    const { round } = node.lastAppendTo(2);
+    run(node, 2 * H, [1]);
+    expect(node.core.expectsRevocation(nowOf(node.nowMs))).toBe(true);
+    node.receive(2, appendReply(node.view.term, { round }));
+    expect(node.core.expectsRevocation(nowOf(node.nowMs))).toBe(false);
   });
 
   it("is called off if the owner responds before the write", () => {
