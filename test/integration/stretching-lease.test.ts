@@ -260,3 +260,15 @@ describe("under a stretched lease", () => {
     expect(world.clock.nowMs - fromMs).toBeGreaterThan(3 * USABLE_TTL_MS);
   });
 });
+
+it.each(["leader", "follower"])("an occurrence outwaits the stretched lock of a crashed %s", async (role) => {
+  const pods = new JobPods(await settled(3));
+  const { world } = pods;
+  await stallLeader(world);
+  await world.run(D);
+  const [leader = 0, follower = 1, other = 2] = pods.byRole;
+  const holder = role === "leader" ? leader : follower;
+  expect(await pods.run(holder, { dueAt: pods.now(), workMs: 100 * D })).toBe("started");
+  await world.kill(holder, "lost");
+  expect(await pods.run(other, { dueAt: pods.now(other), timeoutMs: 20 * D })).toBe("started");
+});

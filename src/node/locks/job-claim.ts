@@ -7,10 +7,9 @@
 import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
-import type { LeaseTiming } from "../../lease/timing.ts";
+import { type LeaseTiming, namedLockTtlMs } from "../../lease/timing.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { isLockName } from "../../lock-protocol/name.ts";
-import { lockTimingOf } from "../../lock-protocol/timing.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
 import type { JobRun, JobSkip, Obstacle, ReleaseMessage } from "../../ports/session.ts";
@@ -51,8 +50,7 @@ export class JobClaims {
   readonly jobs: JobOperations;
   readonly observe: (event: NodeEvent) => void;
   readonly requests: Pick<PendingRequests, "release" | "drainCause" | "holdOf">;
-  /** The longest time for which a crashed holder keeps a lock from the next one. */
-  readonly jobWaitMs: number;
+  readonly #timing: LeaseTiming;
   readonly #maxParked: number;
   /** By lock name, oldest first. */
   readonly #parked = new Map<string, { readonly token: FencingToken; readonly job: PendingJob }>();
@@ -63,9 +61,15 @@ export class JobClaims {
     this.jobs = jobs;
     this.observe = observe;
     this.requests = requests;
-    // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
-    this.jobWaitMs = lockTimingOf(timing).ttlMs + timing.leaseDurationMs;
+    this.#timing = timing;
     this.#maxParked = limits.maxLockRequests;
+  }
+
+  /** The longest time for which a crashed holder keeps a lock from the next one. It stretches with the lease (L9). */
+  get jobWaitMs(): number {
+    const leaseMs = Math.max(this.#timing.leaseDurationMs, this.jobs.driver?.leadership().largestPromiseMs ?? 0);
+    // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
+    return namedLockTtlMs(leaseMs) + leaseMs;
   }
 
   open(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
@@ -105,6 +109,8 @@ export class PendingJob {
   #onChange: (() => void) | null;
   #attempt: Attempt | null = null;
   #grantedAt = 0;
+  /** The longest `jobWaitMs` so far, because a lock keeps its TTL when the lease shrinks again. */
+  #longestWaitMs = 0;
   /** The pod that holds the lock, and since when this request has known that. */
   #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
 
@@ -274,7 +280,8 @@ export class PendingJob {
 
   /** How long the request waits for a lock that one pod holds. */
   #patienceMs(): number {
-    const { jobs, jobWaitMs } = this.#host;
+    const { jobs } = this.#host;
+    const jobWaitMs = (this.#longestWaitMs = Math.max(this.#longestWaitMs, this.#host.jobWaitMs));
     // A claim of its own is not given up just because a duplicate has the lock.
     if (this.#mayBeClaimed) return jobWaitMs;
     if (jobs.driver?.isMixed === true) return 0;
