@@ -6,6 +6,7 @@ export type Model =
   | "group-lease"
   | "named-locks"
   | "recovery-tickets"
+  | "async-writes"
   | "bootstrap-wait"
   | "job-retries"
   | "jobs"
@@ -68,6 +69,7 @@ const casesOf =
   });
 
 export const tickets = casesOf("recovery-tickets", "tickets");
+export const asyncWrites = casesOf("async-writes", "async writes");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
 export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
