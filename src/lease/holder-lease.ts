@@ -112,6 +112,11 @@ export class HolderLease {
     return this.#acked.get(member)?.stretch ?? 1;
   }
 
+  /** Returns the part of `ackedStretch` that the lease rests on. The leader can wait no longer for this member. */
+  durableStretch(member: MemberId): number {
+    return this.#acked.get(member)?.durableStretch ?? 1;
+  }
+
   /** Discards rounds that are too old to extend the lease. The newest round is always kept. */
   discardRoundsBefore(cutoff: HolderMs): void {
     while (this.#openRounds.length > 1 && (this.#openRounds[0]?.sentAt ?? cutoff) < cutoff) this.#openRounds.shift();

@@ -95,9 +95,9 @@ function isUnresponsive(state: CoreState, leadership: Leadership, id: MemberId, 
   return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
 }
 
-/** One heartbeat interval, stretched like the member's promise (L9), so that a stalling voter keeps its ticket. */
+/** One heartbeat interval, stretched like the member's durable promise (L9), so a stalling voter keeps its ticket. */
 function toleratedDelayMs({ timing }: CoreState, { lease }: Leadership, id: MemberId): number {
-  return timing.heartbeatIntervalMs * lease.ackedStretch(id);
+  return timing.heartbeatIntervalMs * lease.durableStretch(id);
 }
 
 /** Two voters rely on their promises alone, and fail over after D. */

@@ -29,8 +29,8 @@ export interface PeerView {
    * a delayed reply.
    */
   readonly ackedRoundSentAt: HolderMs | null;
-  /** The factor by which that round stretched the lease (L9), or 1 if there is none. */
-  readonly ackedStretch: number;
+  /** The factor by which that acknowledgement stretches the lease (L9), or 1 if there is none. */
+  readonly durableStretch: number;
   /** Whether the member has acknowledged the latest round. */
   readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
@@ -117,10 +117,10 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     peers: progress.map(
       ({ member, match: matchIndex, lastContactAt, eligible, wantsLock, hasClientId, priority, leaving, isLegacy }) => {
         const ackedRoundSentAt = leadership?.lease.ackedAt(member.id) ?? null;
-        const ackedStretch = leadership?.lease.ackedStretch(member.id) ?? 1;
+        const durableStretch = leadership?.lease.durableStretch(member.id) ?? 1;
         const hasAckedLatestRound = ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt;
         const status = { eligible, wantsLock, hasClientId, priority, leaving, isLegacy };
-        return { member, matchIndex, lastContactAt, ackedRoundSentAt, ackedStretch, hasAckedLatestRound, ...status };
+        return { member, matchIndex, lastContactAt, ackedRoundSentAt, durableStretch, hasAckedLatestRound, ...status };
       },
     ),
     hasBacklog: hasBacklog(state, now),

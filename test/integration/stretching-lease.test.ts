@@ -191,6 +191,19 @@ describe("under a stretched lease", () => {
     expect(world.holders()).toEqual([survivor]);
   });
 
+  it("a pair keeps its tenure if the follower dies before it has persisted the stretch", async () => {
+    const world = await settled(2);
+    const [leader, follower] = [world.leader(), world.follower()];
+    world.syncMs = (pod) => (pod === leader ? 0 : 900);
+    await stallLeader(world, 700);
+    await world.kill(follower, "lost");
+    world.syncMs = () => 0;
+    for (let nth = 0; nth < 200; nth += 1) {
+      expect(world.holders()).toEqual([leader]);
+      await world.run(50);
+    }
+  });
+
   it("a handover waits for a slow successor instead of forcing an election", async () => {
     const world = await settled(3);
     await stallLeader(world);

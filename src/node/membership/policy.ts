@@ -70,8 +70,8 @@ export function nextChange(input: MembershipInput): MemberChange | null {
  */
 function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | null {
   if (view.hasBacklog) return null;
-  const timeoutOf = ({ matchIndex, ackedStretch }: PeerState): number =>
-    ackedStretch * (matchIndex < view.lastIndex ? syncTimeoutMs(timing) : responseTimeoutMs(timing));
+  const timeoutOf = ({ matchIndex, durableStretch }: PeerState): number =>
+    durableStretch * (matchIndex < view.lastIndex ? syncTimeoutMs(timing) : responseTimeoutMs(timing));
   const unresponsive = voters.filter((voter) => voter.sinceContactMs > timeoutOf(voter));
   const [longest] = unresponsive.toSorted((a, b) => b.sinceContactMs - a.sinceContactMs);
   return longest !== undefined && canDrop(voters, longest) ? { kind: "demote", id: longest.member.id } : null;

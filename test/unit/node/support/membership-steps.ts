@@ -101,7 +101,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         matchIndex,
         lastContactAt,
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
-        ackedStretch: 1,
+        durableStretch: 1,
         hasAckedLatestRound: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
         wantsLock: true,
