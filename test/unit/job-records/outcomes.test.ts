@@ -106,6 +106,13 @@ it("a merge keeps no run whose delayed failure would let a successful retry star
   expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
 });
 
+it("a merge prefers a successful retry to a first run that was inferred to be interrupted (J5)", () => {
+  const [first, retry] = [claim(1, { dueAt: T }), claim(2, { dueAt: T, retryFailed: true })];
+  const record = recordOf(first, finish(1, "failed"), retry, finish(2, "succeeded"));
+  const merged = recordOf(first, finish(1, "interrupted"), { kind: "restore", record }, finish(1, "failed"));
+  expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
+});
+
 it("a merge adds the outcome of a run without an occurrence (J5)", () => {
   const [running, ended] = [recordOf(claim(1)), recordOf(claim(1), finish(1, "succeeded"))];
   expect([mergeRecords(running, ended), mergeRecords(ended, running)]).toEqual([ended, ended]);
