@@ -1,7 +1,8 @@
 /**
  * The summary of named locks in `status`. Locks that have waiters but no holder come first, then contended locks. All
- * others with a common prefix such as `orders/` share one row.
+ * others with a common prefix such as `orders/` share one row, and so do the slots of a full semaphore.
  */
+import { present } from "../base/assert.ts";
 import type { GroupLock, LockListResponse } from "../ports/named-locks.ts";
 import { formatElapsed } from "./format.ts";
 
@@ -16,23 +17,34 @@ const SHOWN_PODS = 3;
 export function lockRows({ locks, held, self }: LockListResponse): readonly (readonly string[])[] {
   const all =
     locks ?? held.map(({ name, token }) => ({ name, holder: self, token, keptMs: 0, waiting: [] }) satisfies GroupLock);
-  const sets = Map.groupBy(all, (lock) =>
-    isContended(lock) ? lock.name : lock.name.slice(0, lock.name.lastIndexOf("/") + 1) || lock.name,
-  );
-  const rows = [...sets].map(([name, members]) => {
-    const [first] = members;
-    const isSingle = members.length === 1 && first !== undefined;
-    return {
-      urgency: members.some(isUnserved) ? 2 : Number(members.some(isContended)),
-      cells: isSingle ? rowOf(first) : [`${name} (${members.length})`, holdersOf(members), waitersOf(members)],
-    };
-  });
+  const rows = [...Map.groupBy(all, rowKeyOf).values()].map((members) => ({
+    urgency: members.some(isUnserved) ? 2 : Number(members.some(isContended)),
+    cells: cellsOf(members),
+  }));
   const sorted = rows.toSorted((a, b) => b.urgency - a.urgency);
   const more = sorted.length - SHOWN_ROWS;
   return [
     ...sorted.slice(0, SHOWN_ROWS).map(({ cells }) => cells),
     ...(more > 0 ? [[`and ${more} more`, "", ""]] : []),
   ];
+}
+
+/** The slots of a semaphore are numbered, and have the same waiters with the same waiting times. */
+function rowKeyOf(lock: GroupLock): string {
+  const { name, waiting } = lock;
+  if (!isContended(lock)) return prefixOf(name);
+  return `${/\/\d+$/u.test(name) ? prefixOf(name) : name}\n${JSON.stringify(waiting)}`;
+}
+
+function prefixOf(name: string): string {
+  return name.slice(0, name.lastIndexOf("/") + 1) || name;
+}
+
+function cellsOf(members: readonly GroupLock[]): readonly string[] {
+  const first = present(members[0], "a row must have a lock");
+  if (members.length === 1) return rowOf(first);
+  const waiters = isContended(first) ? waitsOf(first) : waitersOf(members);
+  return [`${prefixOf(first.name)} (${members.length})`, holdersOf(members), waiters];
 }
 
 function isContended({ holder, waiting }: GroupLock): boolean {
@@ -44,14 +56,15 @@ function isUnserved({ holder, keptMs, waiting }: GroupLock): boolean {
   return holder === null && keptMs === 0 && waiting.length > 0;
 }
 
-function rowOf({ name, holder, keptMs, waiting }: GroupLock): readonly string[] {
+function rowOf(lock: GroupLock): readonly string[] {
+  const { name, holder, keptMs } = lock;
+  return [name, holder ?? (keptMs > 0 ? `none (kept for ${formatElapsed(keptMs)})` : "none"), waitsOf(lock)];
+}
+
+function waitsOf({ waiting }: GroupLock): string {
   const pods = waiting.slice(0, SHOWN_PODS).map((pod) => `${pod.name} (${formatElapsed(pod.waitedMs)})`);
   const more = waiting.length > SHOWN_PODS ? [`and ${waiting.length - SHOWN_PODS} more`] : [];
-  return [
-    name,
-    holder ?? (keptMs > 0 ? `none (kept for ${formatElapsed(keptMs)})` : "none"),
-    [...pods, ...more].join(", ") || "-",
-  ];
+  return [...pods, ...more].join(", ") || "-";
 }
 
 /** The number of locks per pod, such as `app-0 22, app-1 21`. */

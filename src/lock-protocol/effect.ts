@@ -163,8 +163,8 @@ export interface LockListing {
   readonly holder: { readonly name: string; readonly token: FencingToken } | null;
   /** The remaining keep time. */
   readonly keptMs: number;
-  /** The waiting pods, longest wait first. */
-  readonly waiting: readonly { readonly name: string; readonly waitedMs: number }[];
+  /** The waiting pods, longest wait first. A pod that waits for a permit is listed for each slot that it accepts. */
+  readonly waiting: readonly { readonly name: string; readonly waitedMs: number; readonly isForPermit?: true }[];
 }
 
 /** The number of entries that the member's side and the leader's side retain. */

@@ -1,6 +1,10 @@
 /** Requests for one permit of a semaphore, through sessions of a simulated group. */
 import { describe, expect, it } from "vitest";
 import { MAX_PERMITS } from "../../src/base/limits.ts";
+import { lockRows } from "../../src/cli/locks.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOperator } from "../../src/node/services/operator.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
 import { MIN_REVISION_PERMITS } from "../../src/ports/transport.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
@@ -157,6 +161,47 @@ describe("a request for a permit", () => {
     world.node(follower).peers.recordHandshake(world.self(leader), program, world.clock.now().monotonicMs);
     b.send(permit(1));
     expect(b.all("denied")).toMatchObject([{ id: 1, reason: "old-version" }]);
+  });
+});
+
+describe("the waiters of a semaphore", () => {
+  const lockCounts = ({ world }: LockPods) => {
+    const node = world.node(world.leader());
+    return new NodeOverview(node, new NodeApplication(node)).sample().locks;
+  };
+
+  it("are listed by the leader once per pod, and counted once each in the group's list", async () => {
+    const { pods, world, b, c } = await startFull();
+    const [leader = 0, first = 0, second = 0] = pods.byRole;
+    b.send(permit(1), permit(2));
+    await world.run(D);
+    c.send(permit(1));
+    await world.run(D);
+    const waiting = [{ name: `app-${first}` }, { name: `app-${second}` }];
+    const list = pods.locks(leader).list();
+    expect(list.locks).toMatchObject([0, 1].map((slot) => ({ name: `exports/${slot}`, waiting })));
+    expect(lockRows(list)).toEqual([
+      ["exports/ (2)", `app-${leader} 2`, expect.stringMatching(`^app-${first} \\(.+\\), app-${second} \\(.+\\)$`)],
+    ]);
+    expect(lockCounts(pods)).toEqual({ held: 2, kept: 0, wanted: 0 });
+    const [operator] = pods.byRole.map((pod) => new NodeOperator(world.node(pod)));
+    const listing = operator?.locks("exports");
+    await world.run(D);
+    const counts = (await listing)?.locks.map(({ name, waiters }) => [name, waiters] as const) ?? [];
+    expect(Object.fromEntries(counts)).toEqual({ "exports/": 3, "exports/0": 0, "exports/1": 0 });
+  });
+
+  it("make a permit wanted while it cannot be granted", async () => {
+    const pods = await LockPods.start(3);
+    const { world } = pods;
+    const [leader = 0, follower = 0] = pods.byRole;
+    const client = new SessionClient(pods, follower, "shop");
+    await world.kill(leader);
+    client.send(permit(1, 8));
+    const wanted = () => pods.locks(follower).list().locks ?? pods.locks(3 - leader - follower).list().locks ?? [];
+    await world.until("a lock is listed", () => wanted().length > 0);
+    expect(wanted()).toMatchObject([{ name: "exports/0", holder: null, waiting: [{ name: `app-${follower}` }] }]);
+    expect(lockCounts(pods)).toEqual({ held: 0, kept: 0, wanted: 1 });
   });
 });
 

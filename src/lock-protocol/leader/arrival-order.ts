@@ -40,6 +40,10 @@ export class ArrivalOrder<Item extends { readonly since: number }> {
     if (this.#cursor === link) this.#cursor = link.previous;
   }
 
+  *[Symbol.iterator](): Iterator<Item> {
+    for (let link = this.#first; link !== null; link = link.next) yield link.item;
+  }
+
   /** Returns the longest waiter that matches. */
   find(matches: (item: Item) => boolean): Item | undefined {
     for (let link = this.#first; link !== null; link = link.next) if (matches(link.item)) return link.item;

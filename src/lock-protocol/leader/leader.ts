@@ -213,22 +213,35 @@ export class LockLeader {
 
   list(now: LockTime): readonly LockListing[] {
     const listings: LockListing[] = [];
+    const permitWaiters = this.#permits.waitersBySlot();
+    const waitingForPermit = (name: string): LockListing["waiting"] =>
+      (permitWaiters.get(name) ?? []).map(({ session, since }) => ({
+        name: session.member.name,
+        waitedMs: now.monotonicMs - since,
+        isForPermit: true,
+      }));
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, waiters } = lock;
       // A client that requests a share counts as a waiter for every free partition of the set.
       const requesters =
         set.isRequested(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
-      const waiting = [...waiters.ordered, ...requesters]
-        .flatMap(({ session, since }) => (since === null ? [] : [{ name: session.member.name, since }]))
-        .toSorted((a, b) => a.since - b.since);
+      const waitingByName = [...waiters.ordered, ...requesters].flatMap(({ session, since }) =>
+        since === null ? [] : [{ name: session.member.name, waitedMs: now.monotonicMs - since }],
+      );
+      const waiting = [...waitingByName, ...waitingForPermit(name)].toSorted((a, b) => b.waitedMs - a.waitedMs);
       const keptMs = kept === null ? 0 : Math.max(0, kept.until - now.monotonicMs);
       if (holder === null && keptMs === 0 && waiting.length === 0) continue;
       listings.push({
         name,
         holder: holder === null || token === null ? null : { name: holder.session.member.name, token },
         keptMs,
-        waiting: waiting.map((each) => ({ name: each.name, waitedMs: now.monotonicMs - each.since })),
+        waiting,
       });
+    }
+    // A slot enters the table only when this leader is able to grant it.
+    for (const name of permitWaiters.keys()) {
+      if (this.#table.get(name) !== undefined) continue;
+      listings.push({ name, holder: null, keptMs: 0, waiting: waitingForPermit(name) });
     }
     const { recordedKeeps } = this.#options;
     const listed = new Set(listings.map(({ name }) => name));

@@ -52,6 +52,31 @@ export class PermitQueues {
     return [...this.#queues.values()].reduce((sum, { waiters }) => sum + waiters.size, this.#granted.size);
   }
 
+  /**
+   * The longest waiter of each pod, by the name of each slot that the pod accepts. The slots after the first free one
+   * are left out, so the size of the result depends neither on the number of waiters nor on the number of free slots.
+   */
+  waitersBySlot(): Map<string, readonly RequestedPermit[]> {
+    const slots = new Map<string, readonly RequestedPermit[]>();
+    for (const { set, waiters } of this.#queues.values()) {
+      const pods = new Map<Session, { readonly first: PermitWaiter; size: number }>();
+      for (const waiter of waiters) {
+        if (waiter.isServed) continue;
+        const pod = pods.get(waiter.session);
+        if (pod === undefined) pods.set(waiter.session, { first: waiter, size: waiter.size });
+        else pod.size = Math.max(pod.size, waiter.size);
+      }
+      for (let slot = 0; ; slot += 1) {
+        const accepting = [...pods.values()].flatMap(({ first, size }) => (slot < size ? [first] : []));
+        if (accepting.length === 0) break;
+        slots.set(`${set}${slot}`, accepting);
+        const lock = this.#table.get(`${set}${slot}`);
+        if (!lock?.holder && !lock?.kept) break;
+      }
+    }
+    return slots;
+  }
+
   /** Registers or withdraws a request. Repeating it has no effect. */
   applyReport(session: Session, { id, request }: PermitReportRow, now: Now): void {
     const known = this.#waiters.get(session)?.get(id);

@@ -29,7 +29,10 @@ export function locksOfPod(
   return [...locks.values()];
 }
 
-/** The Raft leader's table, in which each waiting pod counts as one waiter. Empty on any other pod. */
+/**
+ * The Raft leader's table, in which each waiting pod counts as one waiter. Empty on any other pod. It omits the waiters
+ * for a permit, which their own pods report under the name of the set.
+ */
 export function locksOfTable(
   local: LocalLocks,
   isSelected: (name: string) => boolean,
@@ -38,6 +41,8 @@ export function locksOfTable(
   const table = local.table(now) ?? [];
   return table
     .filter(({ name }) => isSelected(name))
+    .map((row) => ({ ...row, waiting: row.waiting.filter(({ isForPermit }) => isForPermit !== true) }))
+    .filter(({ holder, keptMs, waiting }) => holder !== null || keptMs > 0 || waiting.length > 0)
     .map(({ name, holder, keptMs, waiting: [first, ...others] }) => ({
       name,
       ...NO_HOLD,
