@@ -1280,7 +1280,7 @@ components:
                 minimum: 0
               waiting:
                 type: array
-                description: The pods that are waiting for the lock, longest wait first.
+                description: The pods that are waiting for the lock or for a permit of its semaphore, longest wait first.
                 items:
                   type: object
                   additionalProperties: false
@@ -1473,6 +1473,9 @@ components:
                 The names of the voters that have a recovery ticket, and so can replace the group within seconds after
                 a loss of quorum. On a follower, a new ticket can take 10 s to appear.
               items: { type: string }
+            expectedRecoveryTickets:
+              type: integer
+              description: The number of voters that should have a recovery ticket, or 0 if the group uses none.
             bootstrap:
               type: [object, "null"]
               description: |

@@ -11,8 +11,11 @@ export function jobRows({ now, jobs }: JobListResponse, limit = Infinity): reado
   return [JOB_HEADERS, ...rows, ...(more > 0 ? [[`and ${more} more`, ...JOB_HEADERS.slice(1).fill("")]] : [])];
 }
 
-export function renderJobs(response: JobListResponse): string {
-  if (response.jobs.length === 0) return "no jobs are recorded";
+/** @param prefix the prefix by which the jobs have been selected */
+export function renderJobs(response: JobListResponse, prefix = ""): string {
+  if (response.jobs.length === 0) {
+    return prefix === "" ? "no jobs are recorded" : printable(`no job name starts with ${JSON.stringify(prefix)}`);
+  }
   return renderTable(jobRows(response).map((row) => row.map(printable))).join("\n");
 }
 

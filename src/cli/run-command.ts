@@ -135,7 +135,7 @@ async function showJobs(env: Environment, prefix: string, asJson: boolean): Prom
   const all = await callSidecar(env, "/jobs");
   const response = { ...all, jobs: all.jobs.filter(({ name }) => name.startsWith(prefix)) };
   if (prefix === "forget" && response.jobs.length === 0) return usageError("jobs forget requires the name of a job");
-  return print(asJson ? formatJson(response) : renderJobs(response));
+  return print(asJson ? formatJson(response) : renderJobs(response, prefix));
 }
 
 async function forgetJob(

@@ -2,9 +2,13 @@
 import type { ClusterResponse } from "../ports/application.ts";
 
 /** Returns null if the pod is in no group or is its only voter, or if the sidecar's version does not report tickets. */
-export function describeTickets({ groupLease: { recoveryTickets }, members }: ClusterResponse): string | null {
+export function describeTickets({ groupLease, members }: ClusterResponse): string | null {
+  const { recoveryTickets, expectedRecoveryTickets } = groupLease;
   const voters = members.filter(({ voter }) => voter).length;
   if (recoveryTickets === undefined || voters < 2) return null;
-  if (recoveryTickets.length === 0) return "none; quorum loss would last for the group lease";
+  if (recoveryTickets.length === 0) {
+    if (expectedRecoveryTickets === 0) return "disabled; quorum loss would last for the group lease";
+    return "none yet; a healthy group has them within 30 s";
+  }
   return recoveryTickets.length === voters ? `all ${voters} voters` : `only ${recoveryTickets.join(", ")}`;
 }

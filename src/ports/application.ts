@@ -101,6 +101,8 @@ export interface GroupLeaseState {
   readonly bootstrap?: BootstrapWait | null;
   /** The names of the voters that have a recovery ticket. Versions before 0.7.0 omit the field. */
   readonly recoveryTickets?: readonly string[];
+  /** The number of voters that should have one, which is 0 if the group uses none. */
+  readonly expectedRecoveryTickets?: number;
 }
 
 /** A persistent error that prevents this pod from connecting to a peer, and that an operator has to fix. */

@@ -21,6 +21,7 @@ it.each([
 ])("every pod of a healthy group reports the expected tickets: %j", async ({ size, fastRecovery, tickets }) => {
   const world = await settled(size, { fastRecovery });
   for (const sample of samplesOf(world)) expect(sample.tickets).toEqual({ usable: tickets, expected: tickets });
+  expect(overviewOf(world, 0).cluster().groupLease.expectedRecoveryTickets).toBe(tickets);
 });
 
 it("omits a revoked ticket", async () => {

@@ -80,7 +80,7 @@ it("status queries the leader, transfer moves the lock, and errors name their ca
   const [, json] = await run("status", "app", "--json", "--namespace=shop");
   expect(JSON.parse(json)).toMatchObject({ holder: { name: holder.name }, cluster: { self: holder.name } });
 
-  expect(await run("jobs", "-n", "shop", "--prefix", "night")).toEqual([0, "no jobs are recorded\n", ""]);
+  expect(await run("jobs", "-n", "shop", "--prefix", "night")).toEqual([0, 'no job name starts with "night"\n', ""]);
 
   expect(await run("locks", "-n", "shop", "--prefix", "orders/")).toEqual([0, "no named locks found\n", ""]);
   const free = expect.stringContaining('no process holds the lock "-my lock"') as unknown;

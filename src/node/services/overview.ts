@@ -68,6 +68,7 @@ export class NodeOverview implements Overview {
       wholeMs: durationMs === undefined ? null : usableLeaseMs(durationMs, clockDrift),
       bootstrap: this.#node.bootstrapWait,
       recoveryTickets: this.#ticketOwners(),
+      expectedRecoveryTickets: this.#expectedTickets(),
     };
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
@@ -125,7 +126,7 @@ export class NodeOverview implements Overview {
       currentLeaseDurationMs: view?.leaderLeaseMs ?? this.#node.options.timing.leaseDurationMs,
       groupLeaseLeftMs: replica?.groupLeaseLeftMs(now) ?? null,
       groupLeaseFailingMs: this.#node.groupLease.failingMs(now),
-      tickets: this.#sampleTickets(configuration.voters.length),
+      tickets: { usable: this.#ticketOwners().length, expected: this.#expectedTickets() },
       term: status.term,
       role: view === null ? "none" : isLearner ? "learner" : view.role,
       commitIndex: view?.commitIndex ?? 0,
@@ -143,9 +144,10 @@ export class NodeOverview implements Overview {
     };
   }
 
-  #sampleTickets(voters: number): NodeSample["tickets"] {
+  #expectedTickets(): number {
+    const voters = this.#node.replica?.core.configuration.voters.length ?? 0;
     const usesTickets = voters === 2 || (voters > 2 && this.#node.options.fastRecovery);
-    return { usable: this.#ticketOwners().length, expected: usesTickets ? voters : 0 };
+    return usesTickets ? voters : 0;
   }
 
   #ticketOwners(): readonly string[] {

@@ -19,7 +19,7 @@ describe("the jobs command", () => {
     const { api } = await startApiFixture();
     const { out } = await runAt(api.port, "jobs", "night", "--json");
     expect(JSON.parse(out)).toMatchObject({ jobs: [{ name: "nightly-report", pod: "app-2" }] });
-    expect((await runAt(api.port, "jobs", "report")).out).toContain("no jobs are recorded");
+    expect((await runAt(api.port, "jobs", "report")).out).toContain('no job name starts with "report"');
     expect((await runAt(api.port, "jobs", "a", "b")).status).toBe(2);
   });
 });

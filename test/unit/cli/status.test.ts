@@ -202,11 +202,12 @@ try       kubectl get pods -o wide
   });
 
   it.each([
-    [["app-0", "app-1", "app-2"], "all 3 voters"],
-    [["app-0", "app-1"], "only app-0, app-1"],
-    [[], "none; quorum loss would last for the group lease"],
-  ])("shows the recovery tickets of %j", (recoveryTickets, expected) => {
-    const groupLease = { leftMs: 123_000, trouble: null, recoveryTickets };
+    [["app-0", "app-1", "app-2"], 3, "all 3 voters"],
+    [["app-0", "app-1"], 3, "only app-0, app-1"],
+    [[], 3, "none yet; a healthy group has them within 30 s"],
+    [[], 0, "disabled; quorum loss would last for the group lease"],
+  ])("shows the recovery tickets of %j if %i are expected", (recoveryTickets, expectedRecoveryTickets, expected) => {
+    const groupLease = { leftMs: 123_000, trouble: null, recoveryTickets, expectedRecoveryTickets };
     expect(text({ cluster: { groupLease } })).toContain(`\n          recovery tickets: ${expected}\n`);
   });
 
