@@ -116,7 +116,7 @@ function denialByKeep(record: JobRecord, claim: JobClaim, groupMs: number): Deni
   if (retriesLastRun(record, claim)) return null;
   const { calledAt, translatedAt = Infinity } = claim;
   const keepEnd = keepEndFor(record, claim);
-  const isKept = calledAt < Math.max(keepEnd, record.earlierKeepUntil ?? 0) && isCredible(record, claim, groupMs);
+  const isKept = calledAt < Math.max(keepEnd, earlierKeepEndFor(record, claim)) && isCredible(record, claim, groupMs);
   // An offset between two schedulers' clocks would cancel much of a short keep time.
   const isShort = keepEnd - record.startedAt <= MAX_RETAINED_KEEP_MS;
   if (!isKept && !(isShort && keepEnd > 0 && translatedAt < keepEnd)) return null;
@@ -132,6 +132,12 @@ function retriesLastRun({ state, dueAt }: JobRecord, { retryFailed }: JobClaim):
 /** A claim with a shorter keep time than the last run's comes from a changed schedule, and its own applies (J12). */
 function keepEndFor({ keepUntil, keepMs = 0 }: JobRecord, claim: JobClaim): number {
   return claim.keepMs === 0 ? keepUntil : Math.max(0, keepUntil - Math.max(0, keepMs - claim.keepMs));
+}
+
+/** A shorter keep time also applies to the earlier runs, which started before the last one. */
+function earlierKeepEndFor({ earlierKeepUntil = 0, startedAt, keepMs = 0 }: JobRecord, claim: JobClaim): number {
+  const isShorter = claim.keepMs > 0 && claim.keepMs < keepMs;
+  return isShorter ? Math.min(earlierKeepUntil, startedAt + claim.keepMs) : earlierKeepUntil;
 }
 
 /**

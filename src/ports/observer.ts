@@ -52,6 +52,7 @@ export type NodeEvent =
   | {
       readonly kind: "jobRequested";
       readonly name: string;
+      readonly dueAt: number | null;
       readonly outcome: JobRequestOutcome;
       /** Why the job was not started. */
       readonly reason?: string;

@@ -91,7 +91,12 @@ export interface JobBatch extends LeaderClocks {
 
 /** A change that the leader has made to a job's record. `pod` has requested the change. */
 export type JobEvent = { readonly name: string; readonly pod: string } & (
-  | { readonly kind: "jobEnded"; readonly outcome: RunOutcome; readonly durationMs: number | null }
+  | {
+      readonly kind: "jobEnded";
+      readonly dueAt: number | null;
+      readonly outcome: RunOutcome;
+      readonly durationMs: number | null;
+    }
   /** The call time or the due time of a run is `aheadMs` ahead of the group's clocks. */
   | { readonly kind: "jobAhead"; readonly aheadMs: number }
   | { readonly kind: "jobForgotten" }

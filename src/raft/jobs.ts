@@ -5,6 +5,7 @@
  */
 import { logIndex, type Now } from "../base/types.ts";
 import { isAhead } from "../job-records/claim.ts";
+import { historyOf } from "../job-records/history.ts";
 import { jobNameOf, type JobOperation, type JobResult } from "../job-records/operation.ts";
 import { hasExpired, recordAfter, refusalOf } from "../job-records/rules.ts";
 import { type JobChange, type JobRecord, JobTable } from "../job-records/table.ts";
@@ -112,7 +113,9 @@ function eventOf(operation: JobOperation, record: JobRecord, batch: JobBatch): J
   if (operation.kind === "forget") return { kind: "jobForgotten", name, pod };
   if (operation.kind === "finish") {
     const { run, outcome, durationMs } = operation;
-    return { kind: "jobEnded", name, pod: record.run === run ? record.pod : pod, outcome, durationMs };
+    const isLast = record.run === run;
+    const dueAt = isLast ? record.dueAt : (historyOf(record).runs.find((each) => each.run === run)?.dueAt ?? null);
+    return { kind: "jobEnded", name, dueAt, pod: isLast ? record.pod : pod, outcome, durationMs };
   }
   if (operation.kind !== "claim" || !isAhead(operation, groupMs)) return null;
   return { kind: "jobAhead", name, pod, aheadMs: Math.max(operation.startedAt, operation.dueAt ?? 0) - groupMs };

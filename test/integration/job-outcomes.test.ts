@@ -31,8 +31,9 @@ describe("the outcome of a run", () => {
     await untilOutcome(pods, other, outcome ?? "unknown");
     expect(listed(pods, other)[0]?.durationMs).toBeCloseTo(10 * D, -2);
     expect(countJobs(pods.records(leader))).toMatchObject({ running: 0, [outcome ?? "unknown"]: 1 });
-    const ended = { name: "report", pod: `app-${runner}`, outcome: outcome ?? "unknown" };
+    const ended = { name: "report", pod: `app-${runner}`, dueAt: options.dueAt, outcome: outcome ?? "unknown" };
     expect(eventsOf(pods, "jobEnded")).toMatchObject([ended]);
+    expect(eventsOf(pods, "jobRequested")).toMatchObject([{ name: "report", dueAt: options.dueAt }]);
   });
 
   it("costs one log entry besides the claim, and a duplicate costs none", async () => {
@@ -88,11 +89,15 @@ describe("the outcome of a run", () => {
   it("is counted as interrupted although the next run has replaced it", async () => {
     const pods = await JobPods.start(3);
     const [leader = 0, runner = 1] = pods.byRole;
-    await pods.run(runner, { dueAt: pods.now(), workMs: HOUR_MS });
+    const dueAt = pods.now();
+    await pods.run(runner, { dueAt, workMs: HOUR_MS });
     await pods.world.kill(runner, "lost");
-    expect(await pods.run(leader, { dueAt: pods.now() + 1, outcome: "succeeded" })).toBe("started");
+    expect(await pods.run(leader, { dueAt: dueAt + 1, outcome: "succeeded" })).toBe("started");
     await pods.world.run(8 * D);
-    expect(eventsOf(pods, "jobEnded")).toMatchObject([{ outcome: "succeeded" }, { outcome: "interrupted" }]);
+    expect(eventsOf(pods, "jobEnded")).toMatchObject([
+      { outcome: "succeeded", dueAt: dueAt + 1 },
+      { outcome: "interrupted", dueAt },
+    ]);
   });
 
   async function runNext(pods: JobPods, pod: number, schedule: () => CallOptions): Promise<void> {
@@ -212,7 +217,11 @@ describe("a skip", () => {
     pods.world.node(2).pod.setEligible(false, D);
     await pods.run(2, { dueAt: pods.now() });
     const skips = eventsOf(pods, "jobRequested").filter((event) => "reason" in event);
-    const reasons = ["within the keep time", "the lock is held in app-0", "not eligible"];
+    const reasons = [
+      "within the keep time of the last run, in app-0; repeat it later",
+      "the lock is held in app-0",
+      "not eligible",
+    ];
     expect(skips).toMatchObject(
       reasons.map((text) => ({ routine: false, reason: expect.stringContaining(text) as string })),
     );

@@ -328,7 +328,8 @@ export class PendingJob {
 
   #observe(outcome: JobRequestOutcome, skip?: JobSkip): void {
     const details = skip && { reason: skip.message, routine: skip.routine };
-    this.#host.observe({ kind: "jobRequested", name: this.#claim.name, outcome, ...details });
+    const { name, dueAt } = this.#claim;
+    this.#host.observe({ kind: "jobRequested", name, dueAt, outcome, ...details });
   }
 
   #clientWallMs(): number {

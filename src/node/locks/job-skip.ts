@@ -25,7 +25,7 @@ export function skipOfDuplicate({ cause, state, pod }: Duplicate, claim: JobClai
   if (cause === "keep") {
     const remedy =
       claim.dueAt === null
-        ? "pass a due time or period, or a shorter keep time"
+        ? "repeat it later, or pass a shorter keep time"
         : "a Raft leader older than 0.7.0 applies it to occurrences too";
     return { routine: false, message: `the call is within the keep time of the last run, in ${pod}; ${remedy}` };
   }

@@ -183,6 +183,12 @@ describe("a changed schedule (J12)", () => {
     );
     expect(decide([claim(0, { keepMs: DAY_MS })], calls)).toEqual(["keep", "started", "keep", "started"]);
   });
+
+  it("applies a shorter keep time to the runs before the last one too", () => {
+    const runs = [0, 1].map((run) => claim(run, { calledAt: T + run, dueAt: T + run, keepMs: DAY_MS }));
+    const calls = [30_000, 61_000].map((ms) => claim(ms, { calledAt: T + ms, keepMs: 60_000 }));
+    expect(decide(runs, calls)).toEqual(["keep", "started"]);
+  });
 });
 
 describe("a scheduler whose clock is two hours ahead (J6)", () => {
