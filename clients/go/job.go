@@ -78,6 +78,9 @@ func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 		if hold.isLost() || ctx.Err() != nil {
 			outcome = backend.Interrupted
 		}
+		if outcome == backend.Interrupted {
+			slog.Warn(`tenure: job "` + l.Name + `" was interrupted: ` + describeInterruption(hold))
+		}
 	}()
 	_, err = hold.run(ctx, func(ctx context.Context, hold *Hold) error {
 		l.warnIfUnretriable(source, hold)
@@ -85,6 +88,18 @@ func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 	})
 	outcome = outcomeOf(err)
 	return true, err
+}
+
+func describeInterruption(hold *Hold) string {
+	hold.mu.Lock()
+	defer hold.mu.Unlock()
+	switch {
+	case hold.loss == errMaxHold:
+		return "its maximum hold time has elapsed"
+	case hold.loss == errStopping, hold.loss == nil && time.Now().Before(hold.stopAt()):
+		return "the call was cancelled, or the process is stopping"
+	}
+	return "its lock was lost"
 }
 
 func outcomeOf(err error) backend.Outcome {

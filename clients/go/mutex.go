@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -114,7 +113,7 @@ func (l *Lock) acquireAny(ctx context.Context, source backend.Backend, specs ...
 	explain := func(r *request) string {
 		switch {
 		case l.Permits > 1:
-			return "none of its " + strconv.Itoa(l.Permits) + " permits was granted: " + r.explain()
+			return r.explainPermits(l.Permits)
 		case r.ticket.Status().Err != nil:
 			return r.explain()
 		}

@@ -174,6 +174,16 @@ func (r *request) explain() string {
 	}
 }
 
+// explainPermits is explain for a semaphore, for which the sidecar reports the holder of only one slot.
+func (r *request) explainPermits(permits int) string {
+	status := r.lastStatus()
+	isTaken := status.Holder != "" && (status.Reason == "follower" || status.Reason == "other-process")
+	if isTaken && r.oldestPending() == nil && (status.Kind == backend.Denied || r.ticket.Status().Err == nil) {
+		return fmt.Sprintf("all %d permits are taken, one of them in %s", permits, status.Holder)
+	}
+	return fmt.Sprintf("none of its %d permits was granted: %s", permits, r.explain())
+}
+
 // lastStatus returns the latest Waiting or Denied event.
 func (r *request) lastStatus() backend.Event {
 	r.mu.Lock()

@@ -8,3 +8,4 @@
 - { program: fails }
 - { seen: release, token: 7, outcome: interrupted }
 - { seen: failed }
+- { logs: 'job "nightly-report" was interrupted: its lock was lost', once: true }

@@ -9,3 +9,4 @@
 - { program: returns }
 - { seen: release, token: 7, kept: true, outcome: interrupted }
 - { seen: ran }
+- { logs: 'job "nightly-report" was interrupted: its maximum hold time has elapsed', once: true }

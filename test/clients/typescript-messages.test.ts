@@ -72,7 +72,7 @@ describe("a skipped job", () => {
     await tryRun("report", noop, { due: 1_000 });
     expect(warnings).toEqual([]);
     await tryRun("report", noop);
-    expect(warnings).toEqual(['skipped job "report": the keep time of the last run has not ended']);
+    expect(warnings).toEqual(['skipped job "report": the call is within the keep time of the last run']);
   });
 
   it("causes a warning if two node-cron tasks have one name", async () => {

@@ -69,17 +69,18 @@ func (l Locker) lock(
 		if err == nil {
 			return nil, errHeld
 		}
-		logSkip(job, err)
+		logFailure(job, err)
 		return nil, err
 	}
 }
 
-func logSkip(job string, err error) {
-	reason := strings.TrimPrefix(err.Error(), "tenure: ")
+// logFailure reports a request that was neither granted nor denied. The other pods may have the same problem.
+func logFailure(job string, err error) {
 	if errors.Is(err, context.Canceled) {
-		reason = "the job or its scheduler is stopping"
+		slog.Warn(`tenure: skipped job "` + job + `": the job or its scheduler is stopping`)
+		return
 	}
-	slog.Warn(`tenure: skipped job "` + job + `": ` + reason)
+	slog.Error(`tenure: job "` + job + `" may not run in any pod: ` + strings.TrimPrefix(err.Error(), "tenure: "))
 }
 
 type unlock func()

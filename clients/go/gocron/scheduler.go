@@ -94,7 +94,7 @@ func (s *schedulerLocker) Lock(ctx context.Context, job string) (gocron.Lock, er
 	go func() { found <- s.occurrenceOf(job, s.now()) }()
 	select {
 	case <-ctx.Done():
-		logSkip(job, ctx.Err())
+		logFailure(job, ctx.Err())
 		return nil, ctx.Err()
 	case current := <-found:
 		return s.settings.lock(ctx, job, current, &s.monitor)

@@ -1,6 +1,7 @@
 package tenuretest
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,9 +30,10 @@ func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused boo
 			return event, false
 		}
 		last := r[len(r)-1]
-		event.Message = "the keep time of its last run has not ended"
+		event.Message = "the call is within the keep time of the last run"
 		isRetry := job.RetryFailed && last.DueAt.IsZero() && last.outcome == backend.JobFailed
-		return event, !isRetry && last.Keep > 0 && job.CalledAt.Before(last.CalledAt.Add(last.Keep))
+		keep := min(last.Keep, cmp.Or(job.Keep, last.Keep))
+		return event, !isRetry && keep > 0 && job.CalledAt.Before(last.CalledAt.Add(keep))
 	}
 
 	outcomes := map[int64]backend.Outcome{}
@@ -52,7 +54,7 @@ func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused boo
 	case outcome == backend.JobFailed:
 		event.Message = "this occurrence has already failed; set the option to retry failed runs to run it again"
 	case outcome == backend.Interrupted:
-		event.Message = "this occurrence was interrupted"
+		event.Message = "this occurrence has already started and was interrupted"
 	default:
 		event.Message = "this occurrence has already started"
 		*event.IsRoutine = outcome != backend.Unknown || !job.RetryFailed

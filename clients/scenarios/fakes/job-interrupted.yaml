@@ -5,6 +5,7 @@
 - { seen: lost, call: a }
 - { program: fails, call: a }
 - { seen: failed, call: a }
+- { logs: "was interrupted: its maximum hold time has elapsed", once: true }
 - { program: schedules, call: b, dueInMs: 0, retryFailed: true }
 - { seen: skipped, call: b }
-- { logs: interrupted }
+- { logs: this occurrence has already started and was interrupted }

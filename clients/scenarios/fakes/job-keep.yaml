@@ -13,3 +13,4 @@
 - { seen: ran, call: c }
 - { program: schedules, call: d, keepMs: 600000 }
 - { seen: skipped, call: d }
+- { logs: within the keep time }

@@ -5,6 +5,7 @@
 - { seen: timed out, call: a }
 - { program: locks, call: b, permits: 3, timeoutMs: 0 }
 - { seen: timed out, call: b }
+- { logs: "all 3 permits are taken, one of them in" }
 - { program: grants, lock: exports/1 }
 - { program: locks, call: c, permits: 3 }
 - { seen: held, call: c, lock: exports/1 }

@@ -4,6 +4,7 @@
 - { seen: held, times: 2 }
 - { program: locks, call: b, permits: 2, timeoutMs: 0 }
 - { seen: timed out, call: b }
+- { logs: all 2 permits are taken }
 # Each slot is an ordinary lock, and the semaphore's own name is another one.
 - { program: locks, call: s$N, lock: exports/$N, timeoutMs: 0, times: 2 }
 - { seen: timed out, times: 2 }

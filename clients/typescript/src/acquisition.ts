@@ -80,8 +80,8 @@ export class Acquisition implements RequestListener {
     for (const grant of this.#pending) if (grant.deadlineMs > performance.now()) grant.checkLease(grant.stopMs);
   }
 
-  /** Explains why `take` has not returned a grant. */
-  describeWait(): string {
+  /** Explains why `take` has not returned a grant. For a semaphore, the sidecar reports the holder of one slot. */
+  describeWait(permits = 1): string {
     const { outage } = this.request;
     if (outage !== null && !this.isDenied) return outage;
     if (this.rejection !== null) return this.rejection.message;
@@ -89,6 +89,9 @@ export class Acquisition implements RequestListener {
     if (this.status === null) return "the sidecar is unreachable, or has not reported the state of the lock yet";
     const { holder, reason } = this.status;
     if (holder === null) return `the sidecar reports the reason "${reason}"`;
+    if (permits > 1 && (reason === "follower" || reason === "other-process")) {
+      return `all ${permits} permits are taken, one of them in ${holder}`;
+    }
     return reason === "follower" ? `it is held by ${holder}` : `it is held by ${holder} (reason: ${reason})`;
   }
 }

@@ -14,7 +14,7 @@ const DESCRIPTIONS = {
   running: "is already running",
   succeeded: "has already succeeded",
   failed: "has already failed; set retryFailed to run it again",
-  interrupted: "has already started, and was interrupted",
+  interrupted: "has already started and was interrupted",
   unknown: "has already run",
   withdrawn: "was withdrawn",
 } as const;
@@ -45,7 +45,8 @@ export class FakeJobs {
     const { job, outcome } = previous;
     if (retryFailed && outcome === "failed" && job.dueAt === dueAt) return null;
     if (dueAt === undefined) {
-      return calledAt < job.calledAt + job.keepMs ? duplicate("the keep time of the last run has not ended") : null;
+      const keepMs = Math.min(job.keepMs, request.keepMs || Infinity);
+      return calledAt < job.calledAt + keepMs ? duplicate("the call is within the keep time of the last run") : null;
     }
     const isRoutine = outcome === "running" || outcome === "succeeded" || (outcome === "unknown" && !retryFailed);
     return duplicate(`this occurrence ${DESCRIPTIONS[outcome]}`, isRoutine);

@@ -68,6 +68,8 @@ export interface Outcome<T> {
   readonly result: PromiseSettledResult<T>;
   /** A loss had been signalled when the function finished. */
   readonly wasLost: boolean;
+  /** That loss was caused by the maximum hold time. */
+  readonly wasAbandoned: boolean;
   /** The function or one of its steps finished after the last deadline. */
   readonly wasLate: boolean;
 }
@@ -95,6 +97,7 @@ export class ActiveHold implements Hold {
   /** Created on first use, because most short critical sections never read it. */
   #lossController: AbortController | undefined;
   #isLost = false;
+  #isAbandoned = false;
   #hasResigned = false;
   #hasReturned = false;
   #hasOverrun = false;
@@ -194,7 +197,7 @@ export class ActiveHold implements Hold {
     this.#hasEnded = true;
     stopWatchingPauses?.();
     unsubscribe();
-    return { result, wasLost, wasLate: finishedMs > grant.deadlineMs };
+    return { result, wasLost, wasAbandoned: this.#isAbandoned, wasLate: finishedMs > grant.deadlineMs };
   }
 
   #update(): void {
@@ -207,7 +210,10 @@ export class ActiveHold implements Hold {
     if (this.#hasEnded) return false;
     const grant = this.#grant;
     const nowMs = performance.now();
-    if (nowMs >= this.#abandonAtMs && !grant.isLost) grant.owner.abandon(grant);
+    if (nowMs >= this.#abandonAtMs && !grant.isLost) {
+      this.#isAbandoned ||= !this.#isLost;
+      grant.owner.abandon(grant);
+    }
     const isInGrace = this.#isInGrace(nowMs);
     if (isInGrace) grant.owner.renew();
     else if (grant.isLost || nowMs >= grant.stopAtMs) {

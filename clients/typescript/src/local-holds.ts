@@ -24,7 +24,9 @@ export async function runAsHolder<T>(grant: Grant, work: () => T | Promise<T>): 
 /** Explains a wait for any of these locks if this process holds all of them, and otherwise returns null. */
 export function describeLocalHolder(transport: Transport, names: readonly LockName[]): string | null {
   if (coversAll(enclosingGrants(), transport, names)) return "the caller already holds it, and locks are not reentrant";
-  return coversAll([...active], transport, names) ? "it is held by another call in this process" : null;
+  if (!coversAll([...active], transport, names)) return null;
+  if (names.length > 1) return `all ${names.length} permits are taken by calls in this process`;
+  return "it is held by another call in this process";
 }
 
 /** For a call without a timeout. It is not an error, because the holder might not await the call. */

@@ -170,7 +170,7 @@ class Waiter {
       if (this.#untriedSlots.length > 0) return this.#requestEachSlot(this.#untriedSlots);
     }
     const lock = JSON.stringify(this.#spec.name);
-    const cause = describeLocalHolder(this.#transport, this.#slots) ?? acquisition.describeWait();
+    const cause = describeLocalHolder(this.#transport, this.#slots) ?? acquisition.describeWait(this.#slots.length);
     throw new LockTimeoutError(`could not acquire the lock ${lock} within ${this.#timeoutMs} ms: ${cause}`);
   }
 }

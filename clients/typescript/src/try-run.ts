@@ -86,6 +86,7 @@ export async function runJob(lock: string, work: (hold: Hold) => unknown, option
         if (job.retryFailed === true && !grant.recordsOutcome) warnOfNoRetry(lock);
         const outcome = await new ActiveHold(grant, { signal, maxHoldMs, onOverrun, isBackground }).execute(work);
         grant.outcome = jobOutcomeOf(outcome, options);
+        if (grant.outcome === "interrupted") logInterruption(job.name ?? lock, outcome, signal);
         unwrap(outcome);
         return true;
       }
@@ -106,6 +107,11 @@ function jobOutcomeOf({ result, wasLost, wasLate }: Outcome<unknown>, options: J
   if (wasLost || wasLate) return "interrupted";
   if (options.hidesResult === true) return undefined;
   return result.status === "fulfilled" ? "succeeded" : "failed";
+}
+
+function logInterruption(name: string, { wasAbandoned }: Outcome<unknown>, signal: AbortSignal | undefined): void {
+  const loss = signal?.aborted === true ? "the call was cancelled, or the process is stopping" : "its lock was lost";
+  log(`job ${JSON.stringify(name)} was interrupted: ${wasAbandoned ? "its maximum hold time has elapsed" : loss}`);
 }
 
 function logSkip(name: string, job: Job, acquisition: Acquisition, localHolder: string | null): void {

@@ -85,7 +85,7 @@ final class TenureLockTest {
         assertTrue(job.due(MIDNIGHT.plus(HOUR)).tryRun(hold -> Thread.currentThread().interrupt()));
         assertTrue(Thread.interrupted());
         assertFalse(job.tryRun(hold -> {}));
-        assertEquals(2, log.count(WARNING, "skipped job \"import\": this occurrence has already been interrupted"));
+        assertEquals(2, log.count(WARNING, "\"import\": this occurrence has already started and was interrupted"));
     }
 
     @Test

@@ -55,6 +55,8 @@ class Hold:
         self._grace_until = 0.0
         #: The sidecar no longer renews the lock. The deadline remains valid.
         self._is_revoked = False
+        #: The maximum hold time has elapsed, before any other loss.
+        self._is_abandoned = False
         self._is_expired = False
         self._has_returned = False
         self._timer = Timer(inf, None)
@@ -165,7 +167,7 @@ class Hold:
         """Enforces the maximum hold time, the stop time, the deadline and the timeouts of interruptible steps."""
         now = monotonic()
         if now >= self._abandon_at:
-            self._abandon_at = inf
+            self._abandon_at, self._is_abandoned = inf, bool(self._stop_at)
             self._request.abandon(self)
         if not self._is_expired and now >= (self._stop_at or self._deadline):
             if not self._grace_until and not self._is_revoked and (grace_until := reactor.pause_grace()) > now:

@@ -276,6 +276,16 @@ def _running(hold: Hold) -> Iterator[None]:
         raise
     finally:
         request.outcome = outcome if hold._stop_at else "interrupted"
+        if request.outcome == "interrupted":
+            logger.warning('job "%s" was interrupted: %s', hold.name, _describe_interruption(hold))
+
+
+def _describe_interruption(hold: Hold) -> str:
+    if hold._is_abandoned:
+        return "its maximum hold time has elapsed"
+    if hold._stop_at or hold._request.is_stopping:
+        return "the call was cancelled, or the process is stopping"
+    return "its lock was lost"
 
 
 def _log_skip(request: Request) -> None:

@@ -129,9 +129,8 @@ class Lock:
                 for _ in range(len(slots) if self._timeout else 1):
                     requests.append(open_request(slots.pop(0), self._url, changed))
             elif last.denial or monotonic() >= deadline:
-                raise LockTimeoutError(
-                    f"could not acquire lock {self._name!r} within {self._timeout:g} s: {last.describe_status()}"
-                )
+                cause = last.describe_status(self._spec.permits)
+                raise LockTimeoutError(f"could not acquire lock {self._name!r} within {self._timeout:g} s: {cause}")
             else:
                 yield Wait(changed, deadline)
 

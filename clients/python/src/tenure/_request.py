@@ -132,6 +132,8 @@ class Request:
         self.records_outcome = False
         self.outcome: Outcome | None = None
         self.is_stopping = False
+        #: The pod that holds the lock, if that is the reason for waiting.
+        self._holder: str | None = None
         self.error: Exception | None = None
         self.stop_time = spec.stop_time or 0.0
         self._status: str | None = None
@@ -178,6 +180,7 @@ class Request:
     def on_waiting(self, holder: str | None, reason: str) -> None:
         detail = "" if reason == "follower" else f" (reason: {reason})"
         self._status = f"it is held by {holder}{detail}" if holder else f"the sidecar reports {reason!r}"
+        self._holder = holder if reason in ("follower", "other-process") else None
 
     def on_denied(self, denial: Denial) -> None:
         self.on_waiting(denial.holder, denial.reason)
@@ -186,7 +189,7 @@ class Request:
 
     def on_rejected(self, error: RejectedError) -> bool:
         """Returns whether the channel should retry."""
-        self._status = str(error)
+        self._status, self._holder = str(error), None
         if self.spec.repeats and error.is_temporary:
             self.endpoint.record_rejection(error)
             return True
@@ -201,16 +204,19 @@ class Request:
         open_requests.discard(self)
         self.changed.notify()
 
-    def describe_status(self) -> str:
-        """Explains why the lock has not been acquired."""
+    def describe_status(self, permits: int = 1) -> str:
+        """Explains why the lock has not been acquired. `permits` is that of the call, which may request each slot."""
         if holds := self._local_holds():
             if all(hold._is_held_by_caller() for hold in holds):
                 return f"this {'task' if holds[0]._task else 'thread'} already holds it, and locks are not reentrant"
-            return "it is held by another thread or task of this process"
+            if permits == 1:
+                return "it is held by another thread or task of this process"
         if self.endpoint.failure:
             return f"the sidecar at {self.endpoint.url} is unreachable: {self.endpoint.failure}"
         if self.holds:
             return "it was granted with too little time left"
+        if permits > 1 and self._holder:
+            return f"all {permits} permits are taken, one of them in {self._holder}"
         silence = f"the sidecar at {self.endpoint.url} is unreachable or has not responded yet"
         return self._status or reactor.describe_fault() or silence
 

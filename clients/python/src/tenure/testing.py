@@ -32,7 +32,7 @@ _RESULTS: dict[Outcome | None, str] = {
     None: "is already running",
     "succeeded": "has already succeeded",
     "failed": "has already failed; set retry_failed=True to run it again",
-    "interrupted": "has already started, and was interrupted",
+    "interrupted": "has already started and was interrupted",
 }
 
 
@@ -194,8 +194,10 @@ class FakeSidecar:
         if job.due_at_ms is not None:
             message = f"this occurrence {_RESULTS[last.outcome]}"
             return Denial("already-ran", "this-pod", message, is_routine=last.outcome in (None, "succeeded"))
-        if last.job.keep_ms and job.called_at_ms < last.job.called_at_ms + last.job.keep_ms:
-            return Denial("already-ran", "this-pod", "the keep time of the last run has not ended", is_routine=False)
+        keep_ms = min(last.job.keep_ms, job.keep_ms or last.job.keep_ms)
+        if keep_ms and job.called_at_ms < last.job.called_at_ms + keep_ms:
+            message = "the call is within the keep time of the last run"
+            return Denial("already-ran", "this-pod", message, is_routine=False)
         return None
 
     def _schedule_renewal(self) -> None:

@@ -37,6 +37,8 @@ final class Claim implements Transport.Listener {
     private volatile boolean isStopped;
     private volatile String outage;
     private volatile String status = "the sidecar has not reported the state of the lock";
+    /** The pod that holds the lock, if that is the reason for waiting. */
+    private volatile String holdingPod;
     private volatile String fatalCode;
     private volatile String fatalMessage;
     private String loggedClient;
@@ -79,6 +81,7 @@ final class Claim implements Transport.Listener {
                 if (lease.canStart()) return true;
                 lease.checkStopTime();
                 status = "the lock was granted with too little time left";
+                holdingPod = null;
                 if (!awaitChange(until)) break;
             }
             return false;
@@ -126,6 +129,13 @@ final class Claim implements Transport.Listener {
         return current != null ? current : status;
     }
 
+    /** The same for a call with this number of permits. The sidecar reports the holder of only one of them. */
+    String explain(int permits) {
+        String pod = holdingPod;
+        if (permits == 1 || pod == null || outage != null) return explain();
+        return "all " + permits + " permits are taken, one of them in " + pod;
+    }
+
     @Override
     public void onConnected() {
         hasConnected = true;
@@ -141,6 +151,7 @@ final class Claim implements Transport.Listener {
     public void onWaiting(String holder, String reason, String client) {
         String detail = holder != null && "follower".equals(reason) ? "" : " (reason: " + reason + ")";
         status = (holder == null ? "it is not available" : "it is held by " + holder) + detail;
+        holdingPod = "follower".equals(reason) || "other-process".equals(reason) ? holder : null;
         if (kind == Kind.LOOP && "other-process".equals(reason) && client != null && !client.equals(loggedClient)) {
             loggedClient = client;
             Log.info("waiting for the lock, which another process in this pod holds: " + client);
@@ -176,6 +187,7 @@ final class Claim implements Transport.Listener {
         onConnected();
         String rejection = "the sidecar rejected the request: " + code + ": " + message;
         status = rejection;
+        holdingPod = null;
         if (kind == Kind.JOB && Rejection.TOO_MANY_WAITERS.equals(code)) return true;
         if (kind == Kind.LOOP && Rejection.isLimit(code)) {
             // Rejections can alternate with successes, so only a minute without any ends an episode.

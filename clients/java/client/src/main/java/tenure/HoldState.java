@@ -1,5 +1,6 @@
 package tenure;
 
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,8 +57,8 @@ final class HoldState {
     private volatile long recordedKeepUntil;
     /** The result of a job, or null for any other hold. */
     private volatile JobResult result;
-    /** Whether the loss was signaled before the hold ended. */
-    private volatile boolean wasStopped;
+    /** Why the loss was signaled before the hold ended, or null if it was not. */
+    private volatile String stopCause;
     /** Whether the loss has been signaled or observed. A later renewal does not undo that. */
     private volatile boolean isLost;
     private volatile boolean isFinished;
@@ -151,7 +152,8 @@ final class HoldState {
     synchronized void signalLoss() {
         if (isLost) return;
         if (!lease.isLost() && Clock.now() >= lease.stopAt()) lease.markExpiring();
-        wasStopped = true;
+        boolean isOverdue = Clock.now() >= Math.min(abandonAt, releaseAt);
+        stopCause = isOverdue ? "its maximum hold time has elapsed" : "its lock was lost";
         isLost = true;
         notifyAll();
         interruptOwner();
@@ -214,6 +216,10 @@ final class HoldState {
         boolean isLate = Clock.now() >= lease.deadline();
         closeRequest();
         if (kind == Kind.JOB) {
+            if (outcome() == Outcome.INTERRUPTED) {
+                String cause = stopCause != null ? stopCause : "its thread was interrupted";
+                Log.inCaller(Level.WARNING, "job " + Json.quote(lease.name()) + " was interrupted: " + cause);
+            }
             lease.request().confirm();
             return;
         }
@@ -261,7 +267,13 @@ final class HoldState {
         boolean replacesKeep = extendedKeepUntil >= 0 && Math.max(extendedKeepUntil, recordedKeepUntil) > now;
         // A keep time of 0 would mean that the job never started.
         long keepMs = replacesKeep ? Math.max(1, (extendedKeepUntil - now) / Clock.MS) : Request.KEEP_UNCHANGED;
-        lease.request().close(keepMs, result == null ? null : wasStopped ? Outcome.INTERRUPTED : result.outcome());
+        lease.request().close(keepMs, outcome());
+    }
+
+    /** Null unless this is a job whose outcome is known. */
+    private Outcome outcome() {
+        if (result == null) return null;
+        return stopCause != null ? Outcome.INTERRUPTED : result.outcome();
     }
 
     private boolean hasStepIn(Thread thread) {

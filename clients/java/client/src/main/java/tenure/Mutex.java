@@ -55,7 +55,9 @@ final class Mutex {
 
     private String explainTimeout(List<String> slots) {
         if (holdsAll(slots, HoldState::belongsToCurrentThread)) return NOT_REENTRANT;
-        return holdsAll(slots, holder -> true) ? "it is held by another call in this process" : claim.explain();
+        if (!holdsAll(slots, holder -> true)) return claim.explain(slots.size());
+        if (slots.size() > 1) return "all " + slots.size() + " permits are taken by calls in this process";
+        return "it is held by another call in this process";
     }
 
     /** Whether this process holds every slot, with a hold that satisfies the condition. */

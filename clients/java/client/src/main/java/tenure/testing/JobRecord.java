@@ -51,6 +51,11 @@ final class JobRecord {
             }
         }
 
+        /** The request's own keep time applies if it is shorter than this run's, and not 0. */
+        private long keepEndFor(Job request) {
+            return request.keepMs() == 0 ? keepUntil : keepUntil - Math.max(0, job.keepMs() - request.keepMs());
+        }
+
         private boolean isRetriedBy(Job request) {
             return request.retryFailed() && outcome == Outcome.FAILED;
         }
@@ -64,15 +69,15 @@ final class JobRecord {
     /** Returns null if the request is not a duplicate. */
     Denial findDuplicate(Job job) {
         if (job.dueAt() == null) {
-            if (latest == null || latest.keepUntil <= Math.max(job.calledAt(), latest.job.calledAt())) return null;
+            if (latest == null || latest.keepEndFor(job) <= Math.max(job.calledAt(), latest.job.calledAt())) return null;
             if (latest.job.dueAt() == null && latest.isRetriedBy(job)) return null;
-            return duplicate("the keep time of its last run has not ended", false);
+            return duplicate("the call is within the keep time of the last run", false);
         }
         Run run = occurrences.get(job.dueAt());
         if (run == null || run.isRetriedBy(job)) return null;
         if (run.isRunning) return duplicate("this occurrence is already running", true);
         if (run.outcome == null) return duplicate("this occurrence has already run", !job.retryFailed());
-        String verb = run.outcome == Outcome.INTERRUPTED ? "been interrupted" : run.outcome.toString();
+        String verb = run.outcome == Outcome.INTERRUPTED ? "started and was interrupted" : run.outcome.toString();
         return duplicate("this occurrence has already " + verb, run.outcome == Outcome.SUCCEEDED);
     }
 

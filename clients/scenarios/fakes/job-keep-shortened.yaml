@@ -1,0 +1,27 @@
+# The shorter of the last run's keep time and the call's own applies, unless the call's is 0.
+- { lock: report }
+- { program: schedules, call: a, keepMs: 600000 }
+- { seen: held, call: a }
+- { program: returns, call: a }
+- { seen: ran, call: a }
+- { quiet: 400 }
+- { program: schedules, call: b, keepMs: 300000 }
+- { seen: skipped, call: b }
+- { program: schedules, call: c, keepMs: 0 }
+- { seen: skipped, call: c }
+- { program: schedules, call: d, keepMs: 100 }
+- { seen: held, call: d }
+- { program: returns, call: d }
+- { seen: ran, call: d }
+# That also holds for a manual run after occurrences whose keep times overlap.
+- { program: schedules, call: e, dueInMs: -1000, keepMs: 600000 }
+- { seen: held, call: e }
+- { program: returns, call: e }
+- { seen: ran, call: e }
+- { program: schedules, call: f, dueInMs: 0, keepMs: 600000 }
+- { seen: held, call: f }
+- { program: returns, call: f }
+- { seen: ran, call: f }
+- { quiet: 400 }
+- { program: schedules, call: g, keepMs: 100 }
+- { seen: held, call: g }
