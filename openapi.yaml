@@ -1475,6 +1475,7 @@ components:
               items: { type: string }
             expectedRecoveryTickets:
               type: integer
+              format: int64
               description: The number of voters that should have a recovery ticket, or 0 if the group uses none.
             bootstrap:
               type: [object, "null"]
