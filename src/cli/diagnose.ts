@@ -2,7 +2,8 @@
  * Diagnoses problems from a `/cluster` response and suggests commands to run next. Used by `status` and the status
  * page.
  *
- * A healthy group produces no diagnosis. Every hint can be run as it is, given the right namespace.
+ * A healthy group of several voters produces no diagnosis. Every hint can be run as it is, given the right
+ * namespace.
  */
 import type { ClusterResponse } from "../ports/application.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
@@ -16,6 +17,8 @@ export interface Diagnosis {
 
 /** More hints than this would bury the rest of the output. */
 const MAX_HINTED_PODS = 3;
+/** A shorter wait for a new group ends before an operator could verify that `recover` is safe. */
+const MIN_RECOVERABLE_WAIT_MS = 30_000;
 
 /** How the API server names the caller in a 403 response. */
 const DENIED_USER = /\b403, .*User "(?<user>system:serviceaccount:[a-z\d.:-]+)"/u;
@@ -27,6 +30,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     checkVacancy,
     checkGroupLease,
     checkBootstrapWait,
+    checkRedundancy,
     checkThisPod,
     checkVersions,
   ].flatMap((check) => check(cluster) ?? []);
@@ -101,6 +105,8 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
 function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
   if (!cluster.groupLease.bootstrap) return null;
   const automatic = "a new group forms automatically after the wait shown above.";
+  if (cluster.groupLease.bootstrap.leftMs < MIN_RECOVERABLE_WAIT_MS)
+    return { kind: "note", text: automatic, hints: [] };
   const survivors = knownSurvivors(cluster);
   if (survivors.length > 1) {
     const running = `more than one pod of the old group is running: ${namesOf(survivors)}`;
@@ -112,6 +118,13 @@ function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
   // A survivor knows its voters, which a replacement pod does not.
   const pod = survivors[0]?.name ?? cluster.self;
   return { kind: "note", text, hints: [`kubectl exec ${pod} -c tenure -- tenure recover`] };
+}
+
+/** The group removes a lost member after a minute, and nothing else shows the loss from then on. */
+function checkRedundancy({ members }: ClusterResponse): Diagnosis | null {
+  if (members.filter(({ voter }) => voter).length !== 1) return null;
+  const text = "the group has only one voter, so it cannot fail over. If it should have more pods, check them:";
+  return { kind: "note", text, hints: ["kubectl get pods -o wide"] };
 }
 
 function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {

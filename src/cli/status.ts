@@ -32,6 +32,7 @@ export function renderStatus(
     ...(tickets === null ? [] : [`${INDENT}recovery tickets: ${tickets}`]),
     `holder    ${holderLine(holder, cluster.self)}`,
     `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,
+    ...stretchLines(cluster),
     ...tableBelow(
       MEMBER_HEADERS,
       cluster.members.map((member) => memberRow(member, cluster.holder)),
@@ -81,10 +82,10 @@ function holderLine(holder: Holder | null, self: string): string {
 
 function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: ClusterResponse): string {
   const { reason, remainingMs, client } = standing;
-  const stretch = currentLeaseDurationMs > leaseDurationMs ? ` (stretched to ${currentLeaseDurationMs} ms)` : "";
+  const ofLease = currentLeaseDurationMs > leaseDurationMs ? "" : ` of the ${leaseDurationMs} ms lease`;
   const forClient = client === null ? "" : ` for client ${client}`;
   const texts: Readonly<Record<Reason, string>> = {
-    holder: `holds the lock${forClient}; ${remainingMs} ms of the ${leaseDurationMs} ms lease remaining${stretch}`,
+    holder: `holds the lock${forClient}; ${remainingMs} ms${ofLease} remaining`,
     "other-process": "holds the lock for another client",
     follower: "following the Raft leader",
     waiting: "elected; waiting for the previous lease or for its claim",
@@ -96,6 +97,11 @@ function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: Cl
     starting: "starting; no contact with a Raft leader yet",
   };
   return texts[reason];
+}
+
+function stretchLines({ standing, leaseDurationMs, currentLeaseDurationMs }: ClusterResponse): readonly string[] {
+  if (standing.reason !== "holder" || !(currentLeaseDurationMs > leaseDurationMs)) return [];
+  return [`${INDENT}the lease is temporarily stretched from ${leaseDurationMs} ms to ${currentLeaseDurationMs} ms`];
 }
 
 export const MEMBER_HEADERS = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "MATCH"];

@@ -10,5 +10,7 @@ export function describeTickets({ groupLease, members }: ClusterResponse): strin
     if (expectedRecoveryTickets === 0) return "disabled; quorum loss would last for the group lease";
     return "none yet; a healthy group has them within 30 s";
   }
-  return recoveryTickets.length === voters ? `all ${voters} voters` : `only ${recoveryTickets.join(", ")}`;
+  const owners = recoveryTickets.length === voters ? `all ${voters} voters` : `only ${recoveryTickets.join(", ")}`;
+  const missing = members.filter(({ name, connected }) => !connected && recoveryTickets.includes(name)).length;
+  return missing === 0 ? owners : `${owners} (${missing} not connected)`;
 }

@@ -211,6 +211,33 @@ try       kubectl get pods -o wide
     expect(text({ cluster: { groupLease } })).toContain(`\n          recovery tickets: ${expected}\n`);
   });
 
+  it("shows how many owners of recovery tickets are disconnected", () => {
+    const members = [member(0, { connected: false }), member(1, { self: true }), member(2, { connected: false })];
+    const groupLease = { leftMs: 123_000, trouble: null, recoveryTickets: ["app-0", "app-1", "app-2"] };
+    expect(text({ cluster: { members, groupLease } })).toContain("tickets: all 3 voters (2 not connected)\n");
+  });
+
+  it("notes that a single voter cannot fail over", () => {
+    const members = [member(1, { role: "leader", self: true })];
+    expect(text({ cluster: { members } })).toContain(
+      "\nnote      the group has only one voter, so it cannot fail over",
+    );
+  });
+
+  it("shows a stretched lease on its own line", () => {
+    expect(text({ cluster: { currentLeaseDurationMs: 6_000 } })).toContain(`
+this pod  app-1: holds the lock; 1583 ms remaining
+          the lease is temporarily stretched from 2000 ms to 6000 ms
+`);
+  });
+
+  it("does not suggest recover if the new group is about to form", () => {
+    const bootstrap = { leftMs: 6_000, overdueInMs: 40_000, version: "7" };
+    const shown = text({ cluster: { groupLease: { leftMs: 200_000, trouble: null, bootstrap } } });
+    expect(shown).toContain("a new group forms automatically");
+    expect(shown).not.toContain("recover");
+  });
+
   it("shows why the group lease is not being renewed", () => {
     const groupLease = { leftMs: 123_000, trouble: "the API server is not responding" };
     const shown = text({ cluster: { groupLease } });
