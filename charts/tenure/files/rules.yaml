@@ -219,8 +219,8 @@ groups:
           summary: A sidecar{{ with $labels.node }} on node {{ . }}{{ end }} stalled.
           description: >-
             In namespace {{ $labels.namespace }}, the event loop of a sidecar{{ with $labels.node }} on node
-            {{ . }}{{ end }} was delayed by {{ $value | humanizePercentage }} of the lease duration. A leader loses its
-            lease at about 60%.
+            {{ . }}{{ end }} was delayed by {{ $value | humanizePercentage }} of the lease duration. A leader can lose
+            its lease at about 30%.
 
       # The error is measured against the Prometheus clock and divided by the pod's allowed clock drift.
       - alert: TenureClockRate

@@ -30,7 +30,7 @@ tests:
               summary: A sidecar on node n1 stalled.
               description: >-
                 In namespace shop, the event loop of a sidecar on node n1 was delayed by 45% of the lease duration. A
-                leader loses its lease at about 60%.
+                leader can lose its lease at about 30%.
       - eval_time: 13m
         alertname: TenureEventLoopBlocked
         exp_alerts: []
