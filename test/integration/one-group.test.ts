@@ -73,10 +73,11 @@ describe("recovery", () => {
     world = await NodeWorld.formed(3, { groupLeaseDurationMs: 60_000 });
     await world.run(30_000);
     for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, UNREACHABLE);
-    await world.run(8_000);
+    // By then the voters have given up their recovery tickets (R5).
+    await world.run(12_000);
     await world.kill(world.leader());
     await world.until("another pod holds the lock", () => world.holders().length === 1, 3_000);
-    await world.run(13_000);
+    await world.run(9_000);
     expect(world.holders()).toHaveLength(1);
     await world.run(60_000);
     expect(world.holders()).toEqual([]);
@@ -94,14 +95,18 @@ describe("shutdown", () => {
     expect(world.groupLease.object?.record?.tokenBase).toBeGreaterThan(before?.tokenBase ?? 0);
   });
 
-  it("does not release the group while it has a learner, however slow", async () => {
+  // A stopping leader removes a member that has been silent for one lease, and a new one responds after three syncs.
+  it.each([
+    ["hands over to a slow learner", 300, false],
+    ["releases the group to a learner that is too slow to respond", 900, true],
+  ])("%s", async (_, syncMs, isReleased) => {
     world = await NodeWorld.formed(1, { groupLeaseDurationMs: 60_000 });
-    world.syncMs = (ordinal) => (ordinal === 1 ? 500 : 0);
+    world.syncMs = (ordinal) => (ordinal === 1 ? syncMs : 0);
     await world.add(1, { groupLeaseDurationMs: 60_000 });
     await world.until("the pod has joined as a learner", () => world.configuration().learners.length === 1);
     void world.leave(0);
     await world.until("the first pod has left", () => world.hasLeft(0), 10_000);
-    expect(world.groupLease.object?.record?.isReleased).toBe(false);
+    expect(world.groupLease.object?.record?.isReleased).toBe(isReleased);
     await world.until("the other pod holds the lock", () => world.holders()[0] === 1);
   });
 

@@ -100,7 +100,7 @@ const RULES: readonly Case[] = [
   tokenCeiling("a reinstall after a failover", "holds", "REINSTALL ENTRIES=2 GROUPS=4"),
   tokenCeiling("two quick failovers, a longer pause", "holds", "REINSTALL ENTRIES=1 GROUPS=4 QUICK=2 PAUSE=3"),
   sampled(jobs("an occurrence starts at most once", "holds", "CHANGES=2")),
-  sampled(jobRetries("only a failure is repeated", "holds", "CHANGES=2")),
+  sampled(jobRetries("only a failure is repeated", "holds", "CHANGES=10")),
   jobRetries("wrong inferences and a 0.6.0 leader", "holds", "LOSSY"),
 ];
 
