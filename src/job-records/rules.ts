@@ -93,10 +93,11 @@ function mergeRun(ours: ListedRun, { runs, floor }: History): ListedRun {
     return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
   }
   if (theirs.run === ours.run) return isRunning(ours.state) && hasEnded(theirs.state) ? theirs : ours;
-  // A first run that is listed as running or interrupted may yet report the failure that the other group has retried.
-  const isUnreported = ours.state === "running" || ours.state === "interrupted";
-  const mayFail =
-    ours.state === "failed" || (isUnreported && theirs.state !== "running" && theirs.state !== ours.state);
+  // Nothing follows a success, so the other run preceded it.
+  if (ours.state === "succeeded") return ours;
+  if (theirs.state === "succeeded") return theirs;
+  // A first run that is still listed as running may yet report the failure that the other group has retried.
+  const mayFail = ours.state === "failed" || (ours.state === "running" && theirs.state !== "running");
   return mayFail && theirs.state !== "failed" ? theirs : ours;
 }
 

@@ -113,6 +113,18 @@ it("a merge prefers a successful retry to a first run that was inferred to be in
   expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
 });
 
+it("a merge prefers a successful retry to an earlier one that is still listed as running (J5)", () => {
+  const [first, second, third] = [1, 2, 3].map((run) => claim(run, { dueAt: T, retryFailed: true })) as [
+    JobClaim,
+    JobClaim,
+    JobClaim,
+  ];
+  const shared = [first, finish(1, "failed"), second];
+  const record = recordOf(...shared, finish(2, "failed"), third, finish(3, "succeeded"));
+  const merged = recordOf(...shared, { kind: "restore", record }, finish(2, "failed"));
+  expect(isDuplicate(merged, { ...third, run: 4 })).toBe(true);
+});
+
 it("a merge adds the outcome of a run without an occurrence (J5)", () => {
   const [running, ended] = [recordOf(claim(1)), recordOf(claim(1), finish(1, "succeeded"))];
   expect([mergeRecords(running, ended), mergeRecords(ended, running)]).toEqual([ended, ended]);
