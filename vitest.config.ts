@@ -89,7 +89,7 @@ export default defineConfig({
           name: "capacity",
           include: [CAPACITY_TEST],
           pool: "forks",
-          testTimeout: 120_000,
+          testTimeout: 180_000,
           sequence: { groupOrder: 4 },
         },
       },

@@ -69,6 +69,8 @@ function violationsOfKeeps(claims: readonly Claim[], keeps: readonly Keep[]): re
   return keeps.flatMap((keep) => {
     const next = successors.get(keep.token);
     if (next === undefined || next.fromMs >= keep.untilMs) return [];
+    // A try over HTTP compares the record of a library's job with its own pod's wall clock, which faults change (J3).
+    if (keep.name.includes("/client-") && next.name.includes("/http-")) return [];
     const earlyMs = (keep.untilMs - next.fromMs).toFixed(3);
     return [`${title(next)} acquired the lock ${earlyMs} ms before the keep time of ${title(keep)} ended`];
   });

@@ -89,7 +89,8 @@ export class Workload {
   }
 
   async #tryJob(): Promise<void> {
-    const keepMs = Math.round(this.#randomMs(0.4, 1));
+    // A call with a shorter keep time than the last run would count as a changed schedule (J12).
+    const keepMs = Math.round(0.7 * this.#options.leaseMs);
     const keepUntilMs = machineMs() + keepMs;
     const work = (grant: Grant): Promise<void> => this.#use(grant, this.#randomMs(0, 0.2), { keepUntilMs });
     const result = await this.#preferredDriver().tryAcquire(NAMED_LOCKS.job, keepMs, work);

@@ -200,13 +200,12 @@ export class LocalGroup {
   }
 
   /** Polls until `poll` returns a value other than null. */
-  async until<T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> {
-    const end = performance.now() + WAIT_TIMEOUT_MS;
+  async until<T>(what: string, poll: () => Promise<T | null> | T | null, timeoutMs = WAIT_TIMEOUT_MS): Promise<T> {
+    const end = performance.now() + timeoutMs;
     for (;;) {
       const found = await poll();
       if (found !== null) return found;
-      if (performance.now() > end)
-        throw await this.diagnose(`timed out after ${WAIT_TIMEOUT_MS} ms waiting for ${what}`);
+      if (performance.now() > end) throw await this.diagnose(`timed out after ${timeoutMs} ms waiting for ${what}`);
       await delay(POLL_MS);
     }
   }

@@ -45,6 +45,13 @@ import { LockTable } from "./lock-table.ts";
 import { PermitQueues } from "./permit-queues.ts";
 import { TokenAllocator } from "./token-allocator.ts";
 
+/**
+ * The leader pauses after this many full updates of grants. A whole table can become free at once, and passing it to
+ * the clients of the leader's own pod in one turn of the event loop would outlast the lease.
+ */
+const GRANT_UPDATES_PER_TICK = 2;
+const GRANT_PAUSE_MS = 1;
+
 export interface LeaderOptions {
   readonly self: Member;
   readonly timing: LockTiming;
@@ -73,6 +80,7 @@ export class LockLeader {
   readonly #due = new Set<MemberSession<LockEntry>>();
   /** The locks that may have become grantable since they were last examined. */
   readonly #grantable = new Set<LockEntry>();
+  #grantsSinceTick = 0;
   /** The reports that arrived while the predecessor's table was awaited. */
   readonly #bufferedReports: { readonly from: Member; readonly report: LockReport; readonly at: Now }[] = [];
   /** The initial lease expiry of a session, because the member may hold a grant of an earlier leader (N4). */
@@ -152,6 +160,7 @@ export class LockLeader {
 
   /** Handles timeouts and changes in the core's state: heartbeat replies, membership and expiries. */
   tick(leading: LeadingView, now: Now): void {
+    this.#grantsSinceTick = 0;
     if (this.#awaitsTableUntil !== null && now.monotonicMs >= this.#awaitsTableUntil) this.#stopAwaitingTable();
     if (leading.tookOver && !this.awaitsTable) this.#openMissingSessions(leading);
     this.#gracePeriod.setVoters(leading.voters);
@@ -177,8 +186,11 @@ export class LockLeader {
       for (const { session } of set.requesters) session.enqueueSet(set);
       for (const lock of set.locks) this.#grantable.add(lock);
     }
-    for (const lock of this.#grantable) this.#grant(lock, leading, now);
-    this.#grantable.clear();
+    for (const lock of this.#grantable) {
+      if (this.#isOutOfGrants) break;
+      this.#grantable.delete(lock);
+      this.#grant(lock, leading, now);
+    }
     this.#permits.serve((lock) => this.#grant(lock, leading, now), isResponsive, now);
     for (const lock of this.#table.rebalance(isResponsive, now)) lock.holder?.session.enqueueLock(lock);
     for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
@@ -204,6 +216,7 @@ export class LockLeader {
       if (end !== null && end > now.monotonicMs) next = Math.min(next, end);
     };
     consider(this.#awaitsTableUntil);
+    if (this.#isOutOfGrants && this.#grantable.size > 0) consider(monotonicMs(now.monotonicMs + GRANT_PAUSE_MS));
     if (!this.#isGraceOver) consider(this.#gracePeriod.until);
     for (const { holds, leaseExpiresAt } of this.#sessions.values()) if (holds.size > 0) consider(leaseExpiresAt);
     consider(this.#table.nextKeepExpiry);
@@ -250,6 +263,10 @@ export class LockLeader {
       if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
     }
     return listings;
+  }
+
+  get #isOutOfGrants(): boolean {
+    return this.#grantsSinceTick >= GRANT_UPDATES_PER_TICK * this.#options.limits.maxLockRows;
   }
 
   /** Called when the predecessor's table has arrived or the wait has timed out. */
@@ -352,6 +369,7 @@ export class LockLeader {
     if (next === null || next.session.lastContact === null) return;
     const index = this.#tokens.allocate(lock.index, leading);
     if (index === null) return;
+    this.#grantsSinceTick += 1;
     checkGrant(lock, next, index, leading);
     this.#table.setHolder(lock, next, this.#options.tokenOf(index), index);
     lock.waiters.onGrant(next.recipient.kind === "lock" && next.permit === undefined ? next.session : null);

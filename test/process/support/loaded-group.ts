@@ -20,6 +20,8 @@ import { type HolderEvent, LockHolder } from "./lock-holder.ts";
 const POLL_MS = 100;
 /** The default lease duration. A sidecar that is silent for this long cannot keep any leadership. */
 const RESPONSE_TIMEOUT_MS = 2_000;
+/** A burst of requests can stretch the lease fourfold, and with it the grace period after a crash, to 20 s. */
+const WAIT_TIMEOUT_MS = 40_000;
 const MIB = 1_048_576;
 const VALUES = join(import.meta.dirname, "..", "..", "..", "charts", "tenure", "values.yaml");
 
@@ -69,13 +71,14 @@ export class LoadedGroup {
   }
 
   async until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    await this.group.until(what, async () => {
+    const poll = async (): Promise<true | null> => {
       expectNoViolation(this.#violations());
       if (this.#unresponsive !== null) throw this.#unresponsive;
       if (await isDone()) return true;
       await delay(POLL_MS);
       return null;
-    });
+    };
+    await this.group.until(what, poll, WAIT_TIMEOUT_MS);
   }
 
   async crashPod(pod: string): Promise<void> {

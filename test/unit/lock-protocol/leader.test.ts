@@ -267,6 +267,16 @@ describe("LockLeader", () => {
     expect(updatesTo(fixture.step(320).send, TWO)[0]?.rows).toMatchObject([{ token: 1_012 }]);
   });
 
+  it("grants a limited number of locks per tick, and requests the next tick at once", () => {
+    const fixture = leading();
+    const rows = Array.from({ length: 600 }, (_, at) => reportOf(0, { ...WAITING, name: `lock-${at}` }).rows).flat();
+    const grantsIn = (sent: readonly LockOutgoing[]): number =>
+      updatesTo(sent, ONE).flatMap((update) => update.rows.filter(({ token }) => token !== null)).length;
+    expect(grantsIn(fixture.receive(10, ONE, reportOf(10, null, { rows })))).toBe(512);
+    expect(fixture.locks.wakeAt(fixture.now(10))).toBe(11);
+    expect(grantsIn(fixture.step(11).send)).toBe(88);
+  });
+
   it("refuses a lock beyond the limit", () => {
     const fixture = leading();
     const rows = Array.from({ length: MAX_LOCKS }, (_, at) => ({
