@@ -40,7 +40,7 @@ import type { RecordedKeeps } from "./recorded-keeps.ts";
 import { checkGrant } from "./invariants.ts";
 import { MemberSession } from "./member-session.ts";
 import { decodeTable, encodeTable } from "./table-transfer.ts";
-import type { LockEntry } from "./lock-set.ts";
+import type { IsResponsive, LockEntry } from "./lock-set.ts";
 import { LockTable } from "./lock-table.ts";
 import { PermitQueues } from "./permit-queues.ts";
 import { TokenAllocator } from "./token-allocator.ts";
@@ -81,6 +81,8 @@ export class LockLeader {
   /** The locks that may have become grantable since they were last examined. */
   readonly #grantable = new Set<LockEntry>();
   #grantsSinceTick = 0;
+  /** The allowance of a tick ran out before every lock and permit had been examined. */
+  #isPaused = false;
   /** The reports that arrived while the predecessor's table was awaited. */
   readonly #bufferedReports: { readonly from: Member; readonly report: LockReport; readonly at: Now }[] = [];
   /** The initial lease expiry of a session, because the member may hold a grant of an earlier leader (N4). */
@@ -186,12 +188,7 @@ export class LockLeader {
       for (const { session } of set.requesters) session.enqueueSet(set);
       for (const lock of set.locks) this.#grantable.add(lock);
     }
-    for (const lock of this.#grantable) {
-      if (this.#isOutOfGrants) break;
-      this.#grantable.delete(lock);
-      this.#grant(lock, leading, now);
-    }
-    this.#permits.serve((lock) => this.#grant(lock, leading, now), isResponsive, now);
+    this.#grantFreeLocks(leading, isResponsive, now);
     for (const lock of this.#table.rebalance(isResponsive, now)) lock.holder?.session.enqueueLock(lock);
     for (const session of this.#due) this.#sendUpdate(session, leading, now, outbox);
     this.#due.clear();
@@ -216,7 +213,7 @@ export class LockLeader {
       if (end !== null && end > now.monotonicMs) next = Math.min(next, end);
     };
     consider(this.#awaitsTableUntil);
-    if (this.#isOutOfGrants && this.#grantable.size > 0) consider(monotonicMs(now.monotonicMs + GRANT_PAUSE_MS));
+    if (this.#isPaused && this.#grantsSinceTick > 0) consider(monotonicMs(now.monotonicMs + GRANT_PAUSE_MS));
     if (!this.#isGraceOver) consider(this.#gracePeriod.until);
     for (const { holds, leaseExpiresAt } of this.#sessions.values()) if (holds.size > 0) consider(leaseExpiresAt);
     consider(this.#table.nextKeepExpiry);
@@ -265,8 +262,21 @@ export class LockLeader {
     return listings;
   }
 
-  get #isOutOfGrants(): boolean {
-    return this.#grantsSinceTick >= GRANT_UPDATES_PER_TICK * this.#options.limits.maxLockRows;
+  /** Grants as many as this tick allows. Permits have an allowance of their own, so that locks cannot starve them. */
+  #grantFreeLocks(leading: LeadingView, isResponsive: IsResponsive, now: LockTime): void {
+    const allowance = GRANT_UPDATES_PER_TICK * this.#options.limits.maxLockRows;
+    const wasPaused = this.#isPaused;
+    for (const lock of this.#grantable) {
+      if (this.#grantsSinceTick >= allowance) break;
+      this.#grantable.delete(lock);
+      this.#grant(lock, leading, now);
+      if (wasPaused) for (const session of lock.subscribers) session.enqueueLock(lock);
+    }
+    const mayContinue = (): boolean => this.#grantsSinceTick < 2 * allowance;
+    const isServed = this.#permits.serve((lock) => this.#grant(lock, leading, now), mayContinue, isResponsive, now);
+    this.#isPaused = this.#grantable.size > 0 || !isServed;
+    // The responses that the pause has delayed must not wait for the next heartbeat.
+    if (wasPaused) for (const session of this.#sessions.values()) if (session.hasSendable) this.#due.add(session);
   }
 
   /** Called when the predecessor's table has arrived or the wait has timed out. */
@@ -438,6 +448,7 @@ export class LockLeader {
       return { ...heldRow, token, ...purpose, ...(revoking.has(lock) && { wanted: true }) };
     }
     if (kept !== null) return { ...row, holder: kept.by };
-    return waiters.has(session) || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
+    const isUndecided = waiters.has(session) || this.#grantable.has(lock);
+    return isUndecided || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
   }
 }

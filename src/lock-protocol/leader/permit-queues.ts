@@ -133,9 +133,11 @@ export class PermitQueues {
    * Offers each free permit of the queues that have changed, and then responds to the waiters that have received none.
    *
    * @param offer grants the lock if that is allowed, to the result of `nextFor` or to another waiter.
+   * @returns false if `mayContinue` has left queues for a later call.
    */
-  serve(offer: (lock: LockEntry) => void, isResponsive: IsResponsive, now: Now): void {
+  serve(offer: (lock: LockEntry) => void, mayContinue: () => boolean, isResponsive: IsResponsive, now: Now): boolean {
     for (const queue of this.#changed) {
+      if (!mayContinue()) return false;
       let refusedFrom = Infinity;
       for (let slot = 0; slot < queue.maxSize; slot += 1) {
         if (this.#table.get(`${queue.set}${slot}`)?.holder) continue;
@@ -145,8 +147,9 @@ export class PermitQueues {
         else offer(lock);
       }
       if (queue.unanswered.size > 0) this.#respond(queue, refusedFrom);
+      this.#changed.delete(queue);
     }
-    this.#changed.clear();
+    return true;
   }
 
   /** @param refusedFrom the first permit that does not fit into the table. */

@@ -25,6 +25,10 @@ function updatesTo(sent: readonly LockOutgoing[], to: Member): readonly LockUpda
   return sent.flatMap(({ to: { id }, message }) => (id === to.id && message.kind === "lockUpdate" ? [message] : []));
 }
 
+function grantsIn(sent: readonly LockOutgoing[]): number {
+  return updatesTo(sent, ONE).flatMap((update) => update.rows.filter(({ token }) => token !== null)).length;
+}
+
 /** Delivers a report about the lock "x", and summarizes the leader's response. Null if there is none. */
 function sendReport(
   fixture: LockFixture,
@@ -270,11 +274,30 @@ describe("LockLeader", () => {
   it("grants a limited number of locks per tick, and requests the next tick at once", () => {
     const fixture = leading();
     const rows = Array.from({ length: 600 }, (_, at) => reportOf(0, { ...WAITING, name: `lock-${at}` }).rows).flat();
-    const grantsIn = (sent: readonly LockOutgoing[]): number =>
-      updatesTo(sent, ONE).flatMap((update) => update.rows.filter(({ token }) => token !== null)).length;
     expect(grantsIn(fixture.receive(10, ONE, reportOf(10, null, { rows })))).toBe(512);
     expect(fixture.locks.wakeAt(fixture.now(10))).toBe(11);
     expect(grantsIn(fixture.step(11).send)).toBe(88);
+  });
+
+  it("responds to the other members as soon as a postponed grant has been made, and not before", () => {
+    const fixture = leading();
+    const rows = Array.from({ length: 512 }, (_, at) => reportOf(0, { ...WAITING, name: `lock-${at}` }).rows).flat();
+    fixture.receive(10, ONE, reportOf(10, null, { rows }));
+    expect(sendReport(fixture, 10, ONE, WAITING)).toMatchObject({ token: null });
+    const rowsForTwo = (sent: readonly LockOutgoing[]) => updatesTo(sent, TWO).flatMap((update) => update.rows);
+    expect(rowsForTwo(fixture.receive(10, TWO, reportOf(10, { isSubscribed: true })))).toEqual([]);
+    expect(rowsForTwo(fixture.step(11).send)).toMatchObject([{ name: "x", holder: "m1" }]);
+  });
+
+  it("limits the permits that it grants per tick too", () => {
+    const fixture = leading();
+    const permits = Array.from({ length: 1_100 }, (_, id) => ({
+      id,
+      request: { set: `s-${id}/`, size: 1, waitedMs: 0 },
+    }));
+    expect(grantsIn(fixture.receive(10, ONE, reportOf(10, null, { permits })))).toBe(1_024);
+    expect(fixture.locks.wakeAt(fixture.now(10))).toBe(11);
+    expect(grantsIn(fixture.step(11).send)).toBe(76);
   });
 
   it("refuses a lock beyond the limit", () => {
