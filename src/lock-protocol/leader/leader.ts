@@ -275,8 +275,11 @@ export class LockLeader {
     const mayContinue = (): boolean => this.#grantsSinceTick < 2 * allowance;
     const isServed = this.#permits.serve((lock) => this.#grant(lock, leading, now), mayContinue, isResponsive, now);
     this.#isPaused = this.#grantable.size > 0 || !isServed;
-    // The responses that the pause has delayed must not wait for the next heartbeat.
-    if (wasPaused) for (const session of this.#sessions.values()) if (session.hasSendable) this.#due.add(session);
+    if (!wasPaused) return;
+    // Delayed responses must not wait for the next heartbeat. A silent member gets none, because an update renews.
+    for (const session of this.#sessions.values()) {
+      if (session.hasSendable && isResponsive(session)) this.#due.add(session);
+    }
   }
 
   /** Called when the predecessor's table has arrived or the wait has timed out. */

@@ -289,6 +289,15 @@ describe("LockLeader", () => {
     expect(rowsForTwo(fixture.step(11).send)).toMatchObject([{ name: "x", holder: "m1" }]);
   });
 
+  it("does not renew the locks of a silent member when a pause ends", () => {
+    const fixture = leading();
+    sendReport(fixture, 10, TWO, WAITING);
+    const atMs = 20 + D;
+    const rows = Array.from({ length: 600 }, (_, at) => reportOf(0, { ...WAITING, name: `lock-${at}` }).rows).flat();
+    fixture.receive(atMs, ONE, reportOf(atMs, null, { rows }));
+    expect(updatesTo(fixture.step(atMs + 1).send, TWO)).toEqual([]);
+  });
+
   it("limits the permits that it grants per tick too", () => {
     const fixture = leading();
     const permits = Array.from({ length: 1_100 }, (_, id) => ({
