@@ -189,7 +189,7 @@ export class KubernetesGroupLease implements GroupLeaseStore {
   }
 }
 
-/** Differs from the previous time even if the wall clock stands still. A patch without a change keeps the version. */
+/** Returns a new time even if the wall clock has not advanced, because a no-op patch keeps the Lease's version. */
 function renewTimeAfter(previous: string): string {
   const nowMs = Date.now();
   return new Date(nowMs === Date.parse(previous) ? nowMs + 1 : nowMs).toISOString().replace("Z", "000Z");

@@ -226,7 +226,7 @@ export class TenureNode {
     const ticketOutlook = (now: Now): TicketOutlook =>
       ticketOutlookOf(groupId, core.ticket, this.#leaseManager, (waitingSince ??= now.monotonicMs), now);
     const departure = await replica.leave(drainTimeoutMs, ticketOutlook);
-    // A bootstrap with this pod's ticket was already under way, and has succeeded.
+    // This pod had started a bootstrap with its ticket before it began to leave, and that bootstrap succeeded.
     if (this.replicas.current !== replica || this.replicas.isInTransition) return this.leave(drainTimeoutMs);
     if (departure !== "withoutRelease") await this.#release(replica, departure === "withTicket");
   }

@@ -34,7 +34,7 @@ export function checkQuorumLoss(world: World): void {
   const { id: ticket } = replica.core.ticket;
   const lost = machines.filter((machine) => machine !== survivor);
   scheduler.after(0, () => lost.forEach((machine) => machine.crash()));
-  // A survivor that is terminated releases the group instead (R6), unless its bootstrap is already under way.
+  // A terminated survivor releases the group instead (R6), unless it has already started its bootstrap.
   const [isTerminated, { pods }] = [env.prng.happens(0.4), survivor];
   if (isTerminated) scheduler.after(env.prng.between(0, leaseMs), () => survivor.terminate(0));
   // If its ticket was already being waived or revoked, the survivor must wait for the group lease to expire.

@@ -43,7 +43,7 @@ describe("KubernetesGroupLease", () => {
     await directory.remove();
   });
 
-  it("changes the Lease with every renewal, even if the wall clock stands still", async () => {
+  it("changes the Lease with every renewal, even if the wall clock has not advanced", async () => {
     vi.useFakeTimers({ toFake: ["Date"] });
     onTestFinished(() => void vi.useRealTimers());
     let version = await lease.write(RECORD, null);
