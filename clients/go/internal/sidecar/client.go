@@ -3,12 +3,14 @@ package sidecar
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
 	"sync"
+	"syscall"
 	"time"
 
 	"example.com/tenure/clients/go/internal/backend"
@@ -21,6 +23,8 @@ const (
 	// A shorter outage is normal while the sidecar starts, and is not logged.
 	logOutageAfter = 3 * time.Second
 	logInterval    = time.Minute
+
+	reasonRefused = "it refuses connections"
 )
 
 // Client is the connection of this process to one sidecar.
@@ -58,6 +62,12 @@ func (c *Client) Submit(request backend.Request) backend.Ticket {
 
 func (c *Client) unreachable(cause error) error {
 	return fmt.Errorf("the sidecar at %s is unreachable: %w", c.address, cause)
+}
+
+// endsHolds reports whether a connection error is a loss. A restarted sidecar never resumes a hold, so a supervised
+// program, which cannot prepare for a deadline, is given the rest of the lease to stop.
+func endsHolds(err error) bool {
+	return !backend.RenewAfterPause && errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // reportOutage logs an outage that has lasted for a while. since is when the missing response was due.

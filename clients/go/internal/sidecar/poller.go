@@ -214,6 +214,12 @@ func (p *poller) handleError(err error, since time.Time) bool {
 	}
 	p.mu.Lock()
 	p.status.Err = err
+	for grant, isHeld := range p.grants {
+		if isHeld && endsHolds(err) {
+			p.grants[grant] = false
+			p.request.Notify(backend.Event{Kind: backend.Lost, Grant: grant, Reason: reasonRefused})
+		}
+	}
 	isHolding, isSuspended := len(p.grants) > 0, len(p.abandoned) > 0
 	p.mu.Unlock()
 	switch {

@@ -149,6 +149,9 @@ func (s *session) handleFailure(err error) bool {
 	for _, ticket := range s.ticketsInOrder() {
 		for _, grant := range ticket.grants {
 			grant.isConfirmed = false
+			if endsHolds(err) {
+				ticket.lose(grant, reasonRefused)
+			}
 		}
 		switch {
 		case isUnsupported:
