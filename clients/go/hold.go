@@ -20,7 +20,7 @@ const (
 	// The sidecar rounds the remaining time down.
 	rounding = time.Millisecond
 
-	errNotRenewed = lossError("the lock was not renewed in time")
+	errNotRenewed = lossError(backend.NotRenewed)
 	errMaxHold    = lossError(backend.MaxHoldElapsed)
 	errStopping   = lossError("this process is stopping")
 	errReleased   = lossError("the lock was released")

@@ -29,9 +29,9 @@ const usage = `Runs a program only while holding a tenure lock, so that one inst
   tenure-run [OPTION]... -- PROGRAM [ARGUMENT]...
 
 The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program and its descendants
-receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The exit status is that of the program, or
-124 if a job was cut off but exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be executed, and
-127 if it is not found.
+receive SIGTERM, and then SIGKILL before another pod can acquire the lock. In a planned handover, they have the
+sidecar's drain timeout to stop. The exit status is that of the program, or 124 if it was cut off or failed a probe but
+exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be executed, and 127 if it is not found.
 
   --lock NAME       use this named lock instead of the default lock. Programs with different locks can run at the same
                     time in different pods
@@ -49,9 +49,15 @@ receive SIGTERM, and then SIGKILL before another pod can acquire the lock. The e
   --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease, or a
                     quarter with --lock). The lease must be at least five times as long: see TENURE_LEASE_DURATION, or
                     lease.duration in the chart
+  --startup-probe JSON, --liveness-probe JSON, --readiness-probe JSON
+                    a Kubernetes probe, such as {"httpGet":{"path":"/healthz","port":8080}}, which runs only while the
+                    program does. If the startup or liveness probe fails, stop the program, release the lock and exit
+  --named-port NAME=PORT
+                    the number of a port that a probe refers to by name. May be repeated
 
 A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in seconds.
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
+TENURE_POD_IP sets the default host of the probes (default: 127.0.0.1).
 `
 
 const (
@@ -99,6 +105,7 @@ func run(args []string) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
+	s.stopTime, s.probes = o.stopTime, o.probes
 	signals := make(chan os.Signal, 64)
 	signal.Notify(signals)
 	mindTerminal()
@@ -138,10 +145,12 @@ func run(args []string) int {
 }
 
 type supervisor struct {
-	path    string
-	command []string
-	once    bool
-	isJob   bool
+	path     string
+	command  []string
+	once     bool
+	isJob    bool
+	stopTime time.Duration
+	probes   map[string]*probe
 	// end ends Run. The status is final then.
 	end    context.CancelFunc
 	status int
@@ -153,6 +162,10 @@ type supervisor struct {
 	stopped bool
 	// wasSignalled is true once tenure-run has received a signal that stops the program.
 	wasSignalled bool
+	// isUnhealthy is true once a startup or liveness probe has failed.
+	isUnhealthy bool
+	// withdraw ends the probes of the running program, which is about to stop.
+	withdraw func()
 }
 
 // pass hands signals on to the program. While there is none, those that stop a program end the waiting.
@@ -164,6 +177,10 @@ func (s *supervisor) pass(signals <-chan os.Signal) {
 		}
 		s.mu.Lock()
 		if s.running != nil {
+			// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
+			if signal == syscall.SIGTERM || signal == syscall.SIGINT {
+				s.withdraw()
+			}
 			s.running.signal(signal)
 		}
 		if signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGQUIT {
@@ -179,38 +196,39 @@ func (s *supervisor) pass(signals <-chan os.Signal) {
 
 // hold runs the program once. Nothing of it is left when it returns.
 func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
-	p := s.start(hold.Token())
+	killTime := s.killTime(hold)
+	isHeld := func() bool { return time.Now().Before(hold.Deadline()) }
+	active, withdraw := context.WithCancel(ctx)
+	defer withdraw()
+	p := s.start(hold.Token(), isHeld, withdraw)
 	if p == nil {
 		return nil
 	}
-	if s.letRun(ctx, p) {
+	go s.watchHealth(active, p)
+	if s.letRun(ctx, p, withdraw) {
 		s.ended(p.status, true)
 		return nil
 	}
-	say("stopping %s because %v", s.path, context.Cause(ctx))
-	p.tell(descendants())
-	select {
-	case <-p.gone:
-	case <-time.After(time.Until(hold.Deadline()) / 2):
-		say("killing the remaining processes of %s", s.path)
-		p.killAll()
-	}
+	s.stopAfterLoss(p, hold, killTime)
 	s.ended(p.status, s.once)
 	s.reportCutOff(context.Cause(ctx))
 	return nil
 }
 
 // letRun returns true when the program and all that it has started have ended, and false when the lock is lost before.
-func (s *supervisor) letRun(ctx context.Context, p *program) bool {
+func (s *supervisor) letRun(ctx context.Context, p *program, withdraw func()) bool {
 	select {
 	case <-ctx.Done():
+		withdraw()
 		return false
 	case <-p.ended:
 	}
+	left := namesOf(p.probes.exclude(descendants()))
+	withdraw()
 	if s.isStopped(p.status) {
 		return p.stopOrphans(ctx.Done())
 	}
-	if left := namesOf(descendants()); left != "" && p.status == 0 {
+	if left != "" && p.status == 0 {
 		say("%s has exited; killing the processes that it left behind: %s. If the program daemonizes, "+
 			"use its option to stay in the foreground", s.path, left)
 	}
@@ -227,14 +245,14 @@ func (s *supervisor) isStopped(status syscall.WaitStatus) bool {
 }
 
 // start returns nil when there is nothing to run any more.
-func (s *supervisor) start(token int64) *program {
+func (s *supervisor) start(token int64, isHeld func() bool, withdraw func()) *program {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
 		return nil
 	}
 	env := append(os.Environ(), "TENURE_TOKEN="+strconv.FormatInt(token, 10))
-	p, err := start(s.path, s.command, env)
+	p, err := start(s.path, s.command, env, isHeld)
 	if err != nil {
 		say("cannot run %s: %v", s.path, err)
 		s.status = cannotRun
@@ -242,7 +260,7 @@ func (s *supervisor) start(token int64) *program {
 		return nil
 	}
 	say("acquired the lock with token %d and started %s", token, s.path)
-	s.running = p
+	s.running, s.withdraw = p, withdraw
 	return p
 }
 
@@ -252,9 +270,9 @@ func (s *supervisor) ended(status syscall.WaitStatus, isLast bool) {
 	defer s.mu.Unlock()
 	succeedInForeground(s.running.pid)
 	s.running = nil
-	s.status = status.ExitStatus()
-	if status.Signaled() {
-		s.status = bySignal + int(status.Signal())
+	s.status = exitStatus(status)
+	if s.isUnhealthy && s.status == 0 {
+		s.status = cutOff
 	}
 	if isLast || s.stopped {
 		s.stopped = true
@@ -262,6 +280,14 @@ func (s *supervisor) ended(status syscall.WaitStatus, isLast bool) {
 		return
 	}
 	say("waiting for the lock")
+}
+
+// exitStatus returns the status as a shell reports it.
+func exitStatus(status syscall.WaitStatus) int {
+	if status.Signaled() {
+		return bySignal + int(status.Signal())
+	}
+	return status.ExitStatus()
 }
 
 // operator reads what the client has to say.

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -24,6 +26,8 @@ type options struct {
 	stopTime, keep, period, maxHold time.Duration
 	due                             time.Time
 	command                         []string
+	// probes contains the probes by kind.
+	probes map[string]*probe
 	// given contains the names of the options that the command line sets.
 	given map[string]bool
 }
@@ -48,6 +52,7 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 		o.due, err = parseDue(text, now)
 		return err
 	})
+	parseProbes := o.registerProbes(flags)
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return nil, err
 	} else if err != nil {
@@ -55,7 +60,40 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 	}
 	flags.Visit(func(option *flag.Flag) { o.given[option.Name] = true })
 	o.command = flags.Args()
-	return o, o.validate()
+	return o, cmp.Or(o.validate(), parseProbes())
+}
+
+// registerProbes defines the options for probes. The returned function parses them once all named ports are known.
+func (o *options) registerProbes(flags *flag.FlagSet) func() error {
+	texts, namedPorts := map[string]*string{}, map[string]string{}
+	for _, kind := range probeKinds {
+		texts[kind] = flags.String(kind+"-probe", "", "")
+	}
+	flags.Func("named-port", "", func(text string) error {
+		name, number, _ := strings.Cut(text, "=")
+		if name == "" || !isPort(number) {
+			return errors.New("expected NAME=PORT, such as http=8080")
+		}
+		namedPorts[name] = number
+		return nil
+	})
+	return func() error {
+		o.probes = map[string]*probe{}
+		for _, kind := range probeKinds {
+			if !o.given[kind+"-probe"] {
+				continue
+			}
+			p, err := parseProbe(*texts[kind], namedPorts)
+			if err != nil {
+				return fmt.Errorf("--%s-probe: %w", kind, err)
+			}
+			if kind != readiness && p.SuccessThreshold != 1 {
+				return fmt.Errorf("--%s-probe: successThreshold must be 1, not %d", kind, p.SuccessThreshold)
+			}
+			o.probes[kind] = p
+		}
+		return nil
+	}
 }
 
 func (o *options) validate() error {
@@ -99,6 +137,11 @@ func (o *options) warnings(now time.Time) []string {
 		"--then wait has no effect with --try, which never restarts the program")
 	warnIf(!o.due.IsZero() && now.Sub(o.due).Abs() > maxPlausibleDueDistance,
 		"--due is read as "+o.due.UTC().Format(time.RFC3339)+", which is more than a year from now")
+	for _, kind := range probeKinds {
+		if p := o.probes[kind]; p != nil {
+			warnIf(p.unknownField != "", "--"+kind+"-probe has the unknown field "+p.unknownField+", which is ignored")
+		}
+	}
 	return warnings
 }
 

@@ -22,6 +22,10 @@ const (
 // program is one run of the command, with everything that it has started.
 type program struct {
 	pid int
+	env []string
+	// isHeld reports whether the deadline of the lock is still ahead.
+	isHeld func() bool
+	probes probeProcesses
 	// ended is closed when the command itself has ended, with this status.
 	ended  chan struct{}
 	status syscall.WaitStatus
@@ -50,7 +54,7 @@ func adopt() error {
 
 // start runs the command in a process group of its own. The kernel kills it when the calling thread ends, so that has
 // to be one that lives as long as the process (https://go.dev/issue/27505).
-func start(path string, command, env []string) (*program, error) {
+func start(path string, command, env []string, isHeld func() bool) (*program, error) {
 	pid, err := syscall.ForkExec(path, command, &syscall.ProcAttr{
 		Env:   env,
 		Files: []uintptr{0, 1, 2},
@@ -61,7 +65,7 @@ func start(path string, command, env []string) (*program, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &program{pid: pid, told: make(map[int]bool), readers: make(map[int]time.Time)}
+	p := &program{pid: pid, env: env, isHeld: isHeld, told: make(map[int]bool), readers: make(map[int]time.Time)}
 	p.ended, p.reaped, p.gone = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
 	go p.reap()
 	return p, nil
@@ -82,6 +86,8 @@ func (p *program) reap() {
 		case pid == p.pid:
 			p.status = status
 			close(p.ended)
+		default:
+			p.probes.exited(pid, status)
 		}
 		select {
 		case p.reaped <- struct{}{}:
@@ -98,10 +104,28 @@ func (p *program) signal(signal syscall.Signal) {
 	select {
 	case <-p.ended:
 		for _, each := range orphans(descendants()) {
-			_ = syscall.Kill(each.pid, signal)
+			p.send(each.pid, signal)
 		}
 	default:
-		_ = syscall.Kill(p.pid, signal)
+		p.send(p.pid, signal)
+	}
+}
+
+// send delivers a signal only before the deadline. Afterwards, no handler may run, because a successor may be active.
+func (p *program) send(pid int, signal syscall.Signal) {
+	if !p.isHeld() {
+		p.killGroup()
+		signal = syscall.SIGKILL
+	}
+	_ = syscall.Kill(pid, signal)
+}
+
+// killGroup is the fast part of killAll: it does not search /proc, and misses processes that have left the group.
+func (p *program) killGroup() {
+	select {
+	case <-p.gone:
+	default:
+		_ = syscall.Kill(-p.pid, syscall.SIGKILL)
 	}
 }
 
@@ -112,7 +136,7 @@ func (p *program) tell(processes []process) {
 	for _, each := range processes {
 		if !p.told[each.pid] {
 			p.told[each.pid] = true
-			_ = syscall.Kill(each.pid, syscall.SIGTERM)
+			p.send(each.pid, syscall.SIGTERM)
 		}
 	}
 }
@@ -165,9 +189,9 @@ func (p *program) killAll() {
 }
 
 type process struct {
-	pid, parent int
-	name        string
-	isZombie    bool
+	pid, parent, group int
+	name               string
+	isZombie           bool
 }
 
 // orphans are those among all descendants that have no parent but this process.
@@ -216,9 +240,11 @@ func descendants() []process {
 		stat := string(text)
 		first, last := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
 		fields := strings.Fields(stat[last+1:])
-		if len(fields) > 1 {
+		if len(fields) > 2 {
 			parent, _ := strconv.Atoi(fields[1])
-			children[parent] = append(children[parent], process{pid, parent, stat[first+1 : last], fields[0] == "Z"})
+			group, _ := strconv.Atoi(fields[2])
+			child := process{pid, parent, group, stat[first+1 : last], fields[0] == "Z"}
+			children[parent] = append(children[parent], child)
 		}
 	}
 	found := children[os.Getpid()]

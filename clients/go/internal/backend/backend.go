@@ -146,6 +146,9 @@ const OldVersion = "old-version"
 // MaxHoldElapsed is the text of the cause with which a hold's context ends after the maximum hold time.
 const MaxHoldElapsed = "the maximum hold time has elapsed"
 
+// NotRenewed is the text of the cause with which a hold's context ends if no renewal has arrived by the stop time.
+const NotRenewed = "the lock was not renewed in time"
+
 // Rejection is an error that the sidecar returned for a request.
 type Rejection struct{ Code, Message string }
 

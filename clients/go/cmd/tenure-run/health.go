@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+const (
+	// The time until a startup or readiness probe first passes is part of every failover, so such a probe is repeated
+	// after minEagerPause instead of its period. The pause grows with the time since the start and the cost of an
+	// attempt.
+	minEagerPause = 100 * time.Millisecond
+	// backlogTime is how long a program may be too busy for its liveness probe after the relay has delivered the
+	// connections that it held.
+	backlogTime = 30 * time.Second
+)
+
+// health runs the probes during one run of the program.
+type health struct {
+	probes    map[string]*probe
+	startedAt time.Time
+	check     func(context.Context, *probe) error
+	// setReady receives each change of readiness. The program is not ready initially.
+	setReady func(bool)
+	// lastBacklog returns when the program last received a connection that the relay had held.
+	lastBacklog func() time.Time
+	log         func(format string, values ...any)
+}
+
+// probeFailure is the failure of a startup or liveness probe.
+type probeFailure struct {
+	reason      string
+	gracePeriod time.Duration
+}
+
+// watch returns when the program must be stopped, or with nil when ctx is done.
+func (h *health) watch(ctx context.Context) *probeFailure {
+	if h.probes[startup] != nil {
+		if failure := h.runUntilFailure(ctx, startup); failure != nil || ctx.Err() != nil {
+			return failure
+		}
+	}
+	if h.probes[readiness] != nil {
+		go h.watchReadiness(ctx)
+	} else {
+		h.setReady(true)
+	}
+	if h.probes[liveness] != nil {
+		return h.runUntilFailure(ctx, liveness)
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// runUntilFailure also returns, with nil, once a startup probe has passed.
+func (h *health) runUntilFailure(ctx context.Context, kind string) *probeFailure {
+	p, attempts := h.probes[kind], h.schedule(kind)
+	var failures int32
+	var failingSince time.Time
+	for {
+		isCounted, err := attempts.next(ctx)
+		if ctx.Err() != nil || err == nil && kind == startup {
+			return nil
+		}
+		if err == nil {
+			failures, failingSince = 0, time.Time{}
+			continue
+		}
+		if failingSince.IsZero() {
+			failingSince = time.Now()
+		}
+		if !isCounted {
+			continue
+		}
+		if time.Since(h.lastBacklog()) < backlogTime && time.Since(failingSince) < backlogTime {
+			h.log("the %s probe failed, which does not count just after a backlog of connections: %v", kind, err)
+			continue
+		}
+		if failures++; failures >= p.FailureThreshold {
+			reason := fmt.Sprintf("its %s probe failed (%d of %d): %v", kind, failures, p.FailureThreshold, err)
+			return &probeFailure{reason, seconds(p.TerminationGracePeriodSeconds)}
+		}
+		if kind == liveness {
+			h.log("the liveness probe failed (%d of %d): %v", failures, p.FailureThreshold, err)
+		}
+	}
+}
+
+func (h *health) watchReadiness(ctx context.Context) {
+	p, attempts := h.probes[readiness], h.schedule(readiness)
+	var successes, failures int32
+	for isReady := false; ; {
+		isCounted, err := attempts.next(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			if successes, failures = successes+1, 0; !isReady && successes >= p.SuccessThreshold {
+				isReady = true
+				h.setReady(true)
+				h.log("the program is ready")
+			}
+		case isCounted:
+			if successes, failures = 0, failures+1; failures == p.FailureThreshold {
+				isReady = false
+				h.setReady(false)
+				h.log("the program is not ready: %v", err)
+			}
+		}
+	}
+}
+
+// schedule times the attempts of one probe.
+type schedule struct {
+	*health
+	kind string
+	// countAt is the next regular attempt, and eagerAt an additional one, whose failure does not count. eagerAt is zero
+	// once the probe has passed.
+	countAt, eagerAt time.Time
+	hasWarned        bool
+}
+
+// schedule places the first regular attempt a whole period after the initial delay. The kubelet's first attempt falls
+// anywhere in that period, so a program never has less time to start than it has there.
+func (h *health) schedule(kind string) *schedule {
+	p := h.probes[kind]
+	begin := h.startedAt.Add(seconds(p.InitialDelaySeconds))
+	if now := time.Now(); now.After(begin) {
+		begin = now
+	}
+	s := &schedule{health: h, kind: kind, countAt: begin.Add(seconds(p.PeriodSeconds))}
+	if kind != liveness {
+		s.eagerAt = begin
+	}
+	return s
+}
+
+// next waits for the next attempt, and returns its result and whether a failure counts toward the threshold.
+func (s *schedule) next(ctx context.Context) (bool, error) {
+	p, at := s.probes[s.kind], s.countAt
+	isRegular := s.eagerAt.IsZero() || !s.eagerAt.Before(s.countAt)
+	if !isRegular {
+		at = s.eagerAt
+	}
+	timer := time.NewTimer(time.Until(at))
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false, ctx.Err()
+	case <-timer.C:
+	}
+	began := time.Now()
+	err := s.check(ctx, p)
+	if isRegular || err == nil {
+		s.countAt = began.Add(seconds(p.PeriodSeconds))
+	}
+	if err == nil {
+		s.eagerAt = time.Time{}
+	} else if !s.eagerAt.IsZero() {
+		s.eagerAt = time.Now().Add(max(minEagerPause, time.Since(s.startedAt)/20, 3*time.Since(began)))
+	}
+	if !errors.Is(err, errNotRun) {
+		return isRegular, err
+	}
+	if !s.hasWarned && ctx.Err() == nil {
+		s.hasWarned = true
+		s.log("warning: the %s probe neither passes nor fails, because %v", s.kind, err)
+	}
+	return false, err
+}
