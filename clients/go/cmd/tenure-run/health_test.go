@@ -1,0 +1,121 @@
+//go:build go1.25
+
+//go:debug asynctimerchan=0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// healthCase describes a program in seconds since its start.
+type healthCase struct {
+	// probes contains the timing fields of each probe.
+	probes map[string]string
+	// healthy contains the intervals during which every attempt passes.
+	healthy [][2]float64
+	// backlog is the interval during which the relay delivers held connections.
+	backlog [2]float64
+	// err is the result of the other attempts.
+	err  error
+	want string
+}
+
+// run returns the changes of readiness and the failure within five minutes of virtual time.
+func (c healthCase) run(t *testing.T) string {
+	var mu sync.Mutex
+	var events []string
+	h := &health{probes: map[string]*probe{}, startedAt: time.Now(), log: t.Logf}
+	elapsed := func() float64 { return time.Since(h.startedAt).Seconds() }
+	record := func(event string) {
+		mu.Lock()
+		defer mu.Unlock()
+		events = append(events, fmt.Sprintf("%s at %.0f", event, elapsed()))
+	}
+	for kind, fields := range c.probes {
+		h.probes[kind] = mustParseProbe(t, `{"tcpSocket":{"port":1},%s}`, fields)
+	}
+	h.check = func(context.Context, *probe) error {
+		for _, interval := range c.healthy {
+			if interval[0] <= elapsed() && elapsed() < interval[1] {
+				return nil
+			}
+		}
+		return errors.Join(errors.New("down"), c.err)
+	}
+	h.setReady = func(isReady bool) { record(map[bool]string{true: "ready", false: "unready"}[isReady]) }
+	h.lastBacklog = func() time.Time {
+		if c.backlog[1] == 0 || elapsed() < c.backlog[0] {
+			return time.Time{}
+		}
+		return h.startedAt.Add(time.Duration(min(elapsed(), c.backlog[1]) * float64(time.Second)))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	if failure := h.watch(ctx); failure != nil {
+		record(strings.Fields(failure.reason)[1] + " fails")
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return strings.Join(events, ", ")
+}
+
+func TestProbeTiming(t *testing.T) {
+	const regular = `"periodSeconds":10`
+	type probes = map[string]string
+	type intervals = [][2]float64
+	for name, c := range map[string]healthCase{
+		"no probes": {want: "ready at 0"},
+		"a startup probe allows the delay and whole periods": {
+			probes: probes{startup: `"initialDelaySeconds":7,"failureThreshold":4`}, want: "startup fails at 47",
+		},
+		"a startup probe passes without waiting for its period, and then ends": {
+			probes: probes{startup: regular}, healthy: intervals{{2, 5}}, want: "ready at 2",
+		},
+		"a startup probe suspends the others": {
+			probes:  probes{startup: `"failureThreshold":9`, liveness: `"periodSeconds":1`, readiness: regular},
+			healthy: intervals{{60, 999}}, want: "ready at 60",
+		},
+		"the initial delay applies to a healthy program": {
+			probes: probes{readiness: `"initialDelaySeconds":5`}, healthy: intervals{{0, 999}}, want: "ready at 5",
+		},
+		"only consecutive failures count": {
+			probes: probes{liveness: regular}, healthy: intervals{{25, 35}, {55, 65}},
+			want: "ready at 0, liveness fails at 90",
+		},
+		"readiness has both thresholds, and never stops the program": {
+			probes:  probes{readiness: `"successThreshold":2,"failureThreshold":2`},
+			healthy: intervals{{0, 25}, {35, 45}, {75, 85}, {95, 999}}, want: "ready at 10, unready at 60, ready at 110",
+		},
+		"a command that cannot be run does not count": {
+			probes: probes{liveness: regular}, err: errNotRun, want: "ready at 0",
+		},
+		"a backlog excuses a busy program": {
+			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 3}, {25, 999}},
+			backlog: [2]float64{1, 3}, want: "ready at 0",
+		},
+		"an old backlog excuses nothing": {
+			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 41}},
+			backlog: [2]float64{1, 3}, want: "ready at 0, liveness fails at 46",
+		},
+		"an endless backlog only delays the failure": {
+			probes: probes{liveness: `"periodSeconds":2`}, backlog: [2]float64{1, 999},
+			want: "ready at 0, liveness fails at 36",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				if got := c.run(t); got != c.want {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
