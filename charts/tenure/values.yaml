@@ -1,7 +1,8 @@
 # Default values for the tenure chart.
 #
-# `npm run docs` generates values.schema.json and the table in README.md from this file. The comment directly above a key
-# is its description. An optional last line, `@schema {…}`, extends the schema that is inferred from the default value.
+# `npm run docs` generates values.schema.json, files/defaults.yaml and the table in README.md from this file. The comment
+# directly above a key is its description. An optional last line, `@schema {…}`, extends the schema that is inferred from
+# the default value.
 
 # Replaces `tenure` in <release>-tenure, the base name of all objects when this chart is a dependency. A standalone
 # installation uses the release name.
@@ -176,7 +177,7 @@ service:
   # Name of the headless Service. Defaults to <name>-peers.
   # @schema {maxLength: 63}
   name: ""
-  # DNS domain of the cluster.
+  # DNS domain of the cluster, with or without a trailing dot.
   # @schema {minLength: 1}
   clusterDomain: cluster.local
   # Annotations for the headless Service.
@@ -248,15 +249,16 @@ workload:
   # Resource requests and limits of the application.
   # @schema {additionalProperties: true}
   resources: {}
-  # Security context of the application container. The default meets the restricted Pod Security Standard.
-  # @schema {additionalProperties: true}
+  # Security context of the application container. The default meets the restricted Pod Security Standard. Set to null
+  # to remove it.
+  # @schema {type: [object, "null"], additionalProperties: true}
   securityContext:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
     capabilities:
       drop: [ALL]
-  # Security context of the pod.
-  # @schema {additionalProperties: true}
+  # Security context of the pod. Set to null to remove it.
+  # @schema {type: [object, "null"], additionalProperties: true}
   podSecurityContext:
     runAsNonRoot: true
     runAsUser: 65532

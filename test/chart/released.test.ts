@@ -64,7 +64,6 @@ describe("an upgrade from a released chart", () => {
       expect(globSync("values-*.yaml", { cwd: CHART })).toEqual(expect.arrayContaining(presets));
     });
 
-    // If this fails after a value was added, give the value a default in `tenure.otherValues`.
     it("can reuse all values with each preset, without changing an immutable field", () => {
       for (const preset of [null, ...globSync("values-*.yaml", { cwd: released(version) })]) {
         const file = preset === null ? [] : ["-f", join(released(version), preset)];

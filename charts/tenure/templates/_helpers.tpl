@@ -83,7 +83,9 @@ cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tenure-data,tenure
 {{/* The fully qualified name of the headless Service. The sidecar does not apply DNS search domains. */}}
 {{- define "tenure.serviceDomain" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
-{{- printf "%s.%s.svc.%s" (include "tenure.serviceName" $t) $t.Release.Namespace $t.Values.service.clusterDomain -}}
+{{- /* The certificate must contain the name in the form that the sidecar compares. */ -}}
+{{- $domain := $t.Values.service.clusterDomain | trim | trimAll "." | lower -}}
+{{- printf "%s.%s.svc.%s" (include "tenure.serviceName" $t) $t.Release.Namespace $domain -}}
 {{- end -}}
 
 {{/* The value for `serviceAccountName:` in the pod spec. */}}

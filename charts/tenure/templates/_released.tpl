@@ -4,9 +4,8 @@ once per rendering, before anything reads them, so that the rest of the chart ha
 */}}
 
 {{/*
-Values that were removed or added since 0.1.0. `--reuse-values` supplies the old values without this chart's defaults,
-so added values need a default here too. `default` applies if the value is missing, `schema` extends the accepted input
-(scripts/docs/chart.ts reads it), and `instead` is the note that NOTES.txt prints if the value is set.
+Values that were removed or restricted since 0.1.0. `default` applies if the value is missing, `schema` extends the
+accepted input, and `instead` is the note that NOTES.txt prints if the value is set. scripts/docs/chart.ts reads this table.
 */}}
 {{- define "tenure.otherValues" -}}
 sidecar.gate: { default: true, instead: the application now always waits until its pod has joined the group }
@@ -18,21 +17,6 @@ storage.whenDeleted: { default: Retain }
 tls.mode: { default: chart, schema: { enum: [chart, cert-manager, secret, none, auto] } }
 tls.chart.validityDays: { default: 1095, instead: a CronJob renews the certificates twice a year }
 workload.serviceAccountName: { default: "", instead: use serviceAccount.name instead }
-lease.applicationTimeout: { default: "" }
-lease.renewalTimeout: { default: "" }
-lease.maxStretch: { default: 4 }
-locks.max: { default: 16384 }
-lease.fastRecovery: { default: true }
-lease.groupDuration: { default: "" }
-serviceAccount.tokenSecret: { default: "" }
-leaderService.ports: { default: [] }
-leaderService.labelPermission: { default: auto }
-networkPolicy.openOtherPorts: { default: false }
-serviceAccount.name: { default: "" }
-workload.singleton: { default: false }
-inject: { default: false }
-jobs.podLabels: { default: { sidecar.istio.io/inject: "false" } }
-jobs.podAnnotations: { default: { linkerd.io/inject: disabled } }
 {{- end -}}
 
 {{/*
@@ -41,18 +25,12 @@ Takes the chart context. Stores the notes for NOTES.txt in .Values.accepted, whi
 {{- define "tenure.accept" -}}
 {{- if not (hasKey .Values "accepted") -}}
 {{- $notes := list -}}
-{{- $hasLegacyValues := hasKey .Values.sidecar "gate" -}}
+{{- $hasLegacyValues := hasKey (.Values.sidecar | default dict) "gate" -}}
+{{- include "tenure.applyDefaults" . -}}
 {{- range $path, $row := include "tenure.otherValues" . | fromYaml -}}
-{{- $parent := $.Values -}}
-{{- $keys := splitList "." $path -}}
-{{- range initial $keys -}}
-{{- if not (hasKey $parent .) }}{{ $_ := set $parent . dict }}{{ end -}}
-{{- $parent = get $parent . -}}
-{{- end -}}
-{{- $key := last $keys -}}
-{{- if not (hasKey $parent $key) -}}
-{{- $_ := set $parent $key $row.default -}}
-{{- else if and $row.instead (ne (get $parent $key | toString) ($row.default | toString)) -}}
+{{- $value := $.Values -}}
+{{- range splitList "." $path }}{{ $value = get $value . }}{{ end -}}
+{{- if and $row.instead (ne (toString $value) (toString $row.default)) -}}
 {{- $notes = append $notes (printf "%s: %s" $path $row.instead) -}}
 {{- end -}}
 {{- end -}}

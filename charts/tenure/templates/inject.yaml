@@ -2,6 +2,7 @@
 The template that the tenure-inject chart copies into pods with the label `tenure/inject`. The `app` container holds
 only the fields that are added to a singleton's container.
 */ -}}
+{{- include "tenure.accept" . -}}
 {{- if .Values.inject -}}
 {{- $run := include "tenure.run" . | fromYaml -}}
 apiVersion: v1

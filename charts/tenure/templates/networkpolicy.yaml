@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- if .Values.networkPolicy.enabled -}}
 {{- include "tenure.networkPolicy" . }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- if .Values.podDisruptionBudget.enabled -}}
 {{- include "tenure.podDisruptionBudget" . }}
 {{- end }}

@@ -1,1 +1,2 @@
+{{- include "tenure.accept" . -}}
 {{- include "tenure.rights" . }}

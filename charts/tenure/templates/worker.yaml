@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- if and (include "tenure.runsWorkload" .) (not .Values.workload.image) -}}
 apiVersion: v1
 kind: ConfigMap

@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- if include "tenure.runsWorkload" . -}}
 {{- $workload := .Values.workload -}}
 apiVersion: apps/v1

@@ -1,4 +1,5 @@
 {{- /* A ConfigMap for Grafana's dashboard sidecar. One dashboard covers all groups, which a variable selects. */ -}}
+{{- include "tenure.accept" . -}}
 {{- with .Values.monitoring.dashboard -}}
 {{- if .enabled -}}
 {{- $name := printf "%s-dashboard" (include "tenure.fullname" $) -}}

@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- include "tenure.monitoring.validate" . -}}
 {{- with .Values.monitoring.podMonitor -}}
 {{- if .enabled -}}

@@ -2,6 +2,7 @@
 Adapts files/rules.yaml to this release. `group!=""` is replaced with the release's namespace and group, a number before
 a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied.
 */ -}}
+{{- include "tenure.accept" . -}}
 {{- with .Values.monitoring.prometheusRule -}}
 {{- if .enabled -}}
 {{- $settings := . -}}

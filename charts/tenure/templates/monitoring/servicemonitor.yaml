@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- with .Values.monitoring.serviceMonitor -}}
 {{- if .enabled -}}
 apiVersion: monitoring.coreos.com/v1

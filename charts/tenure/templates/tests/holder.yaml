@@ -1,3 +1,4 @@
+{{- include "tenure.accept" . -}}
 {{- if .Values.tests.enabled -}}
 {{- $name := printf "%s-test-holder" (include "tenure.fullname" .) -}}
 apiVersion: v1
