@@ -78,6 +78,43 @@ paths:
         "403": { $ref: "#/components/responses/NoBody" }
         "500": { $ref: "#/components/responses/NoBody" }
         "503": { $ref: "#/components/responses/NoBody" }
+  /holder:
+    get:
+      operationId: getHolder
+      tags: [lock]
+      summary: Get the leader's name and address, without requesting leadership
+      description: |
+        The request issues no deadline and does not count as application activity. With `index`, it is a long poll, as
+        for `/leader`. A sidecar older than 0.7.0 returns 404.
+      parameters:
+        - { $ref: "#/components/parameters/Index" }
+        - { $ref: "#/components/parameters/Wait" }
+      responses:
+        "200":
+          description: The leader as far as this pod knows. The response is never a permission to act.
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/CurrentHolder" }
+              example: { name: app-2, address: 10.0.0.7, token: 251301442093057, self: app-1, group: app, index: 41 }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+    head:
+      operationId: headHolder
+      tags: [lock]
+      summary: Same as GET, without the response body
+      parameters:
+        - { $ref: "#/components/parameters/Index" }
+        - { $ref: "#/components/parameters/Wait" }
+      responses:
+        "200": { $ref: "#/components/responses/NoBody" }
+        "400": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
+        "503": { $ref: "#/components/responses/NoBody" }
   /watch:
     get:
       operationId: watch
@@ -101,7 +138,7 @@ paths:
               example: |+
                 event: leadership
                 id: 41
-                data: {"isLeader":false,"name":"app-2","self":"app-1","group":"app","token":null,"term":12,"remainingMs":0,"deadlineMonotonicNs":null,"reason":"follower","index":59742123041,"client":null,"leaseMs":1636}
+                data: {"isLeader":false,"name":"app-2","self":"app-1","group":"app","token":null,"term":12,"remainingMs":0,"deadlineMonotonicNs":null,"reason":"follower","index":59742123041,"client":null,"leaseMs":1636,"address":"10.0.0.7"}
 
         "400": { $ref: "#/components/responses/BadRequest" }
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -152,6 +189,31 @@ paths:
             application/json:
               schema: { $ref: "#/components/schemas/ErrorResponse" }
               example: { error: { code: not_holder, message: "this pod does not hold the lock; no holder is known" } }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+  /extend:
+    post:
+      operationId: extend
+      tags: [lock]
+      summary: Extend the deadline during a drain, in order to finish the work in progress
+      description: |
+        After `/leader` has returned `draining`, repeat this request before each deadline until the work has stopped,
+        and then send `/resign`. No deadline exceeds the lease or the drain timeout. A sidecar older than 0.7.0 returns
+        404.
+      parameters:
+        - { $ref: "#/components/parameters/Stretch" }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ExtendRequest" }
+            example: { token: 251301442093057 }
+      responses:
+        "200": { $ref: "#/components/responses/Extended" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "409": { $ref: "#/components/responses/NotExtended" }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -339,6 +401,29 @@ paths:
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
+  /locks/{lock}/extend:
+    post:
+      operationId: extendLock
+      tags: [named locks]
+      summary: Extend the deadline of a named lock that is being drained or revoked
+      description: |
+        Works like `/extend`. The token identifies the hold, so the request needs no client ID.
+      parameters:
+        - { $ref: "#/components/parameters/Lock" }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ExtendRequest" }
+            example: { token: 251301442093057 }
+      responses:
+        "200": { $ref: "#/components/responses/Extended" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "409": { $ref: "#/components/responses/NotExtended" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/Unavailable" }
   /shares/{set}:
     put:
       operationId: askForShare
@@ -514,8 +599,8 @@ paths:
       tags: [group]
       summary: Take a named lock from its holder
       description: |
-        Works in any pod. The holder receives `draining` and no further deadline. The lock is released when the holder
-        resigns or its last deadline has passed, and the sidecar responds after that.
+        Works in any pod. The holder receives `draining`, and may extend its deadline until the drain timeout. The lock
+        is released when the holder resigns or its last deadline has passed, and the sidecar responds after that.
       requestBody:
         required: true
         content:
@@ -768,6 +853,23 @@ components:
       schema: { type: string, pattern: "^[1-9][0-9]{0,15}$" }
       example: "251301442093057"
   responses:
+    Extended:
+      description: The application may continue its work in progress until the new deadline.
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+      content:
+        application/json:
+          schema: { $ref: "#/components/schemas/Extension" }
+          example: { remainingMs: 1580, deadlineMonotonicNs: "193847561234567", drainRemainingMs: 9400 }
+    NotExtended:
+      description: |
+        The token is not being drained, or its last deadline, its lease or the drain timeout has passed (`not_holder`).
+        The last deadline remains valid.
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+      content:
+        application/json:
+          schema: { $ref: "#/components/schemas/ErrorResponse" }
     Holder:
       description: This pod is the leader until the deadline.
       headers:
@@ -797,6 +899,7 @@ components:
             index: 59742123041
             client: worker-17-9f86d081884c7d65
             leaseMs: 1636
+            address: 10.0.0.6
     HolderNoBody:
       description: This pod is the leader.
       headers:
@@ -1037,6 +1140,61 @@ components:
           description: |
             The usable part of the configured lease. `remainingMs` exceeds it only for a request with `stretch`. Absent
             before 0.7.0.
+        address:
+          type: [string, "null"]
+          description: |
+            The IP address of the pod in `name`, without a port or brackets, or null if it is unknown. It is a hint for
+            routing. Absent before 0.7.0.
+    CurrentHolder:
+      type: object
+      additionalProperties: false
+      required: [name, address, token, self, group, index]
+      properties:
+        name: { $ref: "#/components/schemas/Leader/properties/name" }
+        address: { $ref: "#/components/schemas/Leader/properties/address" }
+        token:
+          type: [integer, "null"]
+          format: int64
+          description: The fencing token of the pod in `name`, which identifies its tenure.
+          minimum: 1
+          maximum: 9007199254740991
+        self: { $ref: "#/components/schemas/Leader/properties/self" }
+        group: { $ref: "#/components/schemas/Leader/properties/group" }
+        index:
+          type: integer
+          format: int64
+          description: The change counter of `/leader`. It can increase while the other fields stay the same.
+          minimum: 0
+    ExtendRequest:
+      type: object
+      additionalProperties: false
+      required: [token]
+      properties:
+        token:
+          type: integer
+          format: int64
+          description: The token under which the work is running.
+          minimum: 1
+          maximum: 9007199254740991
+    Extension:
+      type: object
+      additionalProperties: false
+      required: [remainingMs, deadlineMonotonicNs, drainRemainingMs]
+      properties:
+        remainingMs:
+          type: integer
+          format: int64
+          description: The time until the new deadline. An earlier response with a later deadline remains valid.
+          minimum: 0
+        deadlineMonotonicNs:
+          type: string
+          description: The same deadline on CLOCK_MONOTONIC, in nanoseconds.
+          pattern: "^[0-9]+$"
+        drainRemainingMs:
+          type: integer
+          format: int64
+          description: The time until the drain timeout, which no extension exceeds. It is not a deadline.
+          minimum: 0
     Reason:
       type: string
       enum:
@@ -1597,6 +1755,9 @@ components:
           description: The highest log index replicated to this member. Known only to the Raft leader.
           minimum: 0
         eligible: { type: [boolean, "null"] }
+        address:
+          type: [string, "null"]
+          description: The member's IP address, in the format of `/leader`. Absent before 0.7.0.
     History:
       type: object
       additionalProperties: false

@@ -23,6 +23,7 @@ const ShareRequest = v.strictObject({
   of: v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
   more: v.optional(v.boolean(), true),
 });
+const Extension = v.strictObject({ token: Token });
 const Transfer = v.strictObject({ to: Target });
 const Revocation = v.strictObject({
   name: v.pipe(v.string(), v.check(isLockName)),
@@ -52,6 +53,11 @@ export function parseShare(body: unknown): { readonly of: number; readonly more:
     body,
     `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
   );
+}
+
+/** Returns the token whose deadline is to be extended. Throws `body_invalid`. */
+export function parseExtension(body: unknown): FencingToken {
+  return parse(Extension, body, 'an object with "token" (positive integer)').token;
 }
 
 /** Returns the target of a transfer, or null for any pod. Throws `body_invalid`. */

@@ -1,6 +1,6 @@
 /**
- * Long polling (`?index=N&wait=30s`) for `/leader`, named locks and shares. The status is read again for every
- * response, so its deadline is computed from the clocks at the moment it is sent.
+ * Long polling (`?index=N&wait=30s`) for `/leader`, `/holder`, named locks and shares. The status is read again for
+ * every response, so its deadline is computed from the clocks at the moment it is sent.
  *
  * A poll returns immediately if the current index is higher than the client's, and otherwise at the next change or when
  * the wait expires. A client can have an index above the current one if the sidecar has restarted and the wall clock
@@ -15,7 +15,7 @@ import { ERRORS, TenureError } from "../base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
 import type { Application, PollTerms } from "../ports/application.ts";
 import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../ports/named-locks.ts";
-import { sendError, sendLeader, sendLock, sendShare } from "./reply.ts";
+import { sendError, sendJson, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -66,6 +66,24 @@ export function handleLeaderPoll(
     },
   };
   respondWhenReady(res, source, query.index, query.waitMs, waiters);
+}
+
+/** `GET /holder`, which neither counts as application activity nor issues a deadline. Throws like `Waiters.add`. */
+export function handleHolderRequest(
+  res: ServerResponse,
+  poll: LongPollQuery | null,
+  application: Pick<Application, "holder" | "onChange">,
+  waiters: Waiters,
+): void {
+  const source: PollSource = {
+    read() {
+      const response = application.holder();
+      const send = (): void => sendJson(res, 200, response);
+      return { index: response.index, isKnown: true, hasGrant: false, isQueued: false, send };
+    },
+    subscribe: (notify) => application.onChange(() => notify("change")),
+  };
+  respondWhenReady(res, source, poll?.index ?? null, poll?.waitMs ?? 0, waiters);
 }
 
 /** `GET` or `PUT /locks/NAME/leader`. Throws like `Waiters.add` and `NamedLocks.requestLock`. */

@@ -8,7 +8,7 @@ import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import { isLockName, isSetName } from "../lock-protocol/name.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
-import { parseLockResignation, parseShare, readJson } from "./body.ts";
+import { parseExtension, parseLockResignation, parseShare, readJson } from "./body.ts";
 import {
   createClientTracker,
   hasDisconnected,
@@ -25,13 +25,14 @@ import { SESSION_PATH, type SessionServer } from "./session.ts";
 import type { Waiters } from "./waiters.ts";
 
 /** The name extends up to the last path segment, so it may contain unencoded slashes. */
-const LOCK_PATH = /^\/locks(?:\/(?<name>.*)\/(?<action>leader|resign))?$/su;
+const LOCK_PATH = /^\/locks(?:\/(?<name>.*)\/(?<action>leader|resign|extend))?$/su;
 const SHARE_PATH = /^\/(?<action>shares)\/(?<name>.*)$/su;
 
 const ALLOWED_METHODS: Readonly<Record<string, readonly string[]>> = {
   "": ["GET", "HEAD"],
   leader: ["GET", "HEAD", "PUT"],
   resign: ["POST"],
+  extend: ["POST"],
   shares: ["PUT"],
 };
 
@@ -75,6 +76,7 @@ export function createLockRoutes(
       const isFifo = parseFlag(query, "fifo");
       return handleLockRequest(res, { name, client, wants, isTry, isFifo }, lockQuery, locks, waiters);
     }
+    if (action === "extend") return sendJson(res, 200, locks.extend(name, parseExtension(await readJson(req))));
     const { token, keepMs } = parseLockResignation(await readJson(req));
     if (await hasDisconnected(req)) return;
     locks.resign(name, client, token, keepMs);

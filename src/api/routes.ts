@@ -8,11 +8,19 @@ import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
 import type { Operator } from "../ports/operator.ts";
-import { parseEligibility, parseJobName, parseResignation, parseRevocation, parseTarget, readJson } from "./body.ts";
+import {
+  parseEligibility,
+  parseExtension,
+  parseJobName,
+  parseResignation,
+  parseRevocation,
+  parseTarget,
+  readJson,
+} from "./body.ts";
 import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
 import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
-import { handleLeaderPoll } from "./long-poll.ts";
+import { handleHolderRequest, handleLeaderPoll } from "./long-poll.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 
@@ -45,6 +53,10 @@ export function createRoutes({ application, overview, operator, waiters, limits,
     await application.resign(to, token, isExpiring);
     sendJson(res, 200, { released: true });
   });
+  route(app, "/extend", "POST").post(async (req, res) => {
+    const token = parseExtension(await readJson(req));
+    sendJson(res, 200, application.extend(token, parseFlag(queryOf(req), "stretch")));
+  });
   route(app, "/", "GET, HEAD").get((req, res) =>
     // Browsers get the status page. Other clients get the response format of the Kubernetes leader-elector sidecar.
     req.headers.accept?.includes("text/html") === true
@@ -57,6 +69,9 @@ export function createRoutes({ application, overview, operator, waiters, limits,
     if (poll === null) sendLeader(res, application.leader(client, terms));
     else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
   });
+  route(app, "/holder", "GET, HEAD").get((req, res) =>
+    handleHolderRequest(res, parseLongPoll(queryOf(req)), application, waiters),
+  );
   route(app, "/watch", "GET").get((req, res) =>
     watch(res, callers.clientIdOf(req, queryOf(req)), application, waiters, limits),
   );

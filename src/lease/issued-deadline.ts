@@ -26,6 +26,20 @@ export function deadlineOf(expiresAt: HolderMs, now: Now, maxLeftMs = Infinity):
   return { deadline: monotonicMs(now.monotonicMs + leftMs), remainingMs: Math.floor(leftMs) };
 }
 
+/** A deadline that is issued during a drain, so that the application can finish its work. */
+export interface Extension extends Deadline {
+  /** The time until the drain timeout, rounded down to whole milliseconds. */
+  readonly drainRemainingMs: number;
+}
+
+/** Like `deadlineOf`, but no later than the drain timeout at `drainUntil` (L10). Null once that has passed. */
+export function extensionOf(expiresAt: HolderMs, drainUntil: number, now: Now, maxLeftMs: number): Extension | null {
+  const drainLeftMs = drainUntil - now.monotonicMs;
+  if (drainLeftMs <= 0) return null;
+  const deadline = deadlineOf(expiresAt, now, Math.min(maxLeftMs, drainLeftMs));
+  return { ...deadline, drainRemainingMs: Math.floor(drainLeftMs) };
+}
+
 /** The latest of the deadlines that have been issued for one lock. */
 export class IssuedDeadline {
   /** Always a number, which V8 updates in place. A session renews thousands of deadlines at a time. */

@@ -36,13 +36,13 @@ export type LockInput =
   | { readonly kind: "release"; readonly name: string; readonly token: FencingToken; readonly keepMs: number }
   /** The group has recorded the keep time of this release, so the pod need not retain the lock any longer (J3). */
   | { readonly kind: "endKeep"; readonly name: string; readonly token: FencingToken }
-  /** The current hold of this lock gets no further deadline. It is renewed until it is released. */
-  | { readonly kind: "revoke"; readonly name: string }
+  /** The current hold of this lock is drained. Its client may extend its deadline up to `drainUntil`, if that is set. */
+  | { readonly kind: "revoke"; readonly name: string; readonly drainUntil?: number }
   /**
-   * A pod that is ineligible or shutting down requests no locks and issues no deadlines. The locks that it holds are
-   * renewed until they are released.
+   * A pod that is ineligible or shutting down requests no locks, and drains those that it holds, as for `revoke`. The
+   * leader renews them until they are released.
    */
-  | { readonly kind: "setEligible"; readonly eligible: boolean }
+  | { readonly kind: "setEligible"; readonly eligible: boolean; readonly drainUntil?: number }
   /** The table's limit from now on. Locks that are held stay held, even if they exceed it. */
   | { readonly kind: "setMaxLocks"; readonly maxLocks: number }
   /** This node has bootstrapped a group that is known to have no predecessor, so no earlier grant exists (N5). */

@@ -6,7 +6,15 @@
  * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
+import {
+  type FencingToken,
+  type LogIndex,
+  type Member,
+  type MonotonicMs,
+  monotonicMs,
+  type Now,
+} from "../base/types.ts";
+import type { Extension } from "../lease/issued-deadline.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
@@ -117,9 +125,14 @@ export class LockStateMachine {
     return group.issueDeadline(this.#timing.usableTtlMs, now);
   }
 
+  /** See `LocalLock.extend`. */
+  extend(name: string, token: FencingToken, now: Now): Extension | null {
+    return this.#member.extend(name, token, now);
+  }
+
   /** This state machine is no longer used. Its holds leave their groups, unless a successor has taken them over. */
   retire(): void {
-    if (!this.#hasSuccessor) this.#member.drainAll();
+    if (!this.#hasSuccessor) this.#member.drainAll(-Infinity);
   }
 
   /** The state of a share request, without its locks or a deadline. Null if the client has not requested it. */
@@ -230,9 +243,9 @@ export class LockStateMachine {
       case "endBatch":
         return;
       case "revoke":
-        return member.revoke(input.name, outbox);
+        return member.revoke(input.name, input.drainUntil ?? now.monotonicMs, outbox);
       case "setEligible":
-        return member.setEligible(input.eligible, outbox);
+        return member.setEligible(input.eligible, input.drainUntil ?? now.monotonicMs, outbox);
       case "setMaxLocks":
         this.#limits = { ...this.#limits, maxLocks: input.maxLocks };
         return this.#leader?.setMaxLocks(input.maxLocks);

@@ -47,6 +47,7 @@ export function membersOf(
       version: isSelf ? sources.version : sources.peers.versionOf(member),
       matchIndex: isSelf ? view.lastIndex : (peer?.matchIndex ?? null),
       eligible: isSelf ? eligible : (peer?.eligible ?? reportedEligibility(view, member)),
+      address: sources.peers.hostOf(member),
     };
   });
 }

@@ -5,6 +5,7 @@
  * such as pods that are joining. Contact records exist only for those peers, which bounds memory. No safety rule
  * depends on this module.
  */
+import { parseHostPort } from "../base/host-port.ts";
 import { MAX_MEMBERS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
 import type { Transport } from "../ports/transport.ts";
@@ -30,7 +31,7 @@ interface Contact {
 
 export class Peers {
   readonly #self: string;
-  readonly #transport: Pick<Transport, "setPeers" | "connectedId">;
+  readonly #transport: Pick<Transport, "setPeers" | "connectedId" | "hostOf">;
   /** Returns null while this node is not in a group. */
   readonly #membership: () => Membership | null;
   /** Peers with which this node has recently exchanged messages, whether or not they are members. */
@@ -42,7 +43,7 @@ export class Peers {
 
   constructor(
     self: string,
-    transport: Pick<Transport, "setPeers" | "connectedId">,
+    transport: Pick<Transport, "setPeers" | "connectedId" | "hostOf">,
     membership: () => Membership | null,
   ) {
     this.#self = self;
@@ -104,6 +105,11 @@ export class Peers {
 
   isConnected({ name, id }: Member): boolean {
     return this.#transport.connectedId(name) === id;
+  }
+
+  /** The member's IP address according to the transport, or else the one with which it joined. */
+  hostOf({ name, address = "" }: Member): string | null {
+    return this.#transport.hostOf(name) ?? parseHostPort(address)?.host ?? null;
   }
 
   /** Detects a redirect loop, in which two members each name the other as the Raft leader. */

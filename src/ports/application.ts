@@ -43,6 +43,22 @@ export interface LeaderResponse {
   readonly client: string | null;
   /** The usable part of the configured lease, rounded down to whole milliseconds. It does not stretch. */
   readonly leaseMs: number;
+  /** The IP address of the pod in `name`, if it is known. It is a hint for routing. */
+  readonly address: string | null;
+}
+
+/** The response of `/holder`: the pod that holds the default lock, as far as this node knows. */
+export interface HolderResponse extends Pick<LeaderResponse, "name" | "address" | "self" | "group" | "index"> {
+  /** The token of that pod. It identifies the tenure, and grants nothing to the caller. */
+  readonly token: FencingToken | null;
+}
+
+/** The response of `/extend` and `/locks/NAME/extend`: a new deadline for a holder that is being drained. */
+export interface ExtensionResponse {
+  readonly remainingMs: number;
+  readonly deadlineMonotonicNs: string;
+  /** The time until the drain timeout, which no extension exceeds. It is not a deadline. */
+  readonly drainRemainingMs: number;
 }
 
 /** What a client announces about itself when it polls. */
@@ -66,6 +82,8 @@ export interface ClusterMember {
   /** Null unless this node is the Raft leader. */
   readonly matchIndex: number | null;
   readonly eligible: boolean | null;
+  /** The member's IP address, or null if it is unknown. Versions before 0.7.0 omit the field. */
+  readonly address?: string | null;
 }
 
 /** A running member of a group that appears to be lost. */
@@ -184,6 +202,8 @@ export interface Application {
    * @param isExpiring the application stopped because its deadline was not renewed in time
    */
   resign(to: string | null, token: FencingToken | null, isExpiring?: boolean): Promise<void>;
+  /** Gives an application that is stopping more time. Throws `not_holder` unless this token is being drained. */
+  extend(token: FencingToken, acceptsStretch: boolean): ExtensionResponse;
   /**
    * Drains the application and then releases the lock; the pod stays eligible. Resolves once the lock is released.
    * Rejects with `not_holder`, `unknown_target` or `shutting_down`.
@@ -194,6 +214,8 @@ export interface Application {
   eligible(): boolean;
   /** Returns the status without recording application activity, for display and monitoring. */
   status(now?: Now): LeaderResponse;
+  /** Returns the current holder, without recording application activity. */
+  holder(): HolderResponse;
 }
 
 /** The response of `/jobs`. All times are in milliseconds since the Unix epoch. */

@@ -5,14 +5,14 @@
  * The response types are serialized directly, so their property names and reasons are frozen.
  */
 import type { FencingToken, Term } from "../base/types.ts";
-import { type LeaderResponse, REASONS } from "./application.ts";
+import { type ExtensionResponse, type LeaderResponse, REASONS } from "./application.ts";
 
 /** Why a client does or does not hold a named lock. */
 export const LOCK_REASONS = [...REASONS, "free", "kept", "old-version"] as const;
 export type LockReason = (typeof LOCK_REASONS)[number];
 
-/** The response of `/locks/NAME/leader`: that of `/leader`, with additional reasons and without `leaseMs`. */
-export type LockResponse = Omit<LeaderResponse, "reason" | "leaseMs"> & { readonly reason: LockReason };
+/** The response of `/locks/NAME/leader`: that of `/leader`, with more reasons and fewer fields. */
+export type LockResponse = Omit<LeaderResponse, "reason" | "leaseMs" | "address"> & { readonly reason: LockReason };
 
 /** Why a client does or does not hold partitions of a set. */
 export const SHARE_REASONS = [...REASONS, "old-version", "other-size"] as const;
@@ -118,5 +118,7 @@ export interface NamedLocks {
    * @param token the token to release, or null for whichever token the client holds.
    */
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void;
+  /** Gives a holder that is stopping more time. Throws `not_holder` unless the hold with this token is draining. */
+  extend(name: string, token: FencingToken): ExtensionResponse;
   list(): LockListResponse;
 }

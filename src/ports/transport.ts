@@ -129,5 +129,7 @@ export interface Transport {
   send(to: Member, message: Message | LockMessage | JobRequest | JobReply | OperatorMessage): boolean;
   /** The incarnation connected under that name, or null. */
   connectedId(name: string): MemberId | null;
+  /** The IP address of the named pod, which may be this one, or null if it is unknown. */
+  hostOf(name: string): string | null;
   close(): Promise<void>;
 }

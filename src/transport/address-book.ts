@@ -25,4 +25,9 @@ export class AddressBook {
     const candidates = new Set([...(this.#addresses.get(name) ?? []), ...configured]);
     return [...candidates].flatMap((text) => parseHostPort(text) ?? []);
   }
+
+  /** The IP address that would be dialled first, or null if there is none. */
+  hostOf(name: string, members: readonly Member[]): string | null {
+    return this.addressesOf(name, members)[0]?.host ?? null;
+  }
 }

@@ -42,6 +42,7 @@ export class Dialler {
   readonly #options: DiallerOptions;
   #isStopped = false;
   #connection: OutboundConnection | null = null;
+  #dialledHost: string | null = null;
   /** The number of consecutive failed rounds. */
   #failedRounds = 0;
   /** Set while the dialler is waiting between two rounds. */
@@ -58,6 +59,11 @@ export class Dialler {
   /** The connected peer, or null. */
   get peer(): OutboundPeer | null {
     return this.#isStopped ? null : (this.#connection?.peer ?? null);
+  }
+
+  /** The IP address at which the handshake has verified the connected peer, or null. */
+  get host(): string | null {
+    return this.peer === null ? null : this.#dialledHost;
   }
 
   /** The number of bytes in the send buffer. */
@@ -117,6 +123,7 @@ export class Dialler {
   /** Resolves when the connection closes, with true if it had been established. */
   #connect(address: PeerAddress): Promise<boolean> {
     const { name, local, tls, events } = this.#options;
+    this.#dialledHost = address.host;
     return new Promise((resolve) => {
       let wasEstablished = false;
       this.#connection = new OutboundConnection({

@@ -63,6 +63,7 @@ export class PeerTransport implements Transport {
   #listener: Listener | null = null;
   #ticker: NodeJS.Timeout | null = null;
   #port: number;
+  #host: string | null = null;
   #address = "";
   #isClosed = false;
 
@@ -112,7 +113,8 @@ export class PeerTransport implements Transport {
       },
     });
     this.#port = await listener.listen(host, port);
-    this.#address = hostPort({ host: reachableHost(host), port: this.#port });
+    this.#host = reachableHost(host);
+    this.#address = hostPort({ host: this.#host, port: this.#port });
     if (this.#isClosed) return listener.close();
     this.#listener = listener;
     files?.watch(
@@ -158,6 +160,12 @@ export class PeerTransport implements Transport {
 
   connectedId(name: string): MemberId | null {
     return this.#diallers.get(name)?.peer?.member.id ?? null;
+  }
+
+  /** A verified address takes precedence, because the source of an inbound connection may be a proxy. */
+  hostOf(name: string): string | null {
+    if (name === this.#local?.self.name) return this.#host;
+    return this.#diallers.get(name)?.host ?? this.#addressBook.hostOf(name, this.#members);
   }
 
   async close(): Promise<void> {

@@ -268,7 +268,7 @@ describe("close", () => {
     await Promise.all([watcher.until(/id: 0\n/), idle.until(/503/), eventually(() => isCalled)]);
     expect(application.listeners(), "one listener per waiting request").toBe(2);
     const closed = api.close();
-    expect(await poll.ended()).toMatch(/^HTTP\/1\.1 503 .*"index":0,"client":null,"leaseMs":1636\}$/s);
+    expect(await poll.ended()).toMatch(/^HTTP\/1\.1 503 .*"index":0,"client":null,"leaseMs":1636,"address":[^}]+\}$/s);
     expect(await watcher.ended()).toMatch(/\r\n0\r\n\r\n$/);
     await idle.ended();
     expect(application.listeners()).toBe(0);

@@ -9,7 +9,9 @@ describe("a client with an ID", () => {
   it("is connected while one of its connections is open", async () => {
     const { application, api } = await startApiFixture();
     const client = await openRawConnection(api.port, get("/leader?client=worker-1") + get("/leader?client=worker-1"));
-    await client.until(/"client":null,"leaseMs":1636\}.*"client":null,"leaseMs":1636\}$/s);
+    await client.until(
+      /"client":null,"leaseMs":1636,"address":[^}]+\}.*"client":null,"leaseMs":1636,"address":[^}]+\}$/s,
+    );
     expect(application.calls).toEqual(["worker-1 connects", "worker-1 polls", "worker-1 polls"]);
     client.socket.destroy();
     await eventually(() => application.calls.includes("worker-1 disconnects"));

@@ -18,6 +18,7 @@ const FIELDS = [
   "index",
   "client",
   "leaseMs",
+  "address",
 ];
 
 describe("GET /leader", () => {
@@ -43,6 +44,7 @@ describe("GET /leader", () => {
       index: 1,
       client: null,
       leaseMs: 1_636,
+      address: "10.0.0.3",
     });
   });
 
@@ -67,15 +69,15 @@ describe("GET /leader", () => {
     const client = await openRawConnection(api.port);
     const get = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
     client.socket.write(get);
-    await client.until(/503 Service Unavailable.*"index":0,"client":null,"leaseMs":1636\}$/s);
+    await client.until(/503 Service Unavailable.*"index":0,"client":null,"leaseMs":1636,"address":[^}]+\}$/s);
     application.hold(TOKEN, 40);
     client.socket.write(get);
-    await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null,"leaseMs":1636\}$/s);
+    await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null,"leaseMs":1636,"address":[^}]+\}$/s);
     // The lease expires without an event; only the clock changes the response.
     await eventually(() => !application.leader().isLeader);
     client.socket.write(get);
     await client.until(
-      /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,"leaseMs":1636\}$/s,
+      /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,"leaseMs":1636,"address":[^}]+\}$/s,
     );
     client.socket.destroy();
   });

@@ -132,7 +132,7 @@ function cases(): Case[] {
     const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, request: { path, method, headers } });
   };
-  for (const path of ["/", "/cluster", "/cluster/locks", "/history", "/jobs", "/eligibility"]) {
+  for (const path of ["/", "/holder", "/cluster", "/cluster/locks", "/history", "/jobs", "/eligibility"]) {
     addGetAndHead(200, path);
     addGetAndHead(200, path, { prepare: holdLocks });
     addGetAndHead(403, path, { headers: foreignHost });
@@ -141,6 +141,8 @@ function cases(): Case[] {
   addGetAndHead(200, "/leader", { prepare: holdLocks });
   addGetAndHead(200, "/leader?index=0&wait=1s", { prepare: holdLocks });
   addGetAndHead(400, "/leader?index=x");
+  addGetAndHead(400, "/holder?index=x");
+  addGetAndHead(503, "/holder?index=0&wait=5m", { prepare: fillWaiters });
   addGetAndHead(400, `/cluster/locks?prefix=${"x".repeat(MAX_LOCK_NAME_BYTES + 1)}`);
   addGetAndHead(503, "/cluster/locks", { prepare: shutDown });
   addGetAndHead(200, "/locks", { prepare: lockHere });
@@ -153,6 +155,8 @@ function cases(): Case[] {
   for (const [status, method, path, good] of [
     [200, "POST", "/resign", "{}"],
     [200, "POST", "/locks/report/resign", '{"keepMs":20000}'],
+    [200, "POST", "/extend", '{"token":251301442093057}'],
+    [200, "POST", "/locks/report/extend", '{"token":71}'],
     [200, "POST", "/transfer", "{}"],
     [200, "POST", "/cluster/transfer", "{}"],
     [200, "POST", "/cluster/revoke", '{"name":"report"}'],
@@ -184,6 +188,9 @@ function cases(): Case[] {
   }
   list.push({ status: 409, request: { method: "POST", path: "/locks/report/resign" } });
   list.push({ status: 409, request: { method: "POST", path: "/cluster/revoke", body: '{"name":"report"}' } });
+  for (const path of ["/extend", "/locks/report/extend"]) {
+    list.push({ status: 409, request: { method: "POST", path, body: '{"token":7}' } });
+  }
   list.push({ status: 404, request: { method: "POST", path: "/jobs/forget", body: '{"name":"report"}' } });
   for (const path of ["/init", "/rescue"]) {
     const request = { path, method: "POST", body: "{}" };

@@ -11,6 +11,7 @@ describe("a flood of peer names", () => {
     const transport = {
       setPeers: (members: readonly Member[]) => void peerSets.push(members),
       connectedId: () => null,
+      hostOf: () => null,
     };
     const peers = new Peers("app-0", transport, () => null);
     for (let ordinal = 0; ordinal < 5_000; ordinal += 1) {

@@ -20,6 +20,7 @@ export class MaelstromTransport implements Transport {
   readonly address: string;
   readonly close = (): Promise<void> => Promise.resolve();
   readonly connectedId = (name: string): MemberId | null => this.#connected.get(name)?.self.id ?? null;
+  readonly hostOf = (): null => null;
   readonly #connected = new Map<string, LocalPeer>();
   readonly #newest = new Map<string, number>();
   readonly #network: Network;

@@ -39,6 +39,8 @@ export interface FakeApplication extends Application, Overview {
 
 const NAMES = ["app-0", "app-1", "app-2"];
 const SELF = "app-1";
+/** The token of any holder other than this pod. */
+const OTHER_TOKEN = 5;
 
 export function createFakeApplication(): FakeApplication {
   const listeners = new Set<() => void>();
@@ -93,6 +95,7 @@ export function createFakeApplication(): FakeApplication {
       index,
       client: null,
       leaseMs: 1_636,
+      address: holder === null ? null : `10.0.0.${NAMES.indexOf(holder) + 1}`,
     };
   };
   return {
@@ -105,6 +108,17 @@ export function createFakeApplication(): FakeApplication {
       return response();
     },
     status: response,
+    holder() {
+      check();
+      const { name, address, self, group } = response();
+      return { name, address, token: name === null ? null : fencingToken(token ?? OTHER_TOKEN), self, group, index };
+    },
+    extend(given, acceptsStretch) {
+      check();
+      if (given !== token) throw new TenureError("not_holder", `token ${given} is not being drained`);
+      calls.push(acceptsStretch ? "extends with a stretch" : "extends");
+      return { remainingMs: 1_500, deadlineMonotonicNs: "193847561234567", drainRemainingMs: 9_000 };
+    },
     ready: () => false,
     trackConnection: (client) => record(client, "connects", "disconnects"),
     trackWait: (client) => record(client, "waits", "stops waiting"),

@@ -147,6 +147,12 @@ export function createFakeLocks(): FakeLocks {
       calls.push(`${client ?? "anonymous"} releases ${name}, kept for ${keepMs} ms`);
       grant(lock, null);
     },
+    extend(name, token) {
+      check();
+      if (find(name).holder?.token !== token)
+        throw new TenureError("not_holder", `token ${token} is not being drained`);
+      return { remainingMs: HELD_MS, deadlineMonotonicNs: "193847561234567", drainRemainingMs: 9_000 };
+    },
     list() {
       check();
       const held = [...locks].flatMap(([name, { holder }]) =>

@@ -8,7 +8,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
-import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
+import { deadlineOf, type Extension, extensionOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
 import { type LockInterest, type PermitInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
 import {
@@ -42,9 +42,11 @@ export interface Hold extends RenewedHold {
   isWanted: boolean;
   /**
    * The hold was revoked or the pod became ineligible during it, so its client may already have sent a release. The
-   * hold never gets another deadline, even if the pod becomes eligible again.
+   * hold is never renewed again, even if the pod becomes eligible. Only an extension moves its deadline (L10).
    */
   isDraining: boolean;
+  /** The earliest timeout of the drains that have applied to the hold, on CLOCK_MONOTONIC. */
+  drainUntil: number;
 }
 
 /** When the hold expires unless it is renewed first (N1). */
@@ -235,6 +237,16 @@ export class LocalLock {
     return deadline;
   }
 
+  /** Records and returns a new deadline for a draining hold whose last deadline has not passed (L10). */
+  extend(token: FencingToken, maxTtlMs: number, now: Now): Extension | null {
+    const { hold } = this;
+    if (hold === null || hold.client === null || this.token !== token || !hold.isDraining) return null;
+    if (!hold.issued.isOutstanding(now) || now.holderMs >= expiryOf(hold)) return null;
+    const extension = extensionOf(expiryOf(hold), hold.drainUntil, now, maxTtlMs);
+    if (extension !== null) hold.issued.record(extension.deadline);
+    return extension;
+  }
+
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
   acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>, now: Now): void {
     assert(this.hold === null, "a pod must not hold a lock twice");
@@ -247,6 +259,7 @@ export class LocalLock {
       renewal: null,
       isWanted,
       isDraining: false,
+      drainUntil: Infinity,
     };
     this.#waiters.delete(client);
     const confirmedAfter = confirmedBy.renewals.count;
@@ -265,10 +278,11 @@ export class LocalLock {
     renewal?.group.add(renewal.grant, hold);
   }
 
-  /** The hold, if there is one, gets no further deadline. */
-  drain(): void {
+  /** The hold, if there is one, is no longer renewed. Its client may extend its deadline up to `until`. */
+  drain(until: number): void {
     if (this.hold === null) return;
     this.hold.isDraining = true;
+    this.hold.drainUntil = Math.min(this.hold.drainUntil, until);
     dropFromGroup(this.hold);
   }
 

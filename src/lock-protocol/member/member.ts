@@ -23,6 +23,7 @@ import {
   type MonotonicMs,
   type Now,
 } from "../../base/types.ts";
+import type { Extension } from "../../lease/issued-deadline.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus, PermitStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
@@ -167,17 +168,17 @@ export class LockMember {
     if (lock?.hold?.client === null && lock.token === token) this.#end(lock, outbox);
   }
 
-  revoke(name: string, outbox: LockOutbox): void {
+  revoke(name: string, drainUntil: number, outbox: LockOutbox): void {
     const lock = this.#locks.get(name);
     if (lock === undefined || lock.hold === null) return;
-    lock.drain();
+    lock.drain(drainUntil);
     this.#markChanged(lock, outbox);
   }
 
-  setEligible(isEligible: boolean, outbox: LockOutbox): void {
+  setEligible(isEligible: boolean, drainUntil: number, outbox: LockOutbox): void {
+    if (!isEligible) this.drainAll(drainUntil);
     if (this.#isEligible === isEligible) return;
     this.#isEligible = isEligible;
-    if (!isEligible) this.drainAll();
     for (const lock of this.#locks.values()) {
       if (lock.hasSubscribers) this.#session?.enqueue(lock);
       this.#markChanged(lock, outbox);
@@ -186,9 +187,9 @@ export class LockMember {
     this.#permits.requeue(this.#session);
   }
 
-  /** No current hold gets another deadline. */
-  drainAll(): void {
-    for (const lock of this.#held) lock.drain();
+  /** No current hold is renewed again. */
+  drainAll(drainUntil: number): void {
+    for (const lock of this.#held) lock.drain(drainUntil);
   }
 
   /** Hands the remaining keep times over to the leader. */
@@ -202,6 +203,10 @@ export class LockMember {
   issueStatus(interest: LockInterest, now: Now): LockStatus {
     const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
     return lock.issueStatus(interest, this.#isEligible, this.#timing.usableTtlMs, now);
+  }
+
+  extend(name: string, token: FencingToken, now: Now): Extension | null {
+    return this.#locks.get(name)?.extend(token, this.#timing.usableTtlMs, now) ?? null;
   }
 
   joinRenewal<Grant extends RenewedGrant>(

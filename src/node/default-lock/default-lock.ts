@@ -9,6 +9,7 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import type { Extension } from "../../lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../raft/core.ts";
@@ -92,6 +93,16 @@ export class DefaultLock {
   issueStatus(now: Now, client: string | null, acceptsStretch = false): LeaderStatus {
     this.releaseIfOwnerGone(now);
     return this.#issued.issue(this.status(now, acceptsStretch), client, now);
+  }
+
+  /** Records and returns a new deadline for the tenure that is being drained, or null if it gets no more time (L10). */
+  extend(token: FencingToken, now: Now, acceptsStretch: boolean): Extension | null {
+    const { drain } = this.#drainer;
+    const { held } = this.#core.lockView(now);
+    if (drain?.token !== token || held?.tenure.token !== token) return null;
+    const extension = drain.extend(held.end, now, this.#statusContext(acceptsStretch).maxLeftMs);
+    if (extension !== null) this.#issued.record(extension.deadline);
+    return extension;
   }
 
   /** Releases the lock if the session of its owner has expired. Called after a disconnect and by the status timer. */

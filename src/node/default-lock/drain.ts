@@ -1,14 +1,16 @@
 /**
- * Draining the default lock: the holder stops issuing deadlines and waits for its application before it releases the
+ * Draining the default lock: the holder stops reporting leadership and waits for its application before it releases the
  * lock (L7). `Drain` holds the state of one drain, and `Drainer` runs it.
  *
  * Invariants:
- * - From the start of a drain, no response reports leadership.
+ * - From the start of a drain, no response reports leadership. The application may still extend a deadline that has not
+ *   passed, but not beyond the lease or the drain timeout (L10).
  * - A drain that starts with an outstanding deadline ends when the application confirms that it has stopped. Failing
  *   that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the owner's session has
  *   expired. SIGTERM, a closed connection and inactivity are not confirmations.
  */
-import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import { type Extension, extensionOf } from "../../lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { PodState } from "../pod-state.ts";
@@ -31,7 +33,7 @@ export class Drain {
   readonly token: FencingToken;
   /** How long the application is given to stop. */
   readonly timeoutMs: number;
-  readonly #issuedDeadline: MonotonicMs | null;
+  #issuedDeadline: MonotonicMs | null;
   /** Prevents another process in this pod from acquiring the lock next. */
   mustLeavePod = false;
   #timeoutAt: number;
@@ -82,6 +84,15 @@ export class Drain {
   /** Makes the timeout elapse no later than `timeoutMs` from now. */
   shortenTimeout(now: Now, timeoutMs: number): void {
     this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
+  }
+
+  /** Records and returns a new deadline. Null if the application has stopped or has run out of time. */
+  extend(leaseEnd: HolderMs, now: Now, maxLeftMs: number): Extension | null {
+    const previous = this.#issuedDeadline;
+    if (this.#confirmed || previous === null || now.monotonicMs >= previous) return null;
+    const extension = extensionOf(leaseEnd, this.#timeoutAt, now, maxLeftMs);
+    if (extension !== null) this.#issuedDeadline = monotonicMs(Math.max(previous, extension.deadline));
+    return extension;
   }
 
   isComplete(now: Now): boolean {

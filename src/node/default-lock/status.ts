@@ -18,6 +18,8 @@ import type { ClientSessions } from "../client-liveness.ts";
 export interface LeaderStatus {
   readonly isLeader: boolean;
   readonly name: string | null;
+  /** The token of the pod in `name`. Unlike `token`, it does not imply leadership. */
+  readonly holderToken: FencingToken | null;
   readonly token: FencingToken | null;
   readonly term: Term;
   readonly remainingMs: number;
@@ -47,14 +49,26 @@ export interface StatusContext {
 export function statusOf(view: LockView, context: StatusContext, now: Now): LeaderStatus {
   const { held, term } = view;
   const name = view.current?.holder.name ?? null;
+  const holderToken = view.current?.token ?? null;
   if (held === null || context.draining || !context.eligible) {
     const reason = reasonOf(view, context, now);
-    return { isLeader: false, name, token: null, term, remainingMs: 0, deadline: null, reason, client: null };
+    return {
+      isLeader: false,
+      name,
+      holderToken,
+      token: null,
+      term,
+      remainingMs: 0,
+      deadline: null,
+      reason,
+      client: null,
+    };
   }
   const { owner } = context;
   return {
     isLeader: true,
     name,
+    holderToken,
     token: held.tenure.token,
     term,
     ...deadlineOf(held.end, now, context.maxLeftMs),
@@ -135,6 +149,11 @@ export class DeadlineIssuer {
   /** The owner of the most recent token that had one. */
   get owner(): Owner | null {
     return this.#owner;
+  }
+
+  /** Records a deadline that is issued during a drain. */
+  record(deadline: MonotonicMs): void {
+    this.#issued.record(deadline);
   }
 
   /** Forgets the deadline once the application has stopped. */

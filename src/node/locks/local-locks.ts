@@ -21,6 +21,7 @@ import type { LockNotification, LockReason } from "../../ports/named-locks.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { JobRun } from "../../ports/session.ts";
 import { MIN_REVISION_LOCKS, MIN_REVISION_PERMITS, MIN_REVISION_SHARES } from "../../ports/transport.ts";
+import type { Extension } from "../../lease/issued-deadline.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import { ClientSessions } from "../client-liveness.ts";
 import type { JobOperations } from "../jobs/operations.ts";
@@ -276,8 +277,13 @@ export class LocalLocks {
   }
 
   /** See `PendingRequests.revoke`. */
-  revoke(name: string): void {
-    this.#requests.revoke(name);
+  revoke(name: string, drainTimeoutMs = 0): void {
+    this.#requests.revoke(name, drainTimeoutMs);
+  }
+
+  /** Records and returns a new deadline for a draining hold, or null if it gets no more time. */
+  extend(name: string, token: FencingToken, now: Now): Extension | null {
+    return this.#requests.driver?.state.extend(name, token, now) ?? null;
   }
 
   // Diagnostics

@@ -123,7 +123,7 @@ export class PendingRequests {
   attach(driver: NamedLockDriver | null): readonly Topic[] {
     const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
     this.#driver = driver;
-    if (this.#drainCause !== null) driver?.step({ kind: "setEligible", eligible: false });
+    if (this.#drainCause !== null) driver?.step({ kind: "setEligible", eligible: false, drainUntil: this.#drainUntil });
     this.batchEach(this.#requests.values(), ({ interest, isSuspended }) => {
       if (!isSuspended) driver?.step({ kind: "request", interest });
     });
@@ -230,11 +230,11 @@ export class PendingRequests {
   }
 
   /**
-   * Takes a lock from its client without an overlap: the hold gets no further deadline, and is released when the client
-   * resigns or the last issued deadline has passed.
+   * Takes a lock from its client without an overlap: the hold is no longer renewed, and is released when the client
+   * resigns or the last issued deadline has passed. The client may extend that deadline for up to `drainTimeoutMs`.
    */
-  revoke(name: string): void {
-    this.#driver?.step({ kind: "revoke", name });
+  revoke(name: string, drainTimeoutMs: number): void {
+    this.#driver?.step({ kind: "revoke", name, drainUntil: this.#clock.monotonic() + drainTimeoutMs });
     const hold = this.holdOf(name);
     if (hold !== null) this.expire(hold);
   }
@@ -248,14 +248,14 @@ export class PendingRequests {
   }
 
   /**
-   * Starts a drain, in which the pod acquires no locks and issues no deadlines. Each lock is released when its client
+   * Starts a drain, in which the pod acquires no locks and renews no deadlines. Each lock is released when its client
    * resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
   drain(cause: DrainCause, timeoutMs: number): void {
     const until = this.#clock.monotonic() + timeoutMs;
     this.#drainUntil = this.#drainCause === null ? until : Math.min(until, this.#drainUntil);
     this.#drainCause = cause;
-    this.#driver?.step({ kind: "setEligible", eligible: false });
+    this.#driver?.step({ kind: "setEligible", eligible: false, drainUntil: this.#drainUntil });
     this.batchEach(this.#requests.values(), (request) => this.#review(request, this.#clock.now()));
   }
 

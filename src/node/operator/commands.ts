@@ -24,11 +24,11 @@ function revoke(node: TenureNode, name: string, token: FencingToken, from: Membe
   const hold = locks.holdOf(name);
   if (hold?.token !== token) return ENDED;
   if (hold.isDraining) {
-    // The client has been notified. If that was for a drain, it no longer gets the rest of the drain timeout.
+    // The client has been notified. Unless it extends its deadline, it no longer gets the rest of a drain's timeout.
     locks.expire(hold);
   } else {
     node.observe({ kind: "lockRevoked", name, token, requestedBy: from.name });
-    locks.revoke(name);
+    locks.revoke(name, node.options.drainTimeoutMs);
   }
   return PENDING;
 }

@@ -9,10 +9,17 @@
  */
 import { type FencingToken, type Now, term } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
-import type { Application, LeaderResponse, PollTerms } from "../../ports/application.ts";
+import type {
+  Application,
+  ExtensionResponse,
+  HolderResponse,
+  LeaderResponse,
+  PollTerms,
+} from "../../ports/application.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
+import { toExtensionResponse } from "./extension.ts";
 
 const MS_PER_SECOND = 1_000;
 
@@ -28,6 +35,8 @@ export class NodeApplication implements Application {
   /** While no holder is known, an election may be running. Its intermediate states cause a single notification. */
   readonly #debouncer: Debouncer;
   #last: LeaderStatus | null = null;
+  /** The address of the holder in `#last`. */
+  #address: string | null = null;
   #index: number;
   #isNotifyQueued = false;
   #ready = false;
@@ -66,6 +75,12 @@ export class NodeApplication implements Application {
     return this.#toResponse(this.#currentStatus(now));
   }
 
+  holder(): HolderResponse {
+    const { name: self, group } = this.#node.options;
+    const { name, holderToken } = this.#currentStatus();
+    return { name, address: this.#address, token: holderToken, self, group, index: this.#index };
+  }
+
   trackConnection(client: string): () => void {
     const untrack = this.#node.pod.activity.sessions.trackConnection(client);
     return () => {
@@ -100,6 +115,7 @@ export class NodeApplication implements Application {
       index: this.#index,
       client: status.client,
       leaseMs: Math.floor(usableLeaseMs(timing.leaseDurationMs, timing.clockDrift)),
+      address: this.#address,
     };
   }
 
@@ -137,6 +153,12 @@ export class NodeApplication implements Application {
     await replica.lock.resign(to, token, isExpiring);
   }
 
+  extend(token: FencingToken, acceptsStretch: boolean): ExtensionResponse {
+    const { replica, options } = this.#node;
+    const extension = replica?.lock.extend(token, options.clock.now(), acceptsStretch) ?? null;
+    return toExtensionResponse(extension, token, options.clock);
+  }
+
   async transfer(to: string | null): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
@@ -163,15 +185,19 @@ export class NodeApplication implements Application {
   /** Increments the index and notifies listeners if the status differs from the previous one. */
   #recordStatus(status: LeaderStatus): LeaderStatus {
     const last = this.#last;
+    const address = status.name === null ? null : this.#node.options.transport.hostOf(status.name);
     const isUnchanged =
       last !== null &&
       last.isLeader === status.isLeader &&
       last.name === status.name &&
+      last.holderToken === status.holderToken &&
+      this.#address === address &&
       last.token === status.token &&
       last.term === status.term &&
       last.reason === status.reason &&
       last.client === status.client;
     this.#last = status;
+    this.#address = address;
     if (!isUnchanged) this.#index += 1;
     if (isUnchanged || last === null) return status;
     if (status.name === null && !last.isLeader) this.#debouncer.trigger();
@@ -198,6 +224,7 @@ function statusWithoutGroup(isOutsideGroup: boolean): LeaderStatus {
   return {
     isLeader: false,
     name: null,
+    holderToken: null,
     token: null,
     term: term(0),
     remainingMs: 0,

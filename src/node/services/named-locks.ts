@@ -16,6 +16,7 @@ import {
   topicOf,
 } from "../../lock-protocol/interest.ts";
 import { lockTimingOf } from "../../lock-protocol/timing.ts";
+import type { ExtensionResponse } from "../../ports/application.ts";
 import type {
   LockListResponse,
   LockNotification,
@@ -32,6 +33,7 @@ import type { TenureNode } from "../node.ts";
 import { capacityLimits } from "../options.ts";
 import type { SessionHost } from "../session/context.ts";
 import { LockSession } from "../session/session.ts";
+import { toExtensionResponse } from "./extension.ts";
 
 const MICROSECONDS_PER_SECOND = 1_000_000;
 
@@ -121,6 +123,11 @@ export class NodeLocks implements NamedLocks, Sessions {
       );
     }
     this.#locks.release(hold, keepMs);
+  }
+
+  extend(name: string, token: FencingToken): ExtensionResponse {
+    const { clock } = this.#node.options;
+    return toExtensionResponse(this.#locks.extend(name, token, clock.now()), token, clock);
   }
 
   list(): LockListResponse {

@@ -140,8 +140,7 @@ export class NodeOperator implements Operator {
   /** The timeout frees the request's slot if the hold never ends. It does not cancel the command. */
   async #repeatUntilEnded(member: Member, command: OperatorCommand): Promise<void> {
     const { clock, timing, drainTimeoutMs } = this.#node.options;
-    const drainMs = command.kind === "transfer" ? drainTimeoutMs : 0;
-    const timeoutMs = drainMs + namedLockTtlMs(timing.leaseDurationMs) + END_MARGIN_MS;
+    const timeoutMs = drainTimeoutMs + namedLockTtlMs(timing.leaseDurationMs) + END_MARGIN_MS;
     const deadline = clock.monotonic() + timeoutMs;
     while (clock.monotonic() < deadline) {
       const result = await this.#calls.call(member, command);

@@ -60,6 +60,7 @@ export class SimulatedTransport implements Transport {
   readonly address: string;
   readonly #env: TransportEnvironment;
   readonly #position: number;
+  readonly #host: string | null;
   readonly #connections = new Map<string, Connection>();
   readonly #dialling = new Set<string>();
   readonly #book = new AddressBook();
@@ -73,6 +74,7 @@ export class SimulatedTransport implements Transport {
     this.#env = env;
     this.#position = sidecar.machine.position;
     this.address = sidecar.machine.address;
+    this.#host = parseHostPort(this.address)?.host ?? null;
   }
 
   get local(): LocalPeer | null {
@@ -141,6 +143,11 @@ export class SimulatedTransport implements Transport {
 
   connectedId(name: string): MemberId | null {
     return this.#connections.get(name)?.peer.id ?? null;
+  }
+
+  hostOf(name: string): string | null {
+    const reached = name === this.#local?.self.name ? this : this.#connections.get(name)?.to;
+    return reached === undefined ? this.#book.hostOf(name, this.#peers) : reached.#host;
   }
 
   close(): Promise<void> {

@@ -36,7 +36,7 @@ function replacement(responding: readonly number[], changes: Partial<BootstrapWa
     maxLeaseDurationMs: 2_000,
     groupLease: { leftMs: null, trouble: null, bootstrap: { ...wait, ...changes } },
     trouble: null,
-    standing: { ...identity, ...noLock, reason: "joining", index: 0, leaseMs: 1_636 },
+    standing: { ...identity, ...noLock, reason: "joining", index: 0, leaseMs: 1_636, address: null },
   };
 }
 

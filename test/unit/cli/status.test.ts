@@ -61,6 +61,7 @@ function text({ holder = "app-1", leader, cluster, tenures = [], locks = {} }: C
     index: 7,
     client: null,
     leaseMs: 1_636,
+    address: null,
     ...leader,
   };
   const response: ClusterResponse = {

@@ -125,6 +125,7 @@ function recordingTransport(sent: ReplicaFixture["sent"]): Transport {
     sendTo: record,
     send: ({ name }, message) => record(name, message),
     connectedId: () => null,
+    hostOf: () => null,
     close: () => Promise.resolve(),
   };
 }
