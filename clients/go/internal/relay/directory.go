@@ -172,7 +172,7 @@ func (d *directory) watchLeader(ctx context.Context) {
 			Index   int64
 		}
 		err := d.get(ctx, "/holder"+query, longPollTime+sidecarTimeout, &holder)
-		d.setLeader(parseAddress(holder.Address))
+		d.setLeader(d.parseAddress(holder.Address))
 		query = fmt.Sprintf("?index=%d&wait=%v", holder.Index, longPollTime)
 		if errors.Is(err, errOldSidecar) {
 			d.log.printf("%v", err)
@@ -191,7 +191,7 @@ func (d *directory) watchMembers(ctx context.Context) {
 		err := d.get(ctx, "/cluster", sidecarTimeout, &cluster)
 		var addresses []netip.Addr
 		for _, member := range cluster.Members {
-			if address := parseAddress(member.Address); address.IsValid() {
+			if address := d.parseAddress(member.Address); address.IsValid() {
 				addresses = append(addresses, address)
 			}
 		}
@@ -227,8 +227,12 @@ func (d *directory) get(ctx context.Context, path string, timeout time.Duration,
 	return fmt.Errorf("the sidecar responded with status %s", response.Status)
 }
 
-// parseAddress returns the zero address for anything but an IP address.
-func parseAddress(text string) netip.Addr {
+// parseAddress returns the zero address for anything but the IP address of a pod. Behind a service mesh, the sidecar may
+// see a peer at the loopback address of the proxy, from which the connections of all other clients arrive too.
+func (d *directory) parseAddress(text string) netip.Addr {
 	address, _ := netip.ParseAddr(text)
+	if address.IsLoopback() && !d.self.IsLoopback() {
+		return netip.Addr{}
+	}
 	return address.Unmap()
 }
