@@ -20,6 +20,8 @@ const (
 // ErrAddress says that no sidecar can ever answer at the address that Run was given.
 var ErrAddress = newKind("expected an address such as " + defaultAddress)
 
+func init() { sidecar.ConfiguredAddress = new(Lock).address }
+
 // address is where the sidecar listens. Only host and port count: "127.0.0.1", "localhost:4040" and
 // "http://127.0.0.1:4040/" are fine. A URL without a port means 80, as everywhere.
 func (l *Lock) address() (string, error) {

@@ -1,51 +1,31 @@
 /** Runs tenure-run beside real sidecars. Only one program may run at a time, and no process may be left behind. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { missingProgram } from "../support/example-worker.ts";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
-import { MAIN } from "../support/sidecar.ts";
-import { Singleton, type WorkInterval, workIntervalsOf } from "../support/singletons.ts";
+import { type Singleton, type WorkInterval, workIntervalsOf } from "../support/singletons.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
-import { waitFor } from "../support/timeout.ts";
+import {
+  type Environment,
+  isAlive,
+  NEEDS,
+  startTenureRun,
+  STUBBORN,
+  urlOf,
+  waitForOutput,
+} from "./support/tenure-run.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const TENURE_RUN = join(MAIN, "..", "tenure-run");
-const STUBBORN = join(import.meta.dirname, "support", "stubborn.py");
 const TERMINAL = join(import.meta.dirname, "support", "terminal.py");
-const missing = existsSync(TENURE_RUN) ? missingProgram(["python3"]) : "go, and npm run build";
 
-type Environment = Readonly<Record<string, string>>;
-
-function started(
-  url: string,
-  args: readonly string[],
-  env: Environment = {},
-  within: readonly string[] = [],
-): Singleton {
-  const singleton = new Singleton([...within, TENURE_RUN, ...args], url, env);
-  onTestFinished(() => singleton.stop());
-  onTestFailed(() => console.error(singleton.output));
-  return singleton;
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
-
-describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs ${missing})`}`, () => {
+describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
   it("runs one program at a time while sidecars are killed, paused and partitioned", { timeout: 120_000 }, async () => {
     // Wait until the program's child is also active.
     const fixture = await startFailoverFixture(({ pids }) => pids.size > 1);
     const { group, journal } = fixture;
-    const singletons = fixture.urls.map((url) => started(url, ["python3", STUBBORN], { JOURNAL: journal }));
+    const singletons = fixture.urls.map((url) => startTenureRun(url, ["python3", STUBBORN], { JOURNAL: journal }));
     await fixture.next();
     await fixture.breakSidecars();
 
@@ -62,9 +42,7 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     });
     afterAll(() => group.stop());
     const run = (args: readonly string[], env?: Environment, within?: readonly string[]): Singleton =>
-      started(`http://127.0.0.1:${group.member("app-0").ports.api}`, args, env, within);
-    const waitForOutput = (singleton: Singleton, text: string): Promise<true> =>
-      group.until(`"${text}"`, () => (singleton.output.includes(text) ? true : null));
+      startTenureRun(urlOf(group.member("app-0")), args, env, within);
 
     it("exits with the program's status, and kills its remaining children", async () => {
       const singleton = run(["--", "sh", "-c", "sleep 1000 & echo child $!; exit 7"]);
@@ -235,8 +213,8 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
   });
 
   it("exits on a signal while it waits, without starting the program", async () => {
-    const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, ["echo", "started"]);
-    await waitFor(() => expect(singleton.output).toContain("waiting for the lock"), 20_000);
+    const singleton = startTenureRun(`http://127.0.0.1:${await reserveDeadPort()}`, ["echo", "started"]);
+    await waitForOutput(singleton, "waiting for the lock");
     singleton.kill("SIGTERM");
     expect(await singleton.exited).toBe(143);
     expect(singleton.output).not.toContain("started");
@@ -257,9 +235,12 @@ describe.skipIf(missing !== null)(`tenure-run${missing === null ? "" : ` (needs 
     [["--lock", "a", "--try", "--period", "-1h", "true"], 125, "the period must be at least 1ms"],
     [["--lock", "a", "--period", "1h", "true"], 125, "--due and --period require --try"],
     [["--max-hold", "-1s", "true"], 125, "--max-hold must not be negative"],
+    [["--liveness-probe", '{"httpGet":{"port":"web"}}', "true"], 125, '--liveness-probe: no port is named "web"'],
+    [["--named-port", "8080", "true"], 125, "expected NAME=PORT"],
+    [["--lock", "a", "--relay", "8080", "true"], 125, "--relay works only with the default lock"],
     [[], 125, "TENURE_TOKEN"],
   ])("rejects %j before it requests the lock", async (args, status, message) => {
-    const singleton = started(`http://127.0.0.1:${await reserveDeadPort()}`, args);
+    const singleton = startTenureRun(`http://127.0.0.1:${await reserveDeadPort()}`, args);
     expect(await singleton.exited).toBe(status);
     expect(singleton.output).toContain(message);
   });

@@ -22,6 +22,8 @@ import (
 
 	tenure "example.com/tenure/clients/go"
 	"example.com/tenure/clients/go/internal/backend"
+	"example.com/tenure/clients/go/internal/relay"
+	"example.com/tenure/clients/go/internal/sidecar"
 )
 
 const usage = `Runs a program only while holding a tenure lock, so that one instance runs across all pods.
@@ -54,10 +56,10 @@ exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be exec
                     program does. If the startup or liveness probe fails, stop the program, release the lock and exit
   --named-port NAME=PORT
                     the number of a port that a probe refers to by name. May be repeated
-
+` + relay.Usage + `
 A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in seconds.
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
-TENURE_POD_IP sets the default host of the probes (default: 127.0.0.1).
+TENURE_POD_IP sets the address at which the relay and the probes reach the program (default for probes: 127.0.0.1).
 `
 
 const (
@@ -106,10 +108,33 @@ func run(args []string) int {
 	defer cancel()
 	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
 	s.stopTime, s.probes = o.stopTime, o.probes
+	if o.relay.SidecarURL, err = sidecar.ConfiguredAddress(); err != nil {
+		say("TENURE_URL: %s", words(err.Error()))
+		return fault
+	}
+	o.relay.Logf = say
+	if s.relay, err = relay.Start(o.relay); err != nil {
+		say("%v", err)
+		return fault
+	}
+	lingering, stopLingering := context.WithCancel(context.Background())
+	defer stopLingering()
 	signals := make(chan os.Signal, 64)
 	signal.Notify(signals)
 	mindTerminal()
-	go s.pass(signals)
+	go s.pass(signals, stopLingering)
+	status := s.supervise(ctx, o)
+	// The lock is released, so the connections that this pod holds can reach the successor.
+	s.mu.Lock()
+	isTerminating := s.wasSignalled
+	s.mu.Unlock()
+	s.relay.Shutdown(lingering, isTerminating)
+	return status
+}
+
+// supervise runs the program under the lock, and returns the exit status.
+func (s *supervisor) supervise(ctx context.Context, o *options) int {
+	path := s.path
 	if !o.isTry {
 		say("waiting for the lock")
 	}
@@ -121,24 +146,22 @@ func run(args []string) int {
 	}}
 	lock.Due, lock.Period, lock.MaxHold, lock.RetryFailed = o.due, o.period, o.maxHold, o.retryFailed
 	backend.RenewAfterPause = false
+	var err error
 	if o.isTry {
 		err = s.runJob(ctx, lock)
 	} else {
 		err = lock.Run(ctx, s.hold)
 	}
 	switch {
-	case errors.Is(err, tenure.ErrAddress):
-		say("TENURE_URL: %s", words(err.Error()))
-		return fault
 	case errors.Is(err, tenure.ErrUnknown):
 		say("not running %s: %s", path, words(err.Error()))
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
-	case o.stopTime == 0 && err != nil, errors.Is(err, tenure.ErrInvalid):
-		say("%s", words(err.Error()))
+	case err != nil && o.stopTime != 0 && strings.Contains(err.Error(), "the lease is too short"):
+		say("--stop-time %v needs a lease of %v or more (%v)", o.stopTime, 5*o.stopTime, err)
 		return fault
 	case err != nil:
-		say("--stop-time %v needs a lease of %v or more (%v)", o.stopTime, 5*o.stopTime, err)
+		say("%s", words(err.Error()))
 		return fault
 	}
 	return s.status
@@ -151,6 +174,7 @@ type supervisor struct {
 	isJob    bool
 	stopTime time.Duration
 	probes   map[string]*probe
+	relay    *relay.Relay
 	// end ends Run. The status is final then.
 	end    context.CancelFunc
 	status int
@@ -164,33 +188,45 @@ type supervisor struct {
 	wasSignalled bool
 	// isUnhealthy is true once a startup or liveness probe has failed.
 	isUnhealthy bool
-	// withdraw ends the probes of the running program, which is about to stop.
-	withdraw func()
+	// endProbes ends the probes of the running program.
+	endProbes func()
 }
 
 // pass hands signals on to the program. While there is none, those that stop a program end the waiting.
-func (s *supervisor) pass(signals <-chan os.Signal) {
+// A second one of those calls onRepeat.
+func (s *supervisor) pass(signals <-chan os.Signal, onRepeat func()) {
+	hasTerminated := false
 	for each := range signals {
 		signal, _ := each.(syscall.Signal)
 		if signal == syscall.SIGCHLD || signal == syscall.SIGURG || signal == syscall.SIGPIPE {
 			continue // about this process alone
 		}
 		s.mu.Lock()
-		if s.running != nil {
-			// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
-			if signal == syscall.SIGTERM || signal == syscall.SIGINT {
-				s.withdraw()
-			}
-			s.running.signal(signal)
-		}
+		p := s.running
 		if signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGQUIT {
-			if s.running == nil && !s.stopped {
+			if p == nil && !s.stopped {
 				s.status = bySignal + int(signal)
 				s.end()
+			}
+			if s.wasSignalled && signal != syscall.SIGQUIT {
+				onRepeat()
 			}
 			s.stopped, s.wasSignalled = true, true
 		}
 		s.mu.Unlock()
+		if p == nil {
+			continue
+		}
+		// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
+		if signal == syscall.SIGTERM || signal == syscall.SIGINT {
+			<-s.withdraw()
+		}
+		if signal == syscall.SIGTERM && !hasTerminated {
+			hasTerminated = true
+			p.terminate()
+		} else {
+			p.signal(signal)
+		}
 	}
 }
 
@@ -198,14 +234,16 @@ func (s *supervisor) pass(signals <-chan os.Signal) {
 func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 	killTime := s.killTime(hold)
 	isHeld := func() bool { return time.Now().Before(hold.Deadline()) }
-	active, withdraw := context.WithCancel(ctx)
-	defer withdraw()
-	p := s.start(hold.Token(), isHeld, withdraw)
+	probing, endProbes := context.WithCancel(ctx)
+	defer endProbes()
+	s.relay.Starting(isHeld)
+	defer s.relay.Exited()
+	p := s.start(hold.Token(), isHeld, endProbes)
 	if p == nil {
 		return nil
 	}
-	go s.watchHealth(active, p)
-	if s.letRun(ctx, p, withdraw) {
+	go s.watchHealth(probing, p)
+	if s.letRun(ctx, p) {
 		s.ended(p.status, true)
 		return nil
 	}
@@ -216,15 +254,14 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 }
 
 // letRun returns true when the program and all that it has started have ended, and false when the lock is lost before.
-func (s *supervisor) letRun(ctx context.Context, p *program, withdraw func()) bool {
+func (s *supervisor) letRun(ctx context.Context, p *program) bool {
 	select {
 	case <-ctx.Done():
-		withdraw()
 		return false
 	case <-p.ended:
 	}
 	left := namesOf(p.probes.exclude(descendants()))
-	withdraw()
+	s.withdraw()
 	if s.isStopped(p.status) {
 		return p.stopOrphans(ctx.Done())
 	}
@@ -245,7 +282,7 @@ func (s *supervisor) isStopped(status syscall.WaitStatus) bool {
 }
 
 // start returns nil when there is nothing to run any more.
-func (s *supervisor) start(token int64, isHeld func() bool, withdraw func()) *program {
+func (s *supervisor) start(token int64, isHeld func() bool, endProbes func()) *program {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
@@ -260,7 +297,7 @@ func (s *supervisor) start(token int64, isHeld func() bool, withdraw func()) *pr
 		return nil
 	}
 	say("acquired the lock with token %d and started %s", token, s.path)
-	s.running, s.withdraw = p, withdraw
+	s.running, s.endProbes = p, endProbes
 	return p
 }
 

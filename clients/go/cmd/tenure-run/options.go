@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"example.com/tenure/clients/go/internal/relay"
 )
 
 // maxPlausibleDueDistance separates late or early runs from values that were not meant as a time.
@@ -28,6 +30,7 @@ type options struct {
 	command                         []string
 	// probes contains the probes by kind.
 	probes map[string]*probe
+	relay  relay.Config
 	// given contains the names of the options that the command line sets.
 	given map[string]bool
 }
@@ -52,6 +55,7 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 		o.due, err = parseDue(text, now)
 		return err
 	})
+	o.relay.RegisterFlags(flags, parseDuration)
 	parseProbes := o.registerProbes(flags)
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return nil, err
@@ -112,6 +116,8 @@ func (o *options) validate() error {
 		return errors.New("--retry-failed requires --try")
 	case o.isTry && o.lock == "":
 		return errors.New("--try requires --lock NAME to identify the job")
+	case o.relay.IsEnabled() && o.lock != "":
+		return errors.New("--relay works only with the default lock; remove --lock")
 	}
 	return nil
 }
@@ -142,7 +148,7 @@ func (o *options) warnings(now time.Time) []string {
 			warnIf(p.unknownField != "", "--"+kind+"-probe has the unknown field "+p.unknownField+", which is ignored")
 		}
 	}
-	return warnings
+	return append(warnings, o.relay.Warnings()...)
 }
 
 // keepTime returns the value for Lock.Keep, in which zero selects the default and a negative value means none.

@@ -111,6 +111,15 @@ func (p *program) signal(signal syscall.Signal) {
 	}
 }
 
+// terminate sends SIGTERM to the program alone, unless a drain or a failed probe has already done so.
+func (p *program) terminate() {
+	select {
+	case <-p.ended:
+	default:
+		p.tell([]process{{pid: p.pid}})
+	}
+}
+
 // send delivers a signal only before the deadline. Afterwards, no handler may run, because a successor may be active.
 func (p *program) send(pid int, signal syscall.Signal) {
 	if !p.isHeld() {

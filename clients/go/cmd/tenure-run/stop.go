@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"syscall"
+	"strings"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -17,6 +17,27 @@ func (s *supervisor) killTime(hold *tenure.Hold) time.Duration {
 	return max(s.stopTime, minKillTime, time.Until(hold.Deadline())/8)
 }
 
+// withdraw ends the probes and the delivery of new connections. The channel is closed once the program has responded to
+// the connections that it has just received, which it would reset if it closed its listener first.
+func (s *supervisor) withdraw() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endProbes()
+	return s.relay.Stopping()
+}
+
+// awaitUntil reports whether done is closed before a limit that may advance.
+func awaitUntil(done <-chan struct{}, limit func() time.Time) bool {
+	for wait := time.Until(limit()); wait > 0; wait = time.Until(limit()) {
+		select {
+		case <-done:
+			return true
+		case <-time.After(wait):
+		}
+	}
+	return false
+}
+
 // stopAfterLoss ends the program before the deadline, which keeps advancing during a planned drain.
 func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.Duration) {
 	cause, left := context.Cause(hold.Context()), time.Until(hold.Deadline())
@@ -27,22 +48,20 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.
 		p.killAll()
 		return
 	}
+	settled := s.withdraw()
 	killAt := func() time.Time { return hold.Deadline().Add(-min(left/2, killTime)) }
 	if cause.Error() == backend.NotRenewed {
 		// Renewals may resume, and no drain timeout would then end a program that ignores SIGTERM.
 		fixed := time.Now().Add(left / 2)
 		killAt = func() time.Time { return fixed }
+	} else if !strings.Contains(cause.Error(), backend.Refused) {
+		awaitUntil(settled, func() time.Time { return hold.Deadline().Add(-left * 2 / 3) })
 	}
 	say("stopping %s because %v", s.path, cause)
 	p.tell(descendants())
-	for wait := time.Until(killAt()); wait > 0; wait = time.Until(killAt()) {
-		select {
-		case <-p.gone:
-			return
-		case <-time.After(wait):
-		}
+	if !awaitUntil(p.gone, killAt) {
+		s.killRemaining(p)
 	}
-	s.killRemaining(p)
 }
 
 func (s *supervisor) killRemaining(p *program) {
@@ -57,8 +76,8 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	h := &health{
 		probes: s.probes, startedAt: time.Now(), log: say,
 		check:       func(ctx context.Context, each *probe) error { return each.check(ctx, p) },
-		setReady:    func(bool) {},
-		lastBacklog: func() time.Time { return time.Time{} },
+		setReady:    s.relay.SetReady,
+		lastBacklog: s.relay.LastBacklog,
 	}
 	failure := h.watch(ctx)
 	s.mu.Lock()
@@ -67,10 +86,10 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 		return
 	}
 	s.stopped, s.isUnhealthy = true, true
-	s.withdraw()
 	s.mu.Unlock()
+	s.withdraw()
 	say("stopping %s because %s", s.path, failure.reason)
-	p.signal(syscall.SIGTERM)
+	p.terminate()
 	select {
 	case <-p.gone:
 	case <-time.After(failure.gracePeriod):

@@ -149,6 +149,9 @@ const MaxHoldElapsed = "the maximum hold time has elapsed"
 // NotRenewed is the text of the cause with which a hold's context ends if no renewal has arrived by the stop time.
 const NotRenewed = "the lock was not renewed in time"
 
+// Refused is the reason for the loss of a supervised hold whose sidecar has exited.
+const Refused = "it refuses connections"
+
 // Rejection is an error that the sidecar returned for a request.
 type Rejection struct{ Code, Message string }
 

@@ -23,8 +23,6 @@ const (
 	// A shorter outage is normal while the sidecar starts, and is not logged.
 	logOutageAfter = 3 * time.Second
 	logInterval    = time.Minute
-
-	reasonRefused = "it refuses connections"
 )
 
 // Client is the connection of this process to one sidecar.
@@ -40,6 +38,9 @@ type Client struct {
 }
 
 var clients sync.Map
+
+// ConfiguredAddress returns the address that TENURE_URL selects. Package tenure sets it, for the use of tenure-run.
+var ConfiguredAddress func() (string, error)
 
 // At returns the client for an address. It connects when the first request is submitted.
 func At(address string) *Client {

@@ -217,7 +217,7 @@ func (p *poller) handleError(err error, since time.Time) bool {
 	for grant, isHeld := range p.grants {
 		if isHeld && endsHolds(err) {
 			p.grants[grant] = false
-			p.request.Notify(backend.Event{Kind: backend.Lost, Grant: grant, Reason: reasonRefused})
+			p.request.Notify(backend.Event{Kind: backend.Lost, Grant: grant, Reason: backend.Refused})
 		}
 	}
 	isHolding, isSuspended := len(p.grants) > 0, len(p.abandoned) > 0

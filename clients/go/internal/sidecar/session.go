@@ -150,7 +150,7 @@ func (s *session) handleFailure(err error) bool {
 		for _, grant := range ticket.grants {
 			grant.isConfirmed = false
 			if endsHolds(err) {
-				ticket.lose(grant, reasonRefused)
+				ticket.lose(grant, backend.Refused)
 			}
 		}
 		switch {
