@@ -82,6 +82,9 @@ sidecar:
     # Port for metrics and probes (the operations port).
     # @schema {minimum: 1, maximum: 65535}
     ops: 9464
+    # Port for traffic between the relays of a singleton. It is used only with `workload.relay` or `tenure/relay`.
+    # @schema {minimum: 1, maximum: 65535}
+    relay: 7401
   # Seconds that a new pod may take to join the group before its sidecar is restarted. With a native sidecar, the
   # application starts after the pod has joined, or has found that the group is lost.
   # @schema {minimum: 10, maximum: 86400}
@@ -128,10 +131,11 @@ stopping:
   # period.
   # @schema {minimum: 0, maximum: 86400}
   applicationSeconds: 30
-  # How long a plain-container sidecar keeps the lease after SIGTERM while the application finishes its work, from 0 to
-  # 1h. A native sidecar ignores this value, and drains for up to 10s on `transfer` and `PUT /eligibility`.
+  # How long the application may take to finish its work in a planned handover, such as a transfer, from 0 to 1h. It
+  # also applies after a plain-container sidecar receives SIGTERM. Defaults to 10s, to `applicationSeconds` with
+  # `workload.singleton`, and to the pod's termination grace period for an injected singleton.
   # @schema {type: [string, integer]}
-  drainTimeout: 10s
+  drainTimeout: ""
 
 serviceAccount:
   # Existing service account for the pods, to which the chart grants the sidecar's RBAC permissions. If empty, the chart
@@ -198,8 +202,9 @@ networkPolicy:
   # NetworkPolicy peers, such as Prometheus, that may reach the operations port.
   # @schema {items: {type: object}}
   opsFrom: []
-  # Allows all traffic to every port except the peer port and, if `opsFrom` is set, the operations port. Use it only in
-  # namespaces without other restrictions, because it also opens ports that other policies leave blocked.
+  # Allows all traffic to every port except the peer ports of the sidecar and the relay and, if `opsFrom` is set, the
+  # operations port. Use it only in namespaces without other restrictions, because it also opens ports that other
+  # policies leave blocked.
   openOtherPorts: false
 
 # The workload that this chart runs in a standalone installation.
@@ -219,8 +224,15 @@ workload:
   # @schema {items: {type: string}}
   command: []
   # Runs the command only on the leader, so that an unmodified program runs as a singleton. Requires `workload.command`.
-  # Probes are not allowed, because the program does not run on standby pods.
+  # The probes apply only while the program runs.
   singleton: false
+  # Makes every pod of a singleton accept connections for the leader, and creates the Service <name>-relay. `true`
+  # relays all TCP ports in `workload.ports`, and a list of port names only those; see docs/guides/high-availability.md.
+  # @schema {type: [boolean, array], items: {type: string}}
+  relay: false
+  # Additional options for the tenure-run of a singleton, such as --relay-wait=2m; see docs/guides/tenure-run.md.
+  # @schema {items: {type: string}}
+  runOptions: []
   # Overrides the arguments of the application image.
   # @schema {items: {type: string}}
   args: []
@@ -236,8 +248,8 @@ workload:
   # Lifecycle hooks of the application container.
   # @schema {additionalProperties: true}
   lifecycle: {}
-  # Startup probe of the application. Probes must not depend on leadership, because a standby pod is as healthy as the
-  # leader.
+  # Startup probe of the application. Except for a singleton, probes must not depend on leadership, because a standby
+  # pod is as healthy as the leader.
   # @schema {additionalProperties: true}
   startupProbe: {}
   # Liveness probe of the application.

@@ -31,7 +31,7 @@ function podTemplate({ group = "lock", singleton, command }: PodOptions): { meta
     metadata: {
       name: "web",
       labels: { app: "web", "tenure/inject": group, "tenure/singleton": singleton },
-      annotations: { "tenure/command": command },
+      annotations: { "tenure/command": command, "tenure/probes": "off" },
     },
     spec: { containers: [{ name: "web", image: "web", readinessProbe: { tcpSocket: { port: 80 } } }] },
   };

@@ -20,6 +20,7 @@ describe("a group's PodTemplate", () => {
       image: { tag: "9", pullSecrets: [{ name: "registry" }] },
       lease: { duration: "7s" },
       leaderService: { ports: [{ port: 80 }] },
+      stopping: { drainTimeout: "20s" },
       sidecar: { ports: { lock: 4141 }, resources: { limits: { cpu: "1" } } },
     };
     const workload = { singleton: true, image: "shop:1", command: ["shop"] };

@@ -1,9 +1,20 @@
 /** `workload.singleton` wraps the command of an unchanged image with tenure-run. */
 import { describe, expect, it } from "vitest";
-import { at, needs, podSpecOf, renderError, render } from "./support/helm.ts";
+import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
+import { conform } from "./support/conform.ts";
+import { at, environmentOf, needs, podSpecOf, renderError, render } from "./support/helm.ts";
+import { AWKWARD_TEXT, probesOf } from "./support/run-options.ts";
 
 const PROGRAM = { image: "redis:8", command: ["redis-server", "--port", "6379"], args: ["--save"] };
 const SINGLETON = { ...PROGRAM, singleton: true };
+const TCP = { tcpSocket: { port: "redis" } };
+const PORTS = [
+  { name: "redis", containerPort: 6379 },
+  { name: "gossip", containerPort: 17400, protocol: "UDP" },
+  { containerPort: 9121 },
+];
+
+const containerOf = (values: object): unknown => at(podSpecOf(render({ values }).get("StatefulSet")), "containers", 0);
 
 describe("workload.singleton", () => {
   needs("helm");
@@ -15,7 +26,10 @@ describe("workload.singleton", () => {
       image: "redis:8",
       command: ["/opt/tenure/tenure-run", "--", ...PROGRAM.command],
       args: ["--save"],
-      env: [{ name: "TENURE_URL", value: "http://127.0.0.1:4141" }],
+      env: [
+        { name: "TENURE_URL", value: "http://127.0.0.1:4141" },
+        { name: "TENURE_POD_IP", valueFrom: { fieldRef: { fieldPath: "status.podIP" } } },
+      ],
       volumeMounts: [{ name: "tenure-run", mountPath: "/opt/tenure", readOnly: true }],
     });
     expect(at(spec, "initContainers")).toMatchObject([
@@ -28,6 +42,11 @@ describe("workload.singleton", () => {
       { name: "tenure" },
     ]);
     expect(at(spec, "volumes")).toContainEqual({ name: "tenure-run", emptyDir: { sizeLimit: "16Mi" } });
+  });
+
+  it("passes workload.runOptions to tenure-run", () => {
+    const command = ["/opt/tenure/tenure-run", "--stop-time=2s", "--", ...PROGRAM.command];
+    expect(containerOf({ workload: { ...SINGLETON, runOptions: ["--stop-time=2s"] } })).toMatchObject({ command });
   });
 
   it("works with a plain-container sidecar", () => {
@@ -45,12 +64,116 @@ describe("workload.singleton", () => {
   it.each([
     ["without a command", { ...SINGLETON, command: [] }, /requires workload\.image and workload\.command/u],
     ["without an image", { ...SINGLETON, image: "" }, /requires workload\.image and workload\.command/u],
-    [
-      "with a probe, which would fail on standby pods",
-      { ...SINGLETON, livenessProbe: { tcpSocket: { port: 6379 } } },
-      /remove workload\.livenessProbe/u,
-    ],
+    ["with an unknown port name", { ...SINGLETON, livenessProbe: TCP }, /livenessProbe\.tcpSocket\.port is "redis"/u],
+    ["with a probe that has no handler", { ...SINGLETON, startupProbe: { periodSeconds: 1 } }, /exactly one of exec/u],
   ])("is rejected %s", (_, workload, message) => {
     expect(renderError({ values: { workload } })).toMatch(message);
+  });
+});
+
+describe("the probes of a singleton", () => {
+  needs("helm");
+
+  it("become options of tenure-run, with port numbers and with text that survives the kubelet's expansion", () => {
+    const httpGet = { path: "/$(A)?a=1&b=<2>", httpHeaders: [{ name: "A", value: AWKWARD_TEXT }] };
+    const probes = {
+      startupProbe: { ...TCP, exec: null, failureThreshold: 1_000_000 },
+      livenessProbe: { exec: { command: ["sh", "-c", AWKWARD_TEXT] }, terminationGracePeriodSeconds: 2 },
+      readinessProbe: { httpGet: { ...httpGet, port: "9121" } },
+    };
+    const container = containerOf({ workload: { ...SINGLETON, ports: PORTS, ...probes } });
+    expect(probesOf(container)).toEqual({
+      startupProbe: { tcpSocket: { port: 6379 }, failureThreshold: 1_000_000, terminationGracePeriodSeconds: 30 },
+      livenessProbe: probes.livenessProbe,
+      readinessProbe: { httpGet: { ...httpGet, port: 9121 } },
+    });
+    for (const key of Object.keys(probes)) expect(container).not.toHaveProperty(key);
+  });
+
+  it("are rejected if the image is too old to run them", () => {
+    const workload = { ...SINGLETON, ports: PORTS, livenessProbe: TCP };
+    expect(renderError({ values: { image: { tag: "0.6.0" }, workload } })).toContain("requires 0.7.0 or later");
+    expect(probesOf(containerOf({ image: { tag: "0.60.0" }, workload }))).toHaveProperty("livenessProbe");
+  });
+});
+
+describe("the drain timeout of a native sidecar", () => {
+  needs("helm");
+
+  it.each<readonly [string, object, string]>([
+    ["is passed on", { stopping: { drainTimeout: "1m" } }, "1m"],
+    ["can be 0", { workload: SINGLETON, stopping: { drainTimeout: 0 } }, "0"],
+    ["defaults to a singleton's time to stop", { workload: SINGLETON, stopping: { applicationSeconds: 45 } }, "45s"],
+    ["defaults to at most 1h", { workload: SINGLETON, stopping: { applicationSeconds: 7_200 } }, "3600s"],
+  ])("%s", (_, values, expected) => {
+    expect(environmentOf(render({ values }).get("StatefulSet"), "app-0")["TENURE_DRAIN_TIMEOUT"]).toBe(expected);
+  });
+
+  it("is not repeated if sidecar.env sets it", () => {
+    const values = { workload: SINGLETON, sidecar: { env: [{ name: "TENURE_DRAIN_TIMEOUT", value: "5s" }] } };
+    expect(render({ values }).text.match(/TENURE_DRAIN_TIMEOUT/gu)).toHaveLength(1);
+  });
+});
+
+describe("workload.relay", () => {
+  needs("helm", "kubeconform", "schemas");
+  const RELAY = { ...SINGLETON, ports: PORTS, relay: true };
+
+  it("relays each TCP port from a free second port, which takes over its name", () => {
+    const lifecycle = { preStop: { httpGet: { path: "/quit", port: "redis" } } };
+    const container = containerOf({ workload: { ...RELAY, lifecycle }, sidecar: { ports: { relay: 7500 } } });
+    const options = ["--relay=17401:6379", "--relay=17402:9121", "--relay-peer-port=7500"];
+    expect(container).toMatchObject({
+      command: ["/opt/tenure/tenure-run", ...options, "--", ...PROGRAM.command],
+      lifecycle: { preStop: { httpGet: { path: "/quit", port: 6379 } } },
+      startupProbe: { tcpSocket: { port: 7500 } },
+    });
+    expect(at(container, "ports")).toEqual([
+      { containerPort: 6379 },
+      ...PORTS.slice(1),
+      { name: "redis", containerPort: 17401 },
+      { name: "port-9121", containerPort: 17402 },
+      { name: "tenure-relay", containerPort: 7500 },
+    ]);
+  });
+
+  it("creates a Service for the listed ports, which selects every pod that has a relay", () => {
+    const rendering = render({ values: { workload: { ...RELAY, relay: ["redis"] } } });
+    const selector = { "tenure/group": "app", "tenure/relay": "true" };
+    const ports = [{ name: "redis", port: 6379, targetPort: "redis" }];
+    expect(at(rendering.get("Service", "app-relay"), "spec")).toMatchObject({ selector, ports });
+    expect(at(rendering.get("StatefulSet"), "spec", "template", "metadata", "labels")).toMatchObject(selector);
+    for (const version of KUBERNETES_VERSIONS) expect(conform(version, rendering.text).status).toBe(0);
+  });
+
+  it.each([{ workload: RELAY }, { inject: true }])("opens the relay's peer port only to the group", (values) => {
+    const networkPolicy = { enabled: true, openOtherPorts: true, opsFrom: [{ podSelector: {} }] };
+    const policy = render({ values: { ...values, networkPolicy, sidecar: { ports: { relay: 10_000 } } } });
+    expect(at(policy.get("NetworkPolicy"), "spec", "ingress")).toMatchObject([
+      {
+        from: [{ podSelector: { matchLabels: { "tenure/group": "app" } } }],
+        ports: [{ port: 7400 }, { port: 10_000 }],
+      },
+      { ports: [{ port: 9464 }] },
+      {
+        ports: [
+          { port: 1, endPort: 7399 },
+          { port: 7401, endPort: 9463 },
+          { port: 9465, endPort: 9999 },
+          { port: 10_001, endPort: 65_535 },
+          { protocol: "UDP" },
+          { protocol: "SCTP" },
+        ],
+      },
+    ]);
+  });
+
+  it.each([
+    ["without a singleton", { ...RELAY, singleton: false }, "requires workload.singleton"],
+    ["without a port", { ...RELAY, ports: [] }, "workload.ports has no TCP port"],
+    ["for a UDP port", { ...RELAY, relay: ["gossip"] }, 'workload.relay contains "gossip"'],
+    ["if its peer port is in use", { ...RELAY, ports: [{ containerPort: 7401 }] }, "sidecar.ports.relay is 7401"],
+  ])("is rejected %s", (_, workload, message) => {
+    expect(renderError({ values: { workload } })).toContain(message);
   });
 });

@@ -58,6 +58,8 @@ describe.skipIf(reason !== null)(
         "web",
         `--set=image.repository=${repository},image.tag=${tag}`,
         "--set=podLabels.tenure/inject=lock,podLabels.tenure/singleton=yes",
+        // The program serves no HTTP, so the chart's probes would restart it.
+        "--set=podAnnotations.tenure/probes=off",
         `--set=podAnnotations.tenure/command=node ${CODE}/stubborn.mjs`,
         `--set-json=volumes=${JSON.stringify(VOLUMES)}`,
         `--set-json=volumeMounts=${JSON.stringify([{ name: "code", mountPath: CODE }, HeartbeatJournal.mount])}`,

@@ -4,7 +4,12 @@ CEL that interprets the label tenure/singleton and the annotation tenure/command
 
 {{/* Takes a pod's labels. Only an explicit negative disables the label, so that a typo cannot run several copies. */}}
 {{- define "tenure-inject.wantsSingleton" -}}
-!({{ . }}[?'tenure/singleton'].orValue('false').lowerAscii() in ['false', 'no', 'off', '0'])
+!{{ include "tenure-inject.isOff" (printf "%s[?'tenure/singleton'].orValue('false')" .) }}
+{{- end -}}
+
+{{/* Takes the value of a label or an annotation. */}}
+{{- define "tenure-inject.isOff" -}}
+({{ . }}.lowerAscii() in ['false', 'no', 'off', '0'])
 {{- end -}}
 
 {{/* Regular expressions, as CEL raw strings. */}}

@@ -48,6 +48,29 @@ spec:
     # The fields to add to a singleton's container.
     - name: run
       expression: variables.group.spec.containers[0]
+    # An older tenure-run rejects the options that it does not know, so the group declares what its image supports.
+    - name: features
+      expression: string(params.metadata.?annotations[?'tenure/run-features'].orValue('')).split(',')
+    - name: pod
+      expression: object
+    {{- include "tenure-inject.probeVariables" . | nindent 4 }}
+    {{- include "tenure-inject.relayVariables" . | nindent 4 }}
+    - name: relayErrors
+      expression: |-
+        size(variables.routes) == 0 || size(variables.relayProblems) > 0 ? variables.relayProblems
+        : !('relay' in variables.features) ? ['The annotation tenure/relay is set, but the group "'
+          + string(params.metadata.name) + '" does not support the relay. Upgrade its chart and its image to 0.7.0 or later.']
+        : [int(variables.run.ports[0].containerPort)].filter(peer, variables.takenPorts.exists(ports, peer in ports)
+          || variables.routes.exists(route, peer in [route.from, route.to])).map(peer, 'The relay needs port '
+          + string(peer) + ', which the pod already uses. Set sidecar.ports.relay of the group to a free port.')
+    - name: hasRelay
+      expression: size(variables.routes) > 0 && size(variables.relayErrors) == 0
+    - name: options
+      expression: |-
+        variables.probeOptions + (!variables.hasRelay ? []
+          : variables.routes.map(route, '--relay=' + (route.from == route.to ? '' : string(route.from) + ':') + string(route.to))
+            + ['--relay-peer-port=' + string(variables.run.ports[0].containerPort)])
+        + string(variables.annotations[?'tenure/run-options'].orValue('')).findAll(r'\S+')
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -74,19 +97,38 @@ spec:
           + (object.spec.terminationGracePeriodSeconds >= variables.group.spec.terminationGracePeriodSeconds ? [] : [JSONPatch{
             op: 'add', path: '/spec/terminationGracePeriodSeconds', value: variables.group.spec.terminationGracePeriodSeconds
           }])
-    # Wraps a singleton's command, and removes its probes, which would fail on standby pods.
+    # Wraps a singleton's command. Its probes would fail on standby pods, so tenure-run takes them over. This is a single
+    # mutation, because each mutation evaluates the variables again, on the result of the previous one.
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
-          !variables.isSingleton ? [] : (
-            [JSONPatch{op: 'add', path: '/spec/containers/0/command', value: variables.run.command + variables.command}]
+          (size(variables.relayErrors) == 0 ? []
+            : [JSONPatch{op: 'add', path: '/metadata/annotations/tenure~1relay-error', value: variables.relayErrors[0]}])
+          + (!variables.isSingleton ? [] : (
+            [JSONPatch{
+              op: 'add', path: '/spec/containers/0/command',
+              value: [string(variables.run.command[0])] + variables.options + ['--'] + variables.command
+            }]
             + ['env', 'volumeMounts'].filter(key, !(key in variables.app))
               .map(key, JSONPatch{op: 'add', path: '/spec/containers/0/' + key, value: []})
             + variables.run.env.map(each, JSONPatch{op: 'add', path: '/spec/containers/0/env/-', value: each})
             + variables.run.volumeMounts.map(each, JSONPatch{op: 'add', path: '/spec/containers/0/volumeMounts/-', value: each})
-            + ['startupProbe', 'livenessProbe', 'readinessProbe'].filter(key, key in variables.app)
-              .map(key, JSONPatch{op: 'remove', path: '/spec/containers/0/' + key})
-          )
+            + variables.probes.map(key, JSONPatch{op: 'remove', path: '/spec/containers/0/' + key})
+            + (size(variables.ignoredProbes) == 0 ? [] : [JSONPatch{
+              op: 'add', path: '/metadata/annotations/tenure~1ignored-probes', value: variables.ignoredProbes.join(',')
+            }])
+            + (!variables.hasRelay ? [] : {{ include "tenure-inject.relayPatches" . | indent 14 | trim }})
+          ))
+    # Unless the group sets a drain timeout, a transfer gives a singleton as much time to stop as a pod deletion does.
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: |-
+          !variables.isSingleton ? [] : object.spec.initContainers.transformList(i, sidecar,
+            sidecar.name == 'tenure' && 'probes' in variables.features
+              && !sidecar.env.exists(each, each.name == 'TENURE_DRAIN_TIMEOUT'),
+            JSONPatch{op: 'add', path: '/spec/initContainers/' + string(i) + '/env/-', value: {
+              'name': 'TENURE_DRAIN_TIMEOUT', 'value': string([int(object.spec.terminationGracePeriodSeconds), 3600].min()) + 's'
+            }})
 ---
 apiVersion: admissionregistration.k8s.io/{{ $version }}
 kind: MutatingAdmissionPolicyBinding

@@ -26,6 +26,7 @@ sidecar.securityContext: {"default":{"runAsNonRoot":true,"runAsUser":65532,"runA
 sidecar.ports.peer: {"default":7400}
 sidecar.ports.lock: {"default":4040}
 sidecar.ports.ops: {"default":9464}
+sidecar.ports.relay: {"default":7401}
 sidecar.startupSeconds: {"default":600}
 lease.duration: {"default":"2s"}
 lease.maxStretch: {"default":4}
@@ -37,7 +38,7 @@ lease.groupDuration: {"default":""}
 lease.clockDrift: {"default":0.1}
 locks.max: {"default":16384}
 stopping.applicationSeconds: {"default":30}
-stopping.drainTimeout: {"default":"10s"}
+stopping.drainTimeout: {"default":""}
 serviceAccount.name: {"default":""}
 serviceAccount.tokenSecret: {"default":""}
 leaderService.ports: {"default":[]}
@@ -61,6 +62,8 @@ workload.image: {"default":""}
 workload.imagePullPolicy: {"default":"IfNotPresent"}
 workload.command: {"default":[]}
 workload.singleton: {"default":false}
+workload.relay: {"default":false}
+workload.runOptions: {"default":[]}
 workload.args: {"default":[]}
 workload.env: {"default":[]}
 workload.envFrom: {"default":[]}

@@ -11,7 +11,8 @@ The application container, or the example worker if workload.image is empty. The
   {{- with $workload.command }}
   command:
     {{- if $workload.singleton }}
-    {{- toYaml $run.command | nindent 4 }}
+    {{- $options := include "tenure.runOptions" $ | fromYamlArray }}
+    {{- concat (initial $run.command) $options $workload.runOptions (list "--") | toYaml | nindent 4 }}
     {{- end }}
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -28,7 +29,7 @@ The application container, or the example worker if workload.image is empty. The
   {{- if or $workload.env $needsSidecarUrl }}
   env:
     {{- if $needsSidecarUrl }}
-    {{- toYaml $run.env | nindent 4 }}
+    {{- $workload.singleton | ternary $run.env (list (first $run.env)) | toYaml | nindent 4 }}
     {{- end }}
     {{- with $workload.env }}
     {{- toYaml . | nindent 4 }}
@@ -38,12 +39,25 @@ The application container, or the example worker if workload.image is empty. The
   envFrom:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with $workload.ports }}
+  {{- with include "tenure.applicationPorts" . }}
   ports:
-    {{- toYaml . | nindent 4 }}
+    {{- . | nindent 4 }}
+  {{- end }}
+  {{- $fields := pick $workload "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" "resources" | deepCopy }}
+  {{- if $workload.singleton }}
+  {{- $fields = pick $fields "lifecycle" "resources" }}
+  {{- end }}
+  {{- if $workload.relay }}
+  {{- $_ := set $fields "startupProbe" (include "tenure.relayProbe" .Values.sidecar.ports.relay | fromYaml) }}
+  {{- /* A hook is meant for the program in its own pod, so it must not follow a port name to the relay. */}}
+  {{- range $name, $hook := $fields.lifecycle }}
+  {{- if kindIs "map" $hook }}
+  {{- $_ := set $fields.lifecycle $name (include "tenure.resolvePorts" (list $ (print "workload.lifecycle." $name) $hook) | fromJson) }}
+  {{- end }}
+  {{- end }}
   {{- end }}
   {{- range $key := list "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" "resources" }}
-  {{- with get $workload $key }}
+  {{- with get $fields $key }}
   {{ $key }}:
     {{- toYaml . | nindent 4 }}
   {{- end }}

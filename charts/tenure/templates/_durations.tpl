@@ -24,8 +24,20 @@ syntax is that of src/base/duration.ts, and test/chart/spellings.test.ts checks 
 {{- include "tenure.durationMs" (dict "name" "lease.duration" "value" .Values.lease.duration "leastMs" 300 "mostMs" 3600000 "allowed" "from 300ms to 1h") -}}
 {{- end -}}
 
+{{/*
+The drain timeout as text, or nothing for the sidecar's default. By default, a transfer gives a singleton as much time to
+stop as a pod deletion does.
+*/}}
+{{- define "tenure.drainTimeout" -}}
+{{- with .Values.stopping.drainTimeout | toString -}}
+{{- . -}}
+{{- else -}}
+{{- if .Values.workload.singleton }}{{ min 3600 .Values.stopping.applicationSeconds }}s{{ else if not .Values.sidecar.native }}10s{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "tenure.drainMs" -}}
-{{- include "tenure.durationMs" (dict "name" "stopping.drainTimeout" "value" .Values.stopping.drainTimeout "leastMs" 0 "mostMs" 3600000 "allowed" "from 0 to 1h") -}}
+{{- include "tenure.durationMs" (dict "name" "stopping.drainTimeout" "value" (include "tenure.drainTimeout" . | default "10s") "leastMs" 0 "mostMs" 3600000 "allowed" "from 0 to 1h") -}}
 {{- end -}}
 
 {{/*

@@ -141,6 +141,8 @@ the restricted ports.
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $ports := $t.Values.sidecar.ports -}}
 {{- $opsFrom := $t.Values.networkPolicy.opsFrom -}}
+{{- $closed := list ($ports.peer | int) -}}
+{{- with include "tenure.relayPeerPort" $t }}{{ $closed = append $closed (int .) }}{{ end -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -157,7 +159,9 @@ spec:
             matchLabels:
               {{- include "tenure.selectorLabels" $t | nindent 14 }}
       ports:
-        - { protocol: TCP, port: {{ $ports.peer }} }
+        {{- range $closed }}
+        - { protocol: TCP, port: {{ . }} }
+        {{- end }}
     # The operations port, for metrics, probes and `helm test`.
     - from:
         {{- with $opsFrom }}
@@ -169,15 +173,17 @@ spec:
       ports:
         - { protocol: TCP, port: {{ $ports.ops }} }
     {{- if $t.Values.networkPolicy.openOtherPorts }}
-    {{- $closed := list ($ports.peer | int) }}
     {{- if $opsFrom }}
     {{- $closed = append $closed ($ports.ops | int) }}
     {{- end }}
     # networkPolicy.openOtherPorts
     - ports:
         {{- $from := 1 }}
-        {{- /* The one or two restricted ports, in ascending order. */}}
-        {{- range $port := list (min (first $closed) (last $closed)) (max (first $closed) (last $closed)) | uniq }}
+        {{- /* Helm can sort only text. */}}
+        {{- $padded := list }}
+        {{- range $closed }}{{ $padded = append $padded (printf "%5d" .) }}{{ end }}
+        {{- range sortAlpha $padded | uniq }}
+        {{- $port := trim . | int }}
         {{- if lt ($from | int) ($port | int) }}
         - { protocol: TCP, port: {{ $from }}, endPort: {{ sub $port 1 }} }
         {{- end }}

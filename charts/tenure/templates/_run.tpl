@@ -8,8 +8,84 @@ starts the program on the leader.
 command: [/opt/tenure/tenure-run, --]
 env:
   - { name: TENURE_URL, value: "http://127.0.0.1:{{ .Values.sidecar.ports.lock }}" }
+  - name: TENURE_POD_IP
+    valueFrom: { fieldRef: { fieldPath: status.podIP } }
 volumeMounts:
   - { name: tenure-run, mountPath: /opt/tenure, readOnly: true }
+{{- end -}}
+
+{{/* Whether image.tag names a version before 0.7.0, whose tenure-run rejects the options for probes and the relay. */}}
+{{- define "tenure.isOldRun" -}}
+{{- if regexMatch `^v?0\.[0-6](\.|-|$)` (.Values.image.tag | toString) }}true{{ end -}}
+{{- end -}}
+
+{{/*
+The optional features of tenure-run that the injection policy may use for this group. The policy is installed per
+cluster, but each group has its own image. If the reference reveals no version, an existing group keeps its features for
+as long as it keeps its image.
+*/}}
+{{- define "tenure.runFeatures" -}}
+{{- $isOld := include "tenure.isOldRun" . -}}
+{{- $tag := .Values.image.tag | toString -}}
+{{- if and .Release.IsUpgrade (or $tag .Values.image.digest) (not (regexMatch `^v?[0-9]+\.[0-9]+` $tag)) -}}
+{{- $existing := lookup "v1" "PodTemplate" .Release.Namespace (include "tenure.fullname" .) -}}
+{{- range dig "template" "spec" "initContainers" list $existing -}}
+{{- if and (eq .name "tenure-run") (eq .image (include "tenure.image" $)) -}}
+{{- $isOld = not (dig "metadata" "annotations" "tenure/run-features" "" $existing) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if not $isOld }}probes{{ if include "tenure.relayPeerPort" . }},relay{{ end }}{{ end -}}
+{{- end -}}
+
+{{/*
+The options of tenure-run for the chart's own workload, as a YAML list. The kubelet would probe standby pods too, where
+the program is not running, so tenure-run runs the probes instead.
+*/}}
+{{- define "tenure.runOptions" -}}
+{{- range $kind := list "startup" "liveness" "readiness" -}}
+{{- $name := printf "%sProbe" $kind -}}
+{{- with get $.Values.workload $name -}}
+{{- $probe := include "tenure.resolvePorts" (list $ (printf "workload.%s" $name) .) | fromJson -}}
+{{- if ne (len (pick $probe "exec" "httpGet" "tcpSocket" "grpc")) 1 -}}
+{{- fail (printf "workload.%s is %s: expected exactly one of exec, httpGet, tcpSocket and grpc" $name (toJson .)) -}}
+{{- end -}}
+{{- if and (ne $kind "readiness") (not $probe.terminationGracePeriodSeconds) -}}
+{{- $_ := set $probe "terminationGracePeriodSeconds" (max 1 $.Values.stopping.applicationSeconds) -}}
+{{- end }}
+{{- /* The kubelet expands $(NAME) in a command, and reduces $$ to $. */}}
+- {{ printf "--%s-probe=%s" $kind (toRawJson $probe) | replace "$" "$$" | toJson }}
+{{- end -}}
+{{- end -}}
+{{- with include "tenure.relayRoutes" . | fromYamlArray }}
+{{- range . }}
+- --relay={{ .from }}:{{ .to }}
+{{- end }}
+- --relay-peer-port={{ include "tenure.relayPeerPort" $ }}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Returns a probe or a lifecycle hook as JSON, with a number in place of a port name. Takes a list: the chart context, the
+name of the value and the value.
+*/}}
+{{- define "tenure.resolvePorts" -}}
+{{- $numbers := dict -}}
+{{- range (index . 0).Values.workload.ports -}}
+{{- if .name }}{{ $_ := set $numbers .name .containerPort }}{{ end -}}
+{{- end -}}
+{{- $resolved := dict -}}
+{{- range $key, $value := index . 2 | deepCopy -}}
+{{- if and (has $key (list "httpGet" "tcpSocket" "grpc")) (kindIs "map" $value) -}}
+{{- $port := get $numbers (toString $value.port) | default $value.port | toString -}}
+{{- if not (regexMatch "^[1-9][0-9]*$" $port) -}}
+{{- fail (printf "%s.%s.port is %q: expected a number, or the name of a port in workload.ports" (index $ 1) $key $port) -}}
+{{- end -}}
+{{- $_ := set $value "port" (int $port) -}}
+{{- end -}}
+{{- if not (kindIs "invalid" $value) }}{{ $_ := set $resolved $key $value }}{{ end -}}
+{{- end -}}
+{{- toJson $resolved -}}
 {{- end -}}
 
 {{/* Include under `initContainers:`. */}}

@@ -73,7 +73,12 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     - { name: TENURE_SIGTERM, value: handover } # the application has already stopped at SIGTERM
     {{- else }}
     - { name: TENURE_SIGTERM, value: drain }
-    - { name: TENURE_DRAIN_TIMEOUT, value: {{ .Values.stopping.drainTimeout | quote }} }
+    {{- end }}
+    {{- with include "tenure.drainTimeout" . }}
+    {{- /* Server-side apply rejects a repeated variable. */}}
+    {{- if not (contains `"name":"TENURE_DRAIN_TIMEOUT"` (toJson $.Values.sidecar.env)) }}
+    - { name: TENURE_DRAIN_TIMEOUT, value: {{ . | quote }} }
+    {{- end }}
     {{- end }}
     - { name: TENURE_PEER_PORT, value: {{ $ports.peer | quote }} }
     - { name: TENURE_HTTP_PORT, value: {{ $ports.lock | quote }} }

@@ -51,12 +51,14 @@
 {{- if not (and .Values.workload.image .Values.workload.command) -}}
 {{- fail "workload.singleton requires workload.image and workload.command, because the chart cannot read an image's command. Use the Entrypoint and Cmd that `docker inspect` prints" -}}
 {{- end -}}
-{{- range list "startupProbe" "livenessProbe" "readinessProbe" -}}
-{{- if get $.Values.workload . -}}
-{{- fail (printf "workload.singleton is true: remove workload.%s, because the probe would fail on standby pods, where the program is not running" .) -}}
+{{- if and (include "tenure.isOldRun" .) (include "tenure.runOptions" .) -}}
+{{- fail (printf "image.tag is %q: a singleton with probes or workload.relay requires 0.7.0 or later" (.Values.image.tag | toString)) -}}
 {{- end -}}
 {{- end -}}
+{{- if and .Values.workload.runOptions (not .Values.workload.singleton) -}}
+{{- fail "workload.runOptions requires workload.singleton, because only a singleton runs under tenure-run" -}}
 {{- end -}}
+{{- if and .Values.workload.relay (include "tenure.runsWorkload" .) }}{{ include "tenure.validateRelay" . }}{{ end -}}
 {{- if and (not .Values.service.create) (not .Values.service.name) -}}
 {{- fail "service.create is false and service.name is empty: expected the name of a headless Service with publishNotReadyAddresses: true" -}}
 {{- end -}}

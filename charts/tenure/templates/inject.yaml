@@ -10,6 +10,8 @@ kind: PodTemplate
 metadata:
   {{- include "tenure.metadata" (list . (include "tenure.fullname" .)) | nindent 2 }}
     tenure/inject: {{ include "tenure.fullname" . | quote }}
+  annotations:
+    tenure/run-features: {{ include "tenure.runFeatures" . | quote }}
 template:
   metadata:
     labels:
@@ -29,6 +31,13 @@ template:
       - name: app
         image: of-the-application
         {{- toYaml $run | nindent 8 }}
+        {{- with include "tenure.relayPeerPort" . }}
+        # Added only together with the relay.
+        ports:
+          - { name: tenure-relay, containerPort: {{ . }} }
+        startupProbe:
+          {{- include "tenure.relayProbe" . | nindent 10 }}
+        {{- end }}
     volumes:
       {{- include "tenure.volumes" . | nindent 6 }}
       {{- include "tenure.runVolume" . | nindent 6 }}

@@ -6,3 +6,7 @@
 ---
 {{ include "tenure.leaderService" . }}
 {{- end }}
+{{- if include "tenure.relayRoutes" . }}
+---
+{{ include "tenure.relayService" . }}
+{{- end }}

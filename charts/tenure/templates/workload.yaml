@@ -25,6 +25,9 @@ spec:
       labels:
         {{- merge dict $workload.podLabels (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
         {{- include "tenure.podLabels" . | nindent 8 }}
+        {{- if $workload.relay }}
+        tenure/relay: "true"
+        {{- end }}
       annotations:
         {{- $own := include "tenure.podAnnotations" . | fromYaml | merge (dict "kubectl.kubernetes.io/default-container" "app") }}
         {{- merge dict $workload.podAnnotations $own | toYaml | nindent 8 }}

@@ -1,0 +1,224 @@
+/** Runs the injection policy in a real API server, and checks the probes, drain timeout and relay of a singleton. */
+import { spawnSync } from "node:child_process";
+import { globSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { toolSkipReason } from "../../scripts/tools.ts";
+import { type ApiResponse, ApiServer } from "./support/api-server.ts";
+import { at, CHART, ROOT } from "./support/helm.ts";
+import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
+
+const NAMESPACE = "shop";
+const FLAGS = [
+  "--feature-gates=MutatingAdmissionPolicy=true",
+  "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
+];
+/** The API server loads policies and their parameters asynchronously. */
+const EVENTUALLY = { timeout: 50_000, interval: 250 };
+const PORTS = [
+  { name: "http", containerPort: 8080, protocol: "TCP" },
+  { name: "metrics", containerPort: 9090, protocol: "TCP" },
+  { name: "gossip", containerPort: 7946, protocol: "UDP" },
+];
+const LIVENESS = { livenessProbe: { tcpSocket: { port: "http" } } };
+/** What the API server adds to every probe. */
+const DEFAULTS = { periodSeconds: 10, timeoutSeconds: 1, successThreshold: 1, failureThreshold: 3 };
+
+interface Pod {
+  readonly group?: string;
+  readonly labels?: object;
+  readonly annotations?: object;
+  readonly container?: object;
+  readonly spec?: object;
+}
+
+function podOf({ group = "lock", labels, annotations, container, spec }: Pod): object {
+  return {
+    metadata: {
+      name: "web",
+      labels: { app: "web", "tenure/inject": group, "tenure/singleton": "yes", ...labels },
+      annotations,
+    },
+    spec: { containers: [{ name: "web", image: "web", command: ["web"], ports: PORTS, ...container }], ...spec },
+  };
+}
+
+const containerOf = (pod: unknown): unknown => at(pod, "spec", "containers", 0);
+const relay = (ports: string, pod: Pod = {}): Pod => ({ ...pod, annotations: { "tenure/relay": ports } });
+const messageOf = ({ body }: ApiResponse): unknown => at(JSON.parse(body), "message");
+const skipReason = toolSkipReason("helm", "etcd", "kube-apiserver");
+
+describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${skipReason})` : ""}`, () => {
+  let server: ApiServer;
+  let releasedChart: string;
+
+  const submit = (pod: Pod): Promise<ApiResponse> =>
+    server.request("POST", `/api/v1/namespaces/${NAMESPACE}/pods?dryRun=All`, podOf(pod));
+  const submitDeployment = (pod: Pod): Promise<ApiResponse> =>
+    server.request("POST", `/apis/apps/v1/namespaces/${NAMESPACE}/deployments?dryRun=All`, {
+      metadata: { name: "web" },
+      spec: { selector: { matchLabels: { app: "web" } }, template: podOf(pod) },
+    });
+  const admit = async (pod: Pod): Promise<unknown> => {
+    const { status, body } = await submit(pod);
+    expect(status, body).toBe(201);
+    return JSON.parse(body);
+  };
+  /** Installs or upgrades a group, and waits until the policy uses the new PodTemplate. */
+  let revision = 0;
+  const deploy = async (group: string, chart: string, values: string): Promise<void> => {
+    const marker = `revision-${++revision}`;
+    const all = `--set=inject=true,image.pullSecrets[0].name=${marker},${values}`;
+    server.helm(NAMESPACE, "upgrade", "--install", "--reuse-values", "--no-hooks", group, chart, all);
+    await vi.waitFor(async () => expect((await submit({ group })).body).toContain(marker), EVENTUALLY);
+  };
+
+  beforeAll(async () => {
+    server = await ApiServer.start(FLAGS);
+    await server.request("POST", "/api/v1/namespaces", { metadata: { name: NAMESPACE } });
+    await server.request("POST", `/api/v1/namespaces/${NAMESPACE}/serviceaccounts`, { metadata: { name: "default" } });
+    const [archive = ""] = globSync(join(ROOT, "test/compat/released/0.6.0*/chart.tar.gz"));
+    spawnSync("tar", ["-xzf", archive, "-C", server.directory]);
+    releasedChart = join(server.directory, "tenure");
+    server.helm(NAMESPACE, "install", "tenure-inject", join(ROOT, "charts", "tenure-inject"));
+    await deploy("lock", CHART, "replicas=3");
+    await vi.waitFor(async () => {
+      for (const send of [submit, submitDeployment]) expect((await send(relay("unknown"))).status).toBe(422);
+    }, EVENTUALLY);
+  }, 240_000);
+
+  afterAll(() => server.stop());
+
+  describe("probes", () => {
+    const get = { path: "/$(A)?a=1&b=2", httpHeaders: [{ name: "A", value: AWKWARD_TEXT }], scheme: "HTTPS" };
+    const timing = { initialDelaySeconds: 4, periodSeconds: 5, timeoutSeconds: 6, failureThreshold: 7 };
+    const exec = { command: ["sh", "-c", AWKWARD_TEXT.repeat(200), ""] };
+
+    it.each<readonly [string, object, object]>([
+      ["HTTP", { httpGet: { ...get, port: "metrics" } }, { httpGet: { ...get, port: 9090 } }],
+      ["minimal HTTP", { httpGet: { port: 80 } }, { httpGet: { port: 80, path: "/", scheme: "HTTP" } }],
+      ["TCP", { tcpSocket: { port: "http", host: "::1" } }, { tcpSocket: { port: 8080, host: "::1" } }],
+      ["gRPC", { grpc: { port: 81, service: 'a"b' } }, { grpc: { port: 81, service: 'a"b' } }],
+      ["long exec", { exec }, { exec }],
+    ])("translates %s probes into options", async (_, handler, expected) => {
+      const probes = {
+        startupProbe: handler,
+        livenessProbe: { ...handler, ...timing, terminationGracePeriodSeconds: 2 },
+        readinessProbe: { ...handler, successThreshold: 2 },
+      };
+      const container = containerOf(await admit({ container: probes, spec: { terminationGracePeriodSeconds: 60 } }));
+      expect(probesOf(container)).toEqual({
+        startupProbe: { ...DEFAULTS, ...expected, terminationGracePeriodSeconds: 60 },
+        livenessProbe: { ...DEFAULTS, ...expected, ...timing, terminationGracePeriodSeconds: 2 },
+        readinessProbe: { ...DEFAULTS, ...expected, successThreshold: 2 },
+      });
+      for (const key of Object.keys(probes)) expect(container).not.toHaveProperty(key);
+      expect(at(container, "env")).toMatchObject([{ name: "TENURE_URL" }, { name: "TENURE_POD_IP" }]);
+    });
+
+    it.each<readonly [string, Pod]>([
+      ["if tenure/probes is off", { annotations: { "tenure/probes": "off" }, container: LIVENESS }],
+      ["with an unknown port name", { container: { ...LIVENESS, ports: undefined } }],
+    ])("removes a probe %s, and records that", async (_, pod) => {
+      const admitted = await admit(pod);
+      expect(optionsOf(containerOf(admitted))).toEqual([]);
+      expect(containerOf(admitted)).not.toHaveProperty("livenessProbe");
+      expect(at(admitted, "metadata", "annotations", "tenure/ignored-probes")).toBe("livenessProbe");
+    });
+  });
+
+  it("keeps the arguments of a container that sets only args", async () => {
+    const pod = { annotations: { "tenure/command": "/manager" }, container: { command: undefined, args: ["--a"] } };
+    const command = ["/opt/tenure/tenure-run", "--", "/manager"];
+    expect(containerOf(await admit(pod))).toMatchObject({ command, args: ["--a"] });
+  });
+
+  it("passes tenure/run-options to tenure-run", async () => {
+    const pod = await admit({ annotations: { "tenure/run-options": " --then=exit\n--stop-time 2s " } });
+    expect(optionsOf(containerOf(pod))).toEqual(["--then=exit", "--stop-time", "2s"]);
+  });
+
+  it("drains for the pod's grace period, unless the group sets a timeout", async () => {
+    const timeoutsOf = async (pod: Pod): Promise<unknown> => {
+      const containers = at(await admit(pod), "spec", "initContainers") as readonly { env?: { name: string }[] }[];
+      return containers.flatMap(({ env = [] }) => env).filter(({ name }) => name === "TENURE_DRAIN_TIMEOUT");
+    };
+    expect(await timeoutsOf({ spec: { terminationGracePeriodSeconds: 120 } })).toMatchObject([{ value: "120s" }]);
+    expect(await timeoutsOf({ spec: { terminationGracePeriodSeconds: 9_000 } })).toMatchObject([{ value: "3600s" }]);
+    expect(await timeoutsOf({ labels: { "tenure/singleton": "no" } })).toEqual([]);
+    await deploy("brief", CHART, "stopping.drainTimeout=5s");
+    expect(await timeoutsOf({ group: "brief" })).toMatchObject([{ value: "5s" }]);
+  });
+
+  it.each([
+    ["version", "image.tag=0.6.0", "image.tag=0.7.0"],
+    ["digest", `image.digest=sha256:${"6".repeat(64)}`, `image.digest=sha256:${"7".repeat(64)}`],
+  ])("passes no new option until a group has a new image, which is pinned by %s", async (group, before, after) => {
+    for (const chart of [releasedChart, CHART, CHART]) {
+      await deploy(group, chart, before);
+      const container = containerOf(await admit({ group, container: LIVENESS }));
+      expect(optionsOf(container)).toEqual([]);
+      expect(container).not.toHaveProperty("livenessProbe");
+      expect(messageOf(await submit(relay("http", { group })))).toContain("does not support the relay");
+    }
+    await deploy(group, CHART, after);
+    expect(optionsOf(containerOf(await admit(relay("http", { group, container: LIVENESS }))))).toHaveLength(3);
+  });
+
+  describe("tenure/relay", () => {
+    const PEER = { name: "tenure-relay", containerPort: 7401, protocol: "TCP" };
+
+    it("moves a port's name to the relay, while probes and hooks stay with the program", async () => {
+      const lifecycle = { preStop: { httpGet: { port: "http" } }, postStart: { httpGet: { port: 81 } } };
+      const container = containerOf(await admit(relay("http", { container: { ...LIVENESS, lifecycle } })));
+      expect(optionsOf(container).slice(1)).toEqual(["--relay=17400:8080", "--relay-peer-port=7401"]);
+      expect(at(container, "ports")).toEqual([
+        { containerPort: 8080, protocol: "TCP" },
+        ...PORTS.slice(1),
+        { name: "http", containerPort: 17_400, protocol: "TCP" },
+        PEER,
+      ]);
+      expect(probesOf(container)).toMatchObject({ livenessProbe: { tcpSocket: { port: 8080 } } });
+      expect(container).toMatchObject({
+        lifecycle: { preStop: { httpGet: { port: 8080 } } },
+        startupProbe: { tcpSocket: { port: 7401 } },
+      });
+    });
+
+    it.each([
+      ["8080", ["8080"]],
+      ["http, metrics", ["17400:8080", "17401:9090"]],
+      ["18000:http 81:9090,5432", ["18000:8080", "81:9090", "5432"]],
+    ])("accepts %j", async (ports, routes) => {
+      const expected = [...routes.map((route) => `--relay=${route}`), "--relay-peer-port=7401"];
+      expect(optionsOf(containerOf(await admit(relay(ports))))).toEqual(expected);
+      expect(await submitDeployment(relay(ports))).toMatchObject({ status: 201 });
+    });
+
+    it("accepts a number for a container that declares no ports", async () => {
+      const pod = relay("8080", { container: { ports: undefined } });
+      expect(at(containerOf(await admit(pod)), "ports")).toEqual([PEER]);
+    });
+
+    it.each(["off", "false", ""])("changes nothing if it is %j", async (ports) => {
+      expect(at(containerOf(await admit(relay(ports))), "ports")).toEqual(PORTS);
+    });
+
+    it.each<readonly [Pod, string]>([
+      [relay("true"), "The container has these names: [http, metrics]"],
+      ...["gossip", "0:80", "70000", "a:http", "1:2:3", "80:"].map((ports): [Pod, string] => [
+        relay(ports),
+        `contains "${ports}": expected the targetPort`,
+      ]),
+      [relay("http,http"), "is repeated"],
+      [relay("9090:http"), "port 9090 is in use"],
+      [relay("http", { labels: { "tenure/singleton": undefined } }), "requires the label tenure/singleton"],
+    ])("rejects %j", async (pod, message) => {
+      for (const send of [submit, submitDeployment]) expect(messageOf(await send(pod))).toContain(message);
+    });
+
+    it("rejects a pod that uses the relay's peer port", async () => {
+      expect(messageOf(await submit(relay("7401")))).toContain("Set sidecar.ports.relay");
+    });
+  });
+});
