@@ -297,6 +297,41 @@ paths:
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
+  /priority:
+    get:
+      operationId: getPriority
+      tags: [lock]
+      summary: Get this pod's priority as a leader
+      responses:
+        "200": { $ref: "#/components/responses/Priority" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "500": { $ref: "#/components/responses/Internal" }
+    head:
+      operationId: headPriority
+      tags: [lock]
+      summary: Same as GET, without the response body
+      responses:
+        "200": { $ref: "#/components/responses/NoBody" }
+        "403": { $ref: "#/components/responses/NoBody" }
+        "500": { $ref: "#/components/responses/NoBody" }
+    put:
+      operationId: setPriority
+      tags: [lock]
+      summary: Set this pod's priority as a leader
+      description: The priority lasts until the sidecar restarts. `null` restores `TENURE_PRIORITY`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/PriorityRequest" }
+            example: { priority: 50 }
+      responses:
+        "200": { $ref: "#/components/responses/Priority" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+        "503": { $ref: "#/components/responses/Unavailable" }
   /locks/{lock}/leader:
     put:
       operationId: askForLock
@@ -1027,6 +1062,14 @@ components:
         application/json:
           schema: { $ref: "#/components/schemas/Eligibility" }
           example: { eligible: true }
+    Priority:
+      description: The priority in effect.
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+      content:
+        application/json:
+          schema: { $ref: "#/components/schemas/Priority" }
+          example: { priority: 50 }
     NoBody:
       description: The status and headers of GET, without the body.
       headers:
@@ -1558,6 +1601,18 @@ components:
       required: [eligible]
       properties:
         eligible: { type: boolean }
+    Priority:
+      type: object
+      additionalProperties: false
+      required: [priority]
+      properties:
+        priority: { type: integer, format: int64, minimum: 0, maximum: 100 }
+    PriorityRequest:
+      type: object
+      additionalProperties: false
+      required: [priority]
+      properties:
+        priority: { type: [integer, "null"], format: int64, minimum: 0, maximum: 100 }
     Cluster:
       type: object
       additionalProperties: false

@@ -186,7 +186,7 @@ async function startSidecar(
   const application = new NodeApplication(node);
   const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
   const services = { application, overview, operator: new NodeOperator(node), locks: new NodeLocks(node) };
-  announcer = await announceHolder(settings, application, observer);
+  announcer = await announceHolder(settings, services, observer);
   const { api, ops } = await startServers(settings, services, metrics, observer);
   await node.start();
   observer.observe({ kind: "listening", api: api.port, ops: ops.port, peers: transport.port });
@@ -220,18 +220,21 @@ const SYSTEM_ENTROPY: Entropy = {
   seed: () => randomBytes(4).readUInt32LE(),
 };
 
-/** Starts publishing the leader to Kubernetes. Returns null if there is neither a Lease nor a leader Service. */
+/** Starts publishing the leader to Kubernetes. Returns null if there is nothing to publish. */
 async function announceHolder(
-  { groupLease, leaderService, name }: Settings,
-  application: NodeApplication,
+  { groupLease, leaderService, leaderLabel, leaderDeletionCost, name, podUid }: Settings,
+  { application, overview }: { readonly application: NodeApplication; readonly overview: NodeOverview },
   observer: Observer,
 ): Promise<Announcer | null> {
   const lease = groupLease.kind === "object" ? groupLease.name : null;
-  if (lease === null && leaderService === null) return null;
+  const isMarked = leaderLabel || leaderDeletionCost !== null;
+  if (lease === null && leaderService === null && !isMarked) return null;
+  const predecessor = (): string | null => overview.history().tenures.find((past) => past.name !== name)?.name ?? null;
   const { startAnnouncer } = await import("./kubernetes/announcer.ts");
   const announcer = startAnnouncer({
     service: leaderService,
     lease,
+    marks: isMarked ? { label: leaderLabel, deletionCost: leaderDeletionCost, podUid, predecessor } : undefined,
     pod: name,
     token: () => application.status().token,
     isVacant: () => application.status().name === null,

@@ -10,7 +10,7 @@ import { type IncomingMessage, ServerResponse } from "node:http";
 import express from "express";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
-import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_SHARED_LOCKS } from "../base/limits.ts";
+import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
 import { isLockName } from "../lock-protocol/name.ts";
 
@@ -31,6 +31,9 @@ const Revocation = v.strictObject({
 });
 const JobName = v.strictObject({ name: v.pipe(v.string(), v.check(isLockName)) });
 const Eligibility = v.strictObject({ eligible: v.boolean() });
+const Priority = v.strictObject({
+  priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))),
+});
 
 /** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
 export function parseResignation(body: unknown): { readonly to: string | null; readonly token: FencingToken | null } {
@@ -78,6 +81,12 @@ export function parseJobName(body: unknown): string {
 /** Throws `body_invalid`. */
 export function parseEligibility(body: unknown): boolean {
   return parse(Eligibility, body, '{"eligible":true} or {"eligible":false}').eligible;
+}
+
+/** Null means the configured priority. Throws `body_invalid`. */
+export function parsePriority(body: unknown): number | null {
+  const expected = `an object with "priority" (an integer from 0 to ${MAX_PRIORITY}, or null for TENURE_PRIORITY)`;
+  return parse(Priority, body, expected).priority;
 }
 
 function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, expected: string): v.InferOutput<Schema> {

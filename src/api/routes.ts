@@ -12,6 +12,7 @@ import {
   parseEligibility,
   parseExtension,
   parseJobName,
+  parsePriority,
   parseResignation,
   parseRevocation,
   parseTarget,
@@ -83,13 +84,7 @@ export function createRoutes({ application, overview, operator, waiters, limits,
     await application.transfer(parseTarget(await readJson(req)));
     sendJson(res, 200, { released: true });
   });
-  route(app, "/eligibility", "GET, HEAD, PUT")
-    .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
-    .put(async (req, res) => {
-      const eligible = parseEligibility(await readJson(req));
-      await application.setEligible(eligible);
-      sendJson(res, 200, { eligible });
-    });
+  addCandidacyRoutes(app, application);
 
   // Legacy routes, kept to explain why they are no longer needed.
   route(app, "/init", "POST").post(() => {
@@ -107,6 +102,22 @@ export function createRoutes({ application, overview, operator, waiters, limits,
     sendFailure(error, req.path, res, onFault);
   });
   return app;
+}
+
+function addCandidacyRoutes(app: Express, application: Application): void {
+  route(app, "/eligibility", "GET, HEAD, PUT")
+    .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
+    .put(async (req, res) => {
+      const eligible = parseEligibility(await readJson(req));
+      await application.setEligible(eligible);
+      sendJson(res, 200, { eligible });
+    });
+  route(app, "/priority", "GET, HEAD, PUT")
+    .get((_req, res) => sendJson(res, 200, { priority: application.priority() }))
+    .put(async (req, res) => {
+      application.setPriority(parsePriority(await readJson(req)));
+      sendJson(res, 200, { priority: application.priority() });
+    });
 }
 
 function addOperatorRoutes(app: Express, operator: Operator): void {

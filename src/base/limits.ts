@@ -238,6 +238,11 @@ export const MAX_LEASE_STRETCH = 32;
 export const RENEWAL_TIMEOUT_MS = 4_000;
 /** Maximum priority. Candidates share one election window, so finer steps would be indistinguishable in time. */
 export const MAX_PRIORITY = 100;
+/** The range of the delay before a priority takeover. Below a second, one lost heartbeat would outlast the delay. */
+export const MIN_TAKEOVER_DELAY_MS = 1_000;
+export const MAX_TAKEOVER_DELAY_MS = 3_600_000;
+/** Kubernetes parses a pod deletion cost as a 32-bit integer. */
+export const MAX_DELETION_COST = 2 ** 31 - 1;
 
 /** Maximum UTF-8 length of a lock name, which every row repeats. Schedulers use function names or paths. */
 export const MAX_LOCK_NAME_BYTES = 128;

@@ -136,6 +136,22 @@ export const VARIABLES = {
       "The name of a Service in the pod's namespace, created without a selector. The leader sets the selector so " +
       "that the Service routes to its own pod. Requires TENURE_NAME to be the pod's name.",
   }),
+  leaderLabel: setting({
+    name: "TENURE_LEADER_LABEL",
+    type: booleanType,
+    default: text("false"),
+    description:
+      "Whether the leader's pod carries the label tenure/leader=true. Requires TENURE_NAME to be the pod's name, and " +
+      "the permission to patch pods/status or pods.",
+  }),
+  leaderDeletionCost: setting<number | null>({
+    name: "TENURE_LEADER_DELETION_COST",
+    type: integer(1, limits.MAX_DELETION_COST),
+    default: none,
+    description:
+      "The pod deletion cost of the leader's pod, with which a Deployment removes that pod last in a scale-down or " +
+      "rollout. The requirements are those of TENURE_LEADER_LABEL.",
+  }),
   dataDir: setting({
     name: "TENURE_DATA_DIR",
     type: path("a directory, absolute or from the working directory"),
@@ -186,8 +202,24 @@ export const VARIABLES = {
     type: integer(0, limits.MAX_PRIORITY),
     default: text("0"),
     description:
-      "Pods with a higher priority are preferred as voters and as the next leader. This is a preference, not a " +
-      "guarantee.",
+      "Pods with a higher priority are preferred as voters and as the next leader. The application can change the " +
+      "priority with PUT /priority. A current leader is displaced only if TENURE_PRIORITY_TAKEOVER_DELAY is set.",
+  }),
+  priorityTakeoverDelayMs: setting<number | null>({
+    name: "TENURE_PRIORITY_TAKEOVER_DELAY",
+    type: duration(limits.MIN_TAKEOVER_DELAY_MS, limits.MAX_TAKEOVER_DELAY_MS),
+    default: none,
+    description:
+      "If set, the leader hands over to a pod with a higher priority once that pod's application has been requesting " +
+      "leadership for this long without interruption. Use the same value in all pods.",
+  }),
+  handoverOnApiLoss: setting({
+    name: "TENURE_HANDOVER_ON_API_LOSS",
+    type: booleanType,
+    default: text("false"),
+    description:
+      "Whether a leader that cannot reach the API server hands over, after about 20 s, to a pod that can. Each pod " +
+      "then reads the group lease every 5 s. Use the same value in all pods.",
   }),
   maxLocks: setting({
     name: "TENURE_MAX_LOCKS",

@@ -1,10 +1,12 @@
 /**
- * Publishes the holder of the default lock to the cluster, by updating the leader Service and creating Events. The lock
- * never waits for these updates, so a slow or unavailable API server delays only what other components see.
+ * Publishes the holder of the default lock to the cluster, by updating the leader Service, marking the leader's pod and
+ * creating Events. The lock never waits for these updates, so a slow or unavailable API server delays only what other
+ * components see.
  */
 import { messageOf, TenureError } from "../base/errors.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents } from "./election-events.ts";
+import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
 import { updateLeaderService } from "./leader-service.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
@@ -13,6 +15,8 @@ export interface AnnouncerOptions {
   readonly service: string | null;
   /** The Lease to attach Events to, or null to create none. */
   readonly lease: string | null;
+  /** How to mark the leader's pod. If absent, it is not marked. */
+  readonly marks?: MarkSettings | undefined;
   readonly pod: string;
   /** Returns the fencing token while this pod holds the lock, and null otherwise. */
   readonly token: () => number | null;
@@ -72,11 +76,14 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     const events = new ElectionEvents({ ...options, api, lease });
     loops.push(startLoop(`Events of Lease ${lease}`, () => events.update()));
   }
+  const marks = options.marks === undefined ? null : new LeaderMarks({ ...options, ...options.marks, api });
+  const marksLoop = marks === null ? null : startLoop("the leader's label and deletion cost", () => marks.update());
 
   let lastToken: number | null = null;
   let propagated = Promise.resolve();
   const reconcile = (): void => {
     for (const loop of loops) loop.schedule(lastToken === null ? VACANCY_DELAY_MS : 0);
+    marksLoop?.schedule(0);
   };
   reconcile();
   return {
@@ -91,6 +98,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     serviceError: () => trouble,
     stop: () => {
       for (const loop of loops) loop.stop();
+      marksLoop?.stop();
       return propagated;
     },
   };

@@ -6,6 +6,7 @@
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
 import type { KubernetesApi } from "./api.ts";
+import { patchPodMetadata } from "./patch-pod.ts";
 
 export interface LeaderServiceOptions {
   readonly api: () => Promise<KubernetesApi>;
@@ -58,30 +59,9 @@ async function update(api: KubernetesApi, path: string, { pod, token }: LeaderSe
   const publishedToken = Number(service.metadata.annotations[TOKEN_ANNOTATION] ?? 0);
   if (isSelected && publishedToken === ownToken) return;
   rejectForeignService(service, publishedToken, ownToken);
-  if (key === MEMBER_LABEL) await labelPod(api, pod);
+  // The member label identifies the pod rather than its role, and so never needs to be removed.
+  if (key === MEMBER_LABEL) await patchPodMetadata(api, pod, { labels: { [MEMBER_LABEL]: pod } });
   await api.patch(path, selectorPatch(service, { [key]: pod }, ownToken));
-}
-
-/**
- * Adds the member label, which identifies the pod rather than its role and so never needs to be removed. The status
- * subresource needs the narrower permission, but a namespace administrator can grant access only to the pod itself.
- */
-async function labelPod(api: KubernetesApi, pod: string): Promise<void> {
-  const path = `/api/v1/namespaces/${api.namespace}/pods/${pod}`;
-  const patch = { metadata: { labels: { [MEMBER_LABEL]: pod } } };
-  try {
-    await api.patch(`${path}/status`, patch);
-  } catch (error) {
-    if (!isForbidden(error)) throw error;
-    await api.patch(path, patch).catch((fallbackError: unknown) => {
-      // If both are forbidden, report the narrower permission as the missing one.
-      throw isForbidden(fallbackError) ? error : fallbackError;
-    });
-  }
-}
-
-function isForbidden(error: unknown): boolean {
-  return error instanceof TenureError && error.code === "kubernetes_forbidden";
 }
 
 /**

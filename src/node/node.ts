@@ -30,6 +30,7 @@ import { unexpired } from "../job-records/rules.ts";
 import { NodeGroupHealth } from "./group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
+import { API_PROBE_INTERVAL_MS } from "./default-lock/takeover.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
@@ -439,7 +440,8 @@ export class TenureNode {
     // A bootstrap write with an unknown result is repeated, because it could otherwise leave a group without members.
     const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
     const isStranded = !this.pod.eligible && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
-    return { group, durationMs, isLeaving, isStranded, isBusy, ...this.#search.findings(now) };
+    const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
+    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, isBusy, ...this.#search.findings(now) };
   }
 
   #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {
@@ -454,6 +456,7 @@ export class TenureNode {
     replica.reconcileMembership(now);
     replica.checkApplicationActivity(now);
     const manager = this.#leaseManager;
+    replica.takeovers.tick(now, manager.observed?.lastResponseAt ?? null);
     const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
     replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
     const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);

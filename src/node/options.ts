@@ -71,7 +71,12 @@ export interface NodeOptions {
   readonly groupLeaseDurationMs: number | null;
   /** Whether three or more voters use recovery tickets. Two voters always do. */
   readonly fastRecovery: boolean;
+  /** The priority until the application sets another. */
   readonly priority: number;
+  /** How long a member with a higher priority must be ready before the leader hands over. If absent, it never does. */
+  readonly priorityTakeoverDelayMs?: number | null;
+  /** Whether this pod monitors its access to the API server, and as the leader hands over when it loses that. */
+  readonly handoverOnApiLoss?: boolean;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;

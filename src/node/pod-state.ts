@@ -12,6 +12,8 @@ export class PodState {
   readonly activity: ApplicationActivity;
   readonly locks: LocalLocks;
   readonly jobs: JobOperations;
+  /** The priority that the application has set, or null for the configured one. */
+  priorityOverride: number | null = null;
   #eligible = true;
   #stopping = false;
 

@@ -18,6 +18,7 @@ import type { TicketPolicy } from "../raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { IdleHandover } from "./default-lock/idle-handover.ts";
+import { TakeoverDriver } from "./default-lock/takeover-driver.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";
@@ -55,8 +56,10 @@ type NodeDependencies = Pick<
   | "entropy"
   | "fastRecovery"
   | "groupLeaseDurationMs"
+  | "handoverOnApiLoss"
   | "limits"
   | "priority"
+  | "priorityTakeoverDelayMs"
   | "storage"
   | "timing"
   | "transport"
@@ -95,6 +98,7 @@ export class Replica {
   readonly tokenBase: number;
   readonly core: Core;
   readonly lock: DefaultLock;
+  readonly takeovers: TakeoverDriver;
   readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
@@ -160,6 +164,7 @@ export class Replica {
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
     const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
     this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, usableMs, pod, observe, changed });
+    this.takeovers = this.#createTakeovers();
     this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();
     this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
@@ -350,6 +355,18 @@ export class Replica {
   stopNamedLocks(): void {
     this.namedLocks.stop();
     this.#options.pod.locks.detach(this.namedLocks);
+  }
+
+  #createTakeovers(): TakeoverDriver {
+    const { core, lock } = this;
+    return new TakeoverDriver({
+      ...this.#options,
+      core,
+      lock,
+      offer: (input) => this.offer(input),
+      requestSeat: (name) => Promise.resolve(core.committedConfiguration.voters.some((voter) => voter.name === name)),
+      history: (now) => this.history(now),
+    });
   }
 
   #createJobs(): JobDriver {

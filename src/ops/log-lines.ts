@@ -46,6 +46,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   draining: { level: "info", text: "draining: holding the lease until the application has stopped" },
   drained: { level: "info", text: "drain complete: the application has stopped" },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
+  priorityChanged: { level: "info", text: "priority changed by the application" },
   configurationChanged: { level: "info", text: "group membership changed" },
   snapshotTaken: { level: "debug", text: "compacted the log into a snapshot" },
   peerConnected: { level: "debug", text: "connected to a peer" },

@@ -212,6 +212,9 @@ export interface Application {
   /** Resolves once the change has been applied. A holder that becomes ineligible drains first. */
   setEligible(eligible: boolean): Promise<void>;
   eligible(): boolean;
+  /** Sets this pod's priority until the sidecar exits. Null restores the configured priority. */
+  setPriority(priority: number | null): void;
+  priority(): number;
   /** Returns the status without recording application activity, for display and monitoring. */
   status(now?: Now): LeaderResponse;
   /** Returns the current holder, without recording application activity. */

@@ -65,11 +65,12 @@ export type NodeEvent =
   | { readonly kind: "transferFailed"; readonly term: Term }
   | {
       readonly kind: "draining";
-      readonly cause: "signal" | "ineligible" | "transfer" | "silence";
+      readonly cause: "signal" | "ineligible" | "transfer" | "silence" | "priority" | "api_access";
       readonly timeoutMs: number;
     }
   | { readonly kind: "drained"; readonly confirmed: boolean }
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
+  | { readonly kind: "priorityChanged"; readonly priority: number }
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }
   /** The log up to `index` was replaced by a snapshot, this node's own or the leader's. */
   | { readonly kind: "snapshotTaken"; readonly index: number; readonly from: "self" | "leader" }

@@ -81,7 +81,7 @@ function yieldIfBlocked(state: CoreState, { electedAt, resignation }: Leadership
   const successor = inTurn.find(({ name }) => transferTarget(state, name, now) !== null);
   if (successor === undefined) return;
   tickets.yieldedAt = now.holderMs;
-  resign(state, successor.name, false, now, out);
+  resign(state, { to: successor.name, stopped: false }, now, out);
 }
 
 function appendConfiguration(

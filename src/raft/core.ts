@@ -37,7 +37,7 @@ import { type CoreOptions, CoreState } from "./state.ts";
 import { expectsRevocation, isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
-import { runLeaderTasks, pendingSuccessor, resign, transferTarget } from "./transfer.ts";
+import { runLeaderTasks, pendingSuccessor, preferredLearner, resign, transferTarget } from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
 
@@ -121,6 +121,11 @@ export class Core {
   /** Returns the member that would take over after a resignation at `now`, or null if none can. */
   transferTarget(to: string | null, now: Now): Member | null {
     return transferTarget(this.#state, to, now) ?? pendingSuccessor(this.#state, to, now);
+  }
+
+  /** Returns the learner that would be a better successor than every voter, or null if there is none. */
+  preferredLearner(now: Now): Member | null {
+    return preferredLearner(this.#state, now);
   }
 
   /** Returns the fencing token of a claim at this index. */
@@ -259,7 +264,7 @@ export class Core {
       case "waitedForDisk":
         return extendElectionTimeout(state, input.waitedMs);
       case "resign":
-        return resign(state, input.to, input.stopped, now, out);
+        return resign(state, input, now, out);
       case "reclaim":
         return reclaim(state, out);
       case "reserve":
@@ -278,6 +283,10 @@ export class Core {
       case "setDemand":
         state.wantsLock = input.wantsLock;
         state.hasClientId = input.hasClientId;
+        return;
+      case "setPreference":
+        state.priority = input.priority;
+        state.hasApiAccess = input.hasApiAccess;
         return;
       case "leave":
         state.leaving = true;

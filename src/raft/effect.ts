@@ -36,12 +36,7 @@ export type Input =
   | { readonly kind: "persisted"; readonly index: LogIndex; readonly term: Term }
   /** The node has processed no input for this long, because it was waiting for its disk. Irrelevant to safety. */
   | { readonly kind: "waitedForDisk"; readonly waitedMs: number }
-  /**
-   * Releases the lock and hands leadership over to the named voter, or to the best one if `to` is null (L7). `stopped`
-   * means that the application has confirmed that it stopped, or that all its deadlines have passed. Otherwise the
-   * handover waits for the latest deadline that could have been issued.
-   */
-  | { readonly kind: "resign"; readonly to: string | null; readonly stopped: boolean }
+  | ({ readonly kind: "resign" } & ResignRequest)
   /**
    * The client that held the lock has released it, or has disappeared and its last deadline has passed. The leader ends
    * the tenure and claims again for another client in its pod (L6).
@@ -62,10 +57,25 @@ export type Input =
    * (`hasClientId`). Every append reply passes both on to the leader.
    */
   | { readonly kind: "setDemand"; readonly wantsLock: boolean; readonly hasClientId: boolean }
+  /** Changes how this node ranks as a successor (succession.ts). Every append reply passes both on to the leader. */
+  | { readonly kind: "setPreference"; readonly priority: number; readonly hasApiAccess: boolean | null }
   /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
   | { readonly kind: "change"; readonly change: MemberChange };
+
+/** Releases the lock and hands leadership over (L7). */
+export interface ResignRequest {
+  /** The name of the voter to hand over to, or null for the best one. */
+  readonly to: string | null;
+  /**
+   * The application has confirmed that it stopped, or all its deadlines have passed. Otherwise the handover waits for
+   * the latest deadline that could have been issued.
+   */
+  readonly stopped: boolean;
+  /** An operator requested the change of leader. */
+  readonly isManual?: boolean;
+}
 
 export interface PeerInput {
   readonly kind: "message";

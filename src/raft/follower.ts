@@ -152,6 +152,7 @@ function reply(
     eligible,
     wantsLock,
     ...(hasClientId ? { hasClientId } : {}),
+    ...(state.hasApiAccess !== null && { hasApiAccess: state.hasApiAccess }),
     priority,
     leaving,
     groupLeaseLeftMs,

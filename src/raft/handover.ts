@@ -30,7 +30,8 @@ export function handOver(
   // at the usable lease, because no promise lasts longer than that from the round that obtained it.
   const leftMs = (leaseEnd(state) ?? originReceivedAt) - originReceivedAt;
   const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
-  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin });
+  const manual = state.leadership?.resignation?.isManual === true && { isManual: true as const };
+  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin, ...manual });
   out.event({ kind: "transferStarted", target: member, term });
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
@@ -57,6 +58,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   const leftMs = Math.min(leaseLeftMs, usableMs(state, now));
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
   const leadership = initLeadership(state, now.monotonicMs, { round, end }, now, out);
+  leadership.isManual = message.isManual === true;
   appendClaim(state, leadership, now, out);
   if (previous?.holder.id === from.id && previous.term === term && !previous.released)
     appendRelease(state, previous.claim, out);

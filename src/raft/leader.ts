@@ -72,6 +72,7 @@ export function initLeadership(
     firstRound: (transferred?.round ?? 0) + 1,
     firstIndex: logIndex(log.lastIndex + 1),
     tookOver: transferred !== null,
+    isManual: false,
     // The existing log was durable before this node requested votes or was handed the term.
     persisted: log.lastIndex,
     progress: new Map(),
@@ -103,6 +104,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   progress.eligible = reply.eligible;
   progress.wantsLock = reply.wantsLock;
   progress.hasClientId = reply.hasClientId ?? false;
+  progress.hasApiAccess = reply.hasApiAccess ?? null;
   progress.priority = reply.priority;
   // The next append has a leaving voter discard its ticket, which its removal waits for (R5).
   const needsWaiver = reply.leaving && !progress.leaving && progress.ticket !== null;

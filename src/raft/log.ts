@@ -24,7 +24,8 @@ export class RaftLog {
   #votersIndex: LogIndex;
   #voterIds: readonly MemberId[];
   #members: readonly Member[];
-  #memberIds: ReadonlySet<MemberId>;
+  /** Has a key for each member; see `joinOrderOf`. */
+  #joinOrder: ReadonlyMap<MemberId, number>;
 
   constructor(base: LogBase, entries: readonly Entry[]) {
     this.#base = base;
@@ -33,7 +34,7 @@ export class RaftLog {
     this.#votersIndex = base.index;
     this.#voterIds = voterIdsOf(base.configuration);
     this.#members = allMembers(base.configuration);
-    this.#memberIds = new Set(this.#members.map(({ id }) => id));
+    this.#joinOrder = new Map(this.#members.map(({ id }) => [id, 0]));
     for (const entry of entries) this.append(entry);
   }
 
@@ -71,7 +72,15 @@ export class RaftLog {
 
   /** Whether `configuration` includes the member. */
   hasMember(id: MemberId): boolean {
-    return this.#memberIds.has(id);
+    return this.#joinOrder.has(id);
+  }
+
+  /**
+   * The index at which the member first appeared in this log, or 0 if the log started with it. A node therefore knows
+   * the order of the members that joined after it, whichever version they run.
+   */
+  joinOrderOf(id: MemberId): number {
+    return this.#joinOrder.get(id) ?? 0;
   }
 
   /** The voters of `configuration`. The array keeps its identity until the configuration changes. */
@@ -164,7 +173,7 @@ export class RaftLog {
     this.#configuration = configuration;
     this.#voterIds = ids;
     this.#members = allMembers(configuration);
-    this.#memberIds = new Set(this.#members.map(({ id }) => id));
+    this.#joinOrder = new Map(this.#members.map(({ id }) => [id, this.#joinOrder.get(id) ?? index]));
   }
 
   #at(index: LogIndex): Entry | undefined {

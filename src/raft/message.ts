@@ -116,6 +116,8 @@ export interface AppendReply {
    * A polling client has a client ID. Unlike an anonymous poller, it is certain to start work when it gets the lock.
    */
   readonly hasClientId?: true;
+  /** Whether the sender can reach the API server. Absent unless it monitors that. */
+  readonly hasApiAccess?: boolean;
   readonly priority: number;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
@@ -156,6 +158,8 @@ export interface Handover {
   readonly leaseLeftMs: number;
   /** The origin timestamp from the receiver's latest reply. */
   readonly origin: OriginTimestamp;
+  /** An operator requested the handover, so existing priorities must not undo it. Irrelevant to safety. */
+  readonly isManual?: true;
 }
 
 export type Message =

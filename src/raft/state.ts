@@ -74,7 +74,9 @@ export interface Progress {
   eligible: boolean;
   wantsLock: boolean;
   hasClientId: boolean;
+  hasApiAccess: boolean | null;
   priority: number;
+  readonly joinOrder: number;
   leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
@@ -93,6 +95,8 @@ export interface Resignation {
   readonly claim: LogIndex | null;
   /** The name of the requested successor, or null for any. */
   readonly to: string | null;
+  /** An operator requested the change of leader. */
+  readonly isManual: boolean;
   /** The last deadline issued to the application, or null if it has stopped or was never issued one. */
   readonly issuedDeadline: MonotonicMs | null;
   readonly startedAt: MonotonicMs;
@@ -122,6 +126,8 @@ export interface Leadership {
    * leader can ever claim at that index (L7).
    */
   readonly tookOver: boolean;
+  /** Whether an operator requested that handover. */
+  isManual: boolean;
   /** The last index that is durable on the leader's own disk. */
   persisted: LogIndex;
   readonly progress: Map<MemberId, Progress>;
@@ -147,7 +153,6 @@ export class CoreState {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly limits: CoreLimits;
-  readonly priority: number;
   readonly prng: Prng;
   readonly log: RaftLog;
   readonly tokenBase: number;
@@ -175,6 +180,9 @@ export class CoreState {
   committedConfiguration: Configuration;
   /** The incarnations that committed configurations have removed, most recent first. Part of the replicated state. */
   removed: readonly MemberId[];
+  priority: number;
+  /** Whether this pod can reach the API server, or null if it does not monitor that. */
+  hasApiAccess: boolean | null = null;
   eligible = true;
   /** Whether the local application is polling for the lock. */
   wantsLock = false;

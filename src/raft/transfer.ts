@@ -7,20 +7,24 @@
  */
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
+import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
+import { byFitness, bySuccession } from "./succession.ts";
+
+/** Replies arrive once per heartbeat interval. The rest allows for jitter. */
+const PROMPT_HEARTBEATS = 1.5;
 
 /**
- * Revokes the claim, and schedules a handover for as soon as one is allowed.
- *
- * @param stopped whether the application has stopped. If not, the tenure ends only once every issued deadline has
- * passed, including those issued under a previous configuration.
+ * Revokes the claim, and schedules a handover for as soon as one is allowed. Unless the application has stopped, the
+ * tenure ends only once every issued deadline has passed, including those issued under a previous configuration.
  */
-export function resign(state: CoreState, to: string | null, stopped: boolean, now: Now, out: Outbox): void {
+export function resign(state: CoreState, request: ResignRequest, now: Now, out: Outbox): void {
+  const { to, stopped, isManual = false } = request;
   const { leadership } = state;
   if (leadership === null || leadership.claimState.revoked) return;
   const { claim, held } = leadership.claimState;
@@ -29,7 +33,7 @@ export function resign(state: CoreState, to: string | null, stopped: boolean, no
   if (claim !== null && held) out.event({ kind: "released", claim, term: state.term });
   // `runLeaderTasks` completes the resignation, at the end of this step or a later one.
   const startedAt = now.monotonicMs;
-  leadership.resignation = { claim, to, issuedDeadline, startedAt, stepsDownAt: null };
+  leadership.resignation = { claim, to, isManual, issuedDeadline, startedAt, stepsDownAt: null };
   // Send a round now: a learner that acknowledges it can be promoted and take over.
   const successor = pendingSuccessor(state, to, now);
   if (successor !== null && !state.isVoter(successor.id)) leadership.nextRoundAt = startedAt;
@@ -80,8 +84,8 @@ function neededUntil(state: CoreState, leadership: Leadership, resignedAt: numbe
 
 /**
  * Returns the voter to hand over to, or null. This is the named voter, or the best of those that replied within the
- * election timeout. Voters are ranked by eligibility and application activity, then by having the whole log
- * (dissertation, 3.10), and then by priority.
+ * election timeout. Voters are ranked as in succession.ts, except that one that has missed a heartbeat follows the
+ * others that are equally fit. The longer log wins a tie (dissertation, 3.10).
  */
 export function transferTarget(state: CoreState, to: string | null, now: Now): Member | null {
   return rankSuccessors(state, to, now)[0]?.member ?? null;
@@ -94,12 +98,26 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
     (progress) =>
       state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
   );
-  const demandRank = ({ eligible, wantsLock, hasClientId }: Progress): number =>
-    (eligible ? 4 : 0) + (hasClientId ? 2 : 0) + (wantsLock ? 1 : 0);
-  const logRank = (progress: Progress): number => (isCaughtUp(state, progress) ? 1 : 0);
+  const promptRank = (progress: Progress): number => (isPrompt(state, progress, now) ? 1 : 0);
   return candidates.toSorted(
-    (a, b) => demandRank(b) - demandRank(a) || logRank(b) - logRank(a) || byPriorityThenLog(a, b),
+    (a, b) =>
+      byFitness(a, b) ||
+      promptRank(b) - promptRank(a) ||
+      bySuccession(a, b) ||
+      b.match - a.match ||
+      (a.member.id < b.member.id ? -1 : 1),
   );
+}
+
+/** Returns the best learner if it outranks every voter that could take over. It needs a voter's seat first. */
+export function preferredLearner(state: CoreState, now: Now): Member | null {
+  const { leadership } = state;
+  const [voter] = rankSuccessors(state, null, now);
+  if (leadership === null || voter === undefined) return null;
+  const [learner] = trackedMembers(state, leadership)
+    .filter((progress) => !state.isVoter(progress.member.id) && progress.eligible && isPrompt(state, progress, now))
+    .toSorted(bySuccession);
+  return learner !== undefined && bySuccession(learner, voter) < 0 ? learner.member : null;
 }
 
 /**
@@ -129,8 +147,12 @@ function isCaughtUp(state: CoreState, progress: Progress | undefined): boolean {
   return progress?.match === state.log.lastIndex;
 }
 
-function byPriorityThenLog(a: Progress, b: Progress): number {
-  return b.priority - a.priority || b.match - a.match || (a.member.id < b.member.id ? -1 : 1);
+/**
+ * Whether the member has missed no heartbeat, and so is worth waiting for if it lacks the newest entries. In a rollout
+ * the log grows all the time, and the first member to store an entry is an arbitrary one.
+ */
+function isPrompt({ timing }: CoreState, { lastContactAt }: Progress, now: Now): boolean {
+  return lastContactAt !== null && now.monotonicMs - lastContactAt < PROMPT_HEARTBEATS * timing.heartbeatIntervalMs;
 }
 
 /**
@@ -147,7 +169,8 @@ export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
   // An ineligible leader resigns as soon as a successor has the whole log.
   if (!state.eligible && !leadership.claimState.held) {
     const target = transferTarget(state, null, now);
-    if (target !== null && isCaughtUp(state, leadership.progress.get(target.id))) resign(state, null, false, now, out);
+    if (target !== null && isCaughtUp(state, leadership.progress.get(target.id)))
+      resign(state, { to: null, stopped: false }, now, out);
   }
   const { resignation } = leadership;
   if (resignation !== null) handOverWhenDue(state, leadership, resignation, now, out);

@@ -17,7 +17,7 @@ import type { Tenure } from "../lease/register.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
-import type { CoreState } from "./state.ts";
+import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
 export interface PeerView {
@@ -36,7 +36,11 @@ export interface PeerView {
   readonly eligible: boolean;
   readonly wantsLock: boolean;
   readonly hasClientId: boolean;
+  readonly hasApiAccess: boolean | null;
   readonly priority: number;
+  readonly joinOrder: number;
+  /** Identifies the member's process. Null before its first reply. */
+  readonly bootId: number | null;
   readonly leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   readonly isLegacy: boolean;
@@ -69,6 +73,8 @@ export interface LockView {
 
 export interface CoreView extends LockView {
   readonly eligible: boolean;
+  readonly wantsLock: boolean;
+  readonly hasClientId: boolean;
   /** Whether this node has requested its removal from the group. */
   readonly leaving: boolean;
   readonly commitIndex: LogIndex;
@@ -76,6 +82,8 @@ export interface CoreView extends LockView {
   readonly configuration: Configuration;
   /** The leader's view of the other members. Empty unless this node is the leader. */
   readonly peers: readonly PeerView[];
+  /** An operator made this node the leader. */
+  readonly isManual: boolean;
   /** This leader has just stalled, so `peers` may lack replies that have already arrived. */
   readonly hasBacklog: boolean;
   /** The ineligible members as reported by the leader. Null if it reports none, or if this node is the leader. */
@@ -105,28 +113,45 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
 
 export function viewOf(state: CoreState, now: Now): CoreView {
   const { leadership } = state;
-  const progress = leadership === null ? [] : [...leadership.progress.values()];
-  const latestRoundAt = leadership?.lease.ackedAt(state.self.id) ?? null;
   return {
     ...lockViewOf(state, now),
     eligible: state.eligible,
+    wantsLock: state.wantsLock,
+    hasClientId: state.hasClientId,
     leaving: state.leaving,
     commitIndex: state.commitIndex,
     lastIndex: state.log.lastIndex,
     configuration: state.log.configuration,
-    peers: progress.map(
-      ({ member, match: matchIndex, lastContactAt, eligible, wantsLock, hasClientId, priority, leaving, isLegacy }) => {
-        const ackedRoundSentAt = leadership?.lease.ackedAt(member.id) ?? null;
-        const durableStretch = leadership?.lease.durableStretch(member.id) ?? 1;
-        const hasAckedLatestRound = ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt;
-        const status = { eligible, wantsLock, hasClientId, priority, leaving, isLegacy };
-        return { member, matchIndex, lastContactAt, ackedRoundSentAt, durableStretch, hasAckedLatestRound, ...status };
-      },
-    ),
+    peers: leadership === null ? [] : peersOf(state, leadership),
+    isManual: leadership?.isManual ?? false,
     hasBacklog: hasBacklog(state, now),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
     history: state.lock.state,
   };
+}
+
+function peersOf({ self }: CoreState, { progress, lease }: Leadership): readonly PeerView[] {
+  const latestRoundAt = lease.ackedAt(self.id);
+  return [...progress.values()].map((peer) => {
+    const ackedRoundSentAt = lease.ackedAt(peer.member.id);
+    return {
+      member: peer.member,
+      matchIndex: peer.match,
+      lastContactAt: peer.lastContactAt,
+      ackedRoundSentAt,
+      durableStretch: lease.durableStretch(peer.member.id),
+      hasAckedLatestRound: ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt,
+      eligible: peer.eligible,
+      wantsLock: peer.wantsLock,
+      hasClientId: peer.hasClientId,
+      hasApiAccess: peer.hasApiAccess,
+      priority: peer.priority,
+      joinOrder: peer.joinOrder,
+      bootId: peer.origin?.bootId ?? null,
+      leaving: peer.leaving,
+      isLegacy: peer.isLegacy,
+    };
+  });
 }
 
 export function awaitsRevocation(state: CoreState, now: Now): boolean {

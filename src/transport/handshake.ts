@@ -65,6 +65,8 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["pledge", 4],
   ["withoutTickets", 4],
   ["baseLeaseMs", 5],
+  ["hasApiAccess", 5],
+  ["isManual", 5],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */

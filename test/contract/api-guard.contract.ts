@@ -85,6 +85,7 @@ describe("paths and methods", () => {
     ["/history", "GET, HEAD"],
     ["/resign", "POST"],
     ["/eligibility", "GET, HEAD, PUT"],
+    ["/priority", "GET, HEAD, PUT"],
   ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
     const { application, request: send } = await startApiFixture();
     application.hold(7);
@@ -138,6 +139,18 @@ describe("bodies", () => {
     expect(json(response)).toMatchObject({ error: { code } });
     expect(application.leader().isLeader).toBe(true);
   });
+
+  it.each(["", "{}", '{"priority":"5"}', '{"priority":-1}', '{"priority":101}', '{"priority":1.5}', "5"])(
+    "PUT /priority rejects %j and names the range",
+    async (body) => {
+      const { application, request: send } = await startApiFixture();
+      application.setPriority(7);
+      const response = await send({ path: "/priority", method: "PUT", headers: asJson, body });
+      expect(response.status).toBe(400);
+      expect(JSON.stringify(json(response))).toMatch(/body_invalid.*from 0 to 100/);
+      expect(application.priority()).toBe(7);
+    },
+  );
 
   it.each(["", "{}", '{"eligible":"false"}', '{"eligible":0}', '{"eligible":false,"x":1}', "false"])(
     "PUT /eligibility rejects %j",

@@ -132,7 +132,7 @@ function cases(): Case[] {
     const { headers = {}, ...rest } = options;
     for (const method of ["GET", "HEAD"]) list.push({ ...rest, status, request: { path, method, headers } });
   };
-  for (const path of ["/", "/holder", "/cluster", "/cluster/locks", "/history", "/jobs", "/eligibility"]) {
+  for (const path of ["/", "/holder", "/cluster", "/cluster/locks", "/history", "/jobs", "/eligibility", "/priority"]) {
     addGetAndHead(200, path);
     addGetAndHead(200, path, { prepare: holdLocks });
     addGetAndHead(403, path, { headers: foreignHost });
@@ -162,6 +162,7 @@ function cases(): Case[] {
     [200, "POST", "/cluster/revoke", '{"name":"report"}'],
     [200, "POST", "/jobs/forget", '{"name":"nightly-report"}'],
     [200, "PUT", "/eligibility", '{"eligible":false}'],
+    [200, "PUT", "/priority", '{"priority":50}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
     const request = { method, path, headers: asJson };

@@ -29,6 +29,8 @@ export function formatInput(input: Input): string {
     case "setDemand":
       if (input.hasClientId) return "an identified client is active";
       return input.wantsLock ? "application active" : "application idle";
+    case "setPreference":
+      return `priority ${input.priority}${input.hasApiAccess === false ? ", without API access" : ""}`;
     case "planWritten":
       return `Lease written, revoking ${input.plan.revoke.length} tickets`;
     case "setTicketPolicy":

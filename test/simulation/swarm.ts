@@ -196,6 +196,9 @@ export interface NodeSettings {
       | "drainTimeoutMs"
       | "applicationTimeoutMs"
       | "renewalTimeoutMs"
+      | "priority"
+      | "priorityTakeoverDelayMs"
+      | "handoverOnApiLoss"
       | "limits"
     >
   >;

@@ -56,6 +56,7 @@ export function createFakeApplication(): FakeApplication {
   let holder: string | null = null;
   let reason: Reason = "starting";
   let eligible = true;
+  let priority = 0;
   let failure: Error | null = null;
   let resign = async (to: string | null, _token: number | null): Promise<void> => {
     if (token === null) throw new TenureError("not_holder", `${SELF} does not hold the lock`);
@@ -145,6 +146,14 @@ export function createFakeApplication(): FakeApplication {
         eligible = wanted;
         if (!wanted) reason = "ineligible";
       });
+    },
+    setPriority(wanted) {
+      check();
+      priority = wanted ?? 0;
+    },
+    priority() {
+      check();
+      return priority;
     },
     eligible() {
       check();

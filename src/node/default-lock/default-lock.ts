@@ -182,12 +182,12 @@ export class DefaultLock {
   }
 
   /**
-   * Drains and hands over, at the request of an operator or because the application is idle. The pod is eligible again
-   * afterwards. If a drain is already running, this only sets its target. Resolves once the lock is released.
+   * Drains and hands over, at the request of an operator or because another pod is a better leader. The pod is eligible
+   * again afterwards. If a drain is already running, this only sets its target. Resolves once the lock is released.
    */
   async transfer(
     to: string | null,
-    cause: "transfer" | "silence" = "transfer",
+    cause: Exclude<DrainCause, "signal" | "ineligible" | "resign"> = "transfer",
     timeoutMs = this.#options.drainTimeoutMs,
   ): Promise<void> {
     const now = this.#clock.now();
@@ -195,6 +195,7 @@ export class DefaultLock {
     this.#requireTarget(to, now);
     const drain = this.#drainer.currentOrNew(cause, token, timeoutMs, now);
     drain.setTarget(to);
+    drain.isManual ||= cause === "transfer";
     // Start the drain before the next input notifies listeners, because they may read the status immediately.
     const released = this.#drainer.begin(drain);
     void this.#options.perform({ kind: "setEligible", eligible: false });
@@ -277,7 +278,13 @@ export class DefaultLock {
     const { perform } = this.#options;
     const isTargetAvailable = drain.target === null || this.#core.transferTarget(drain.target, now) !== null;
     if (this.#shouldStayInPod(drain, now)) await perform({ kind: "reclaim" });
-    else await perform({ kind: "resign", to: isTargetAvailable ? drain.target : null, stopped: true });
+    else
+      await perform({
+        kind: "resign",
+        to: isTargetAvailable ? drain.target : null,
+        stopped: true,
+        isManual: drain.isManual,
+      });
   }
 
   #restoreEligibility(): void {

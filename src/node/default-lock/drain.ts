@@ -24,8 +24,9 @@ import type { DeadlineIssuer } from "./status.ts";
  * - `transfer`: an operator moves the lock. The pod stays eligible.
  * - `resign`: the application releases the lock.
  * - `silence`: the application is idle, or the session of the owner has expired. The pod stays eligible.
+ * - `priority`, `api_access`: a better pod takes over; see takeover.ts. The pod stays eligible.
  */
-export type DrainCause = "signal" | "ineligible" | "transfer" | "resign" | "silence";
+export type DrainCause = "signal" | "ineligible" | "transfer" | "resign" | "silence" | "priority" | "api_access";
 
 export class Drain {
   readonly cause: DrainCause;
@@ -36,6 +37,8 @@ export class Drain {
   #issuedDeadline: MonotonicMs | null;
   /** Prevents another process in this pod from acquiring the lock next. */
   mustLeavePod = false;
+  /** An operator has requested a transfer. */
+  isManual = false;
   #timeoutAt: number;
   #confirmed = false;
   #target: string | null = null;

@@ -51,6 +51,8 @@ export interface LocalState {
   readonly group: LocalGroup | null;
   /** The duration that this pod wants to write into the Lease, a whole number of seconds. */
   readonly durationMs: number;
+  /** The pod monitors its access to the API server, and reads at least this often. */
+  readonly maxReadIntervalMs?: number | undefined;
   /** Every address that the Service lists was probed, and no pod is a member of a group. */
   readonly foundNoGroup: boolean;
   /** A pod with an incompatible peer protocol may hold the lock in a group that the Lease does not show. */
@@ -127,14 +129,14 @@ export function decide(input: PolicyInput, now: Now): Decision {
  * A pod reads at least ten times per lease duration, and at least every second while it has no Raft leader. A voter
  * also reads as soon as its token has left the API server's cache, because it may have to release the group (G1).
  */
-function nextReadAt({ group, durationMs, random, observed }: ObservedInput): MonotonicMs {
-  const tenthMs = (observed.object?.record?.durationMs ?? durationMs) / 10;
+function nextReadAt({ group, durationMs, random, observed, maxReadIntervalMs = Infinity }: ObservedInput): MonotonicMs {
+  const regularMs = Math.min((observed.object?.record?.durationMs ?? durationMs) / 10, maxReadIntervalMs);
   // A new leader's first write fails unless it has read its predecessor's last one.
   const isTakingOver = group?.expectsRevocation === true && group.leader !== observed.object?.record?.leader;
   const isLeaderless = group === null || group.role === "leaderless" || isTakingOver;
   const refreshAt = group?.isVoter === true ? observed.tokenCachedUntil : Infinity;
-  if (!isLeaderless && refreshAt <= observed.lastResponseAt + tenthMs) return monotonicMs(refreshAt);
-  const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, tenthMs) : tenthMs;
+  if (!isLeaderless && refreshAt <= observed.lastResponseAt + regularMs) return monotonicMs(refreshAt);
+  const intervalMs = isLeaderless ? Math.min(LEADERLESS_READ_INTERVAL_MS, regularMs) : regularMs;
   return monotonicMs(Math.min(refreshAt, observed.lastResponseAt + intervalMs * (0.75 + random / 4)));
 }
 

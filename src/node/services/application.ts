@@ -177,6 +177,17 @@ export class NodeApplication implements Application {
     return this.#node.pod.eligible;
   }
 
+  setPriority(priority: number | null): void {
+    const previous = this.priority();
+    this.#node.pod.priorityOverride = priority;
+    if (this.priority() !== previous) this.#node.observe({ kind: "priorityChanged", priority: this.priority() });
+  }
+
+  priority(): number {
+    const { pod, options } = this.#node;
+    return pod.priorityOverride ?? options.priority;
+  }
+
   #currentStatus(now?: Now): LeaderStatus {
     const { replica, isOutsideGroup, options } = this.#node;
     return this.#recordStatus(replica?.lock.status(now ?? options.clock.now()) ?? statusWithoutGroup(isOutsideGroup));

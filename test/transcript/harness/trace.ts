@@ -121,6 +121,8 @@ export function describeInput(input: Input): string {
       return `job operations from ${input.pod}`;
     case "setDemand":
       return input.hasClientId ? "asking by name" : input.wantsLock ? "asking" : "not asking";
+    case "setPreference":
+      return `priority ${input.priority}${input.hasApiAccess === false ? ", without API access" : ""}`;
     case "planWritten":
       return "Lease written";
     case "setTicketPolicy":

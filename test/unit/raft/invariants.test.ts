@@ -55,6 +55,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     firstRound: 1,
     firstIndex: logIndex(4),
     tookOver: false,
+    isManual: false,
     persisted: logIndex(4),
     progress: new Map(),
     lease: new HolderLease(SELF.id, U, { round: 0, end: null }, MAX_OPEN_ROUNDS),

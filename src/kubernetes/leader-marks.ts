@@ -1,0 +1,75 @@
+/**
+ * Marks the leader's pod with a label and a pod deletion cost. The marks are hints that follow the lock with a delay,
+ * so two pods can carry them for a moment.
+ */
+import { TenureError } from "../base/errors.ts";
+import type { KubernetesApi } from "./api.ts";
+import { patchPodMetadata } from "./patch-pod.ts";
+
+export interface MarkSettings {
+  readonly label: boolean;
+  /** Null leaves the annotation alone. */
+  readonly deletionCost: number | null;
+  /** Keeps the process of a force-deleted pod from marking a new pod with the same name. */
+  readonly podUid: string | null;
+  /** Returns the name of the last other pod that held the lock, if any. */
+  readonly predecessor: () => string | null;
+}
+
+export interface LeaderMarksOptions extends MarkSettings {
+  readonly api: () => Promise<KubernetesApi>;
+  readonly pod: string;
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
+  readonly token: () => number | null;
+}
+
+const LEADER_LABEL = "tenure/leader";
+const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
+
+export class LeaderMarks {
+  readonly #options: LeaderMarksOptions;
+  /** An earlier process of this pod may have left its marks. */
+  #mayBeMarked = true;
+  /** A write that timed out can take effect after a later removal, so a former leader keeps repeating the removal. */
+  #hasLed = false;
+  /** The token of the tenure in which the predecessor's marks were removed. */
+  #cleanedUpToken: number | null = null;
+
+  constructor(options: LeaderMarksOptions) {
+    this.#options = options;
+  }
+
+  /** Reconciles the marks: this pod must have them if and only if it holds the lock. */
+  async update(): Promise<void> {
+    const { pod, podUid, token } = this.#options;
+    if (token() === null && !this.#mayBeMarked) return;
+    const api = await this.#options.api();
+    const ownToken = token();
+    this.#hasLed ||= ownToken !== null;
+    this.#mayBeMarked = true;
+    await patchPodMetadata(api, pod, { ...this.#metadata(ownToken !== null), uid: podUid ?? undefined });
+    this.#mayBeMarked = this.#hasLed;
+    if (ownToken === null || ownToken === this.#cleanedUpToken || ownToken !== token()) return;
+    await this.#unmarkPredecessor(api);
+    this.#cleanedUpToken = ownToken;
+  }
+
+  /** A predecessor that is frozen, or cut off from the API server, cannot remove its own marks. */
+  async #unmarkPredecessor(api: KubernetesApi): Promise<void> {
+    const predecessor = this.#options.predecessor();
+    try {
+      if (predecessor !== null) await patchPodMetadata(api, predecessor, this.#metadata(false));
+    } catch (error) {
+      if (!(error instanceof TenureError && error.code === "kubernetes_not_found")) throw error;
+    }
+  }
+
+  #metadata(isLeader: boolean): object {
+    const { label, deletionCost } = this.#options;
+    const cost = isLeader ? String(deletionCost) : null;
+    return {
+      ...(label && { labels: { [LEADER_LABEL]: isLeader ? "true" : null } }),
+      ...(deletionCost !== null && { annotations: { [DELETION_COST_ANNOTATION]: cost } }),
+    };
+  }
+}
