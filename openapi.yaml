@@ -1249,6 +1249,7 @@ components:
         - no-group-lease
         - draining
         - ineligible
+        - locks-only
         - joining
         - starting
       description: |
@@ -1264,6 +1265,7 @@ components:
         - `draining`: The application must finish its work and confirm with `POST /resign`, or the sidecar is shutting
           down.
         - `ineligible`: The pod was made ineligible with `PUT /eligibility`.
+        - `locks-only`: The pod never becomes the leader, because `TENURE_LOCKS_ONLY` is true.
         - `joining`: A group exists, but this pod is not a member yet.
         - `starting`: This pod has not found a group yet.
     LockLeader:

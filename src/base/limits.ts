@@ -164,8 +164,13 @@ export const MAX_HISTORY = 128;
 export const MAX_NAME_LENGTH = 253;
 /** Maximum length of a client ID; about twice what a program name, a PID and 128 random bits need. */
 export const MAX_CLIENT_LENGTH = 64;
-/** Maximum voters. Five tolerate two failures, and more would only slow down commits. Other members are learners. */
+/**
+ * Maximum voters of a stable group. Five tolerate two failures, and more would only slow down commits. Other members
+ * are learners. While a learner replaces a voter, there is one more.
+ */
 export const MAX_VOTERS = 5;
+/** How long a voter keeps its seat after its application stops requesting leadership. Long enough for a restart. */
+export const SEAT_RETENTION_MS = 60_000;
 /**
  * Time after which an unresponsive member is removed and an even number of voters is made odd. A pod that is replaced
  * in a rolling update returns sooner, so the group does not have to reconfigure twice.

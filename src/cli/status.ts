@@ -93,6 +93,7 @@ function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: Cl
     "no-group-lease": "cannot hold the lock without a valid group lease",
     draining: "draining; holds the lock until its application has stopped",
     ineligible: "ineligible; its application has opted out of leadership",
+    "locks-only": "uses only named locks, and never becomes the leader",
     joining: "waiting to join the group",
     starting: "starting; no contact with a Raft leader yet",
   };

@@ -221,6 +221,14 @@ export const VARIABLES = {
       "Whether a leader that cannot reach the API server hands over, after about 20 s, to a pod that can. Each pod " +
       "then reads the group lease every 5 s. Use the same value in all pods.",
   }),
+  locksOnly: setting({
+    name: "TENURE_LOCKS_ONLY",
+    type: booleanType,
+    default: text("false"),
+    description:
+      "Whether this pod uses only named locks, as a Job does. It never becomes the leader, and votes only while " +
+      "the group has no other pod that could.",
+  }),
   maxLocks: setting({
     name: "TENURE_MAX_LOCKS",
     type: integer(1, limits.MAX_CONFIGURED_LOCKS),

@@ -9,7 +9,7 @@ import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { Configuration } from "../raft/entry.ts";
 import { ownerOf } from "../raft/tickets.ts";
-import type { CoreView } from "../raft/view.ts";
+import type { CoreView, PeerView } from "../raft/view.ts";
 import type { SeenAgo } from "./holder-watch.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
 import type { Peers } from "./peers.ts";
@@ -135,6 +135,13 @@ export function describeIdleApplication(
   const seconds = Math.round(activity.idleMs(monotonicMs) / MS_PER_SECOND);
   const message = `this pod's application has not requested the lock for ${seconds} s. Is it running?`;
   return isHolder ? `${message} This pod keeps the lock because no other pod has an active application.` : message;
+}
+
+/** Explains why leadership cannot be handed over to a learner. */
+export function describeLearnerTarget({ member: { name }, locksOnly, eligible }: PeerView): string {
+  if (locksOnly) return `"${name}" cannot become the leader because TENURE_LOCKS_ONLY is true there; name another pod`;
+  if (!eligible) return `"${name}" is ineligible or shutting down; name another pod`;
+  return `"${name}" is a learner. Check that it is connected, and run "tenure transfer --to ${name}", which promotes it`;
 }
 
 export function historyOf({ history }: CoreView, seenAgo: (claim: LogIndex) => SeenAgo): readonly PastTenure[] {

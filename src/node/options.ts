@@ -77,6 +77,8 @@ export interface NodeOptions {
   readonly priorityTakeoverDelayMs?: number | null;
   /** Whether this pod monitors its access to the API server, and as the leader hands over when it loses that. */
   readonly handoverOnApiLoss?: boolean;
+  /** The pod uses named locks, but never holds the default lock. */
+  readonly locksOnly?: boolean;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;

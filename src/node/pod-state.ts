@@ -14,12 +14,15 @@ export class PodState {
   readonly jobs: JobOperations;
   /** The priority that the application has set, or null for the configured one. */
   priorityOverride: number | null = null;
+  /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
+  readonly locksOnly: boolean;
   #eligible = true;
   #stopping = false;
 
-  constructor(options: Omit<LocalLocksOptions, "jobs">) {
+  constructor(options: Omit<LocalLocksOptions, "jobs"> & { readonly locksOnly?: boolean | undefined }) {
     const { clock, applicationTimeoutMs, limits } = options;
     const { leaseDurationMs } = options.timing;
+    this.locksOnly = options.locksOnly ?? false;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
     this.locks = new LocalLocks({ ...options, jobs: this.jobs });

@@ -39,7 +39,10 @@ export function storedPodUid(podUid: string | null): string {
   return `${podUid ?? ""}+tickets`;
 }
 
-export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "snapshots" | "supportsRevision"> {
+export interface ReplicaManagerOptions extends Pick<
+  ReplicaOptions,
+  "publishedTickets" | "snapshots" | "supportsRevision"
+> {
   readonly node: NodeOptions;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;

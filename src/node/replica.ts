@@ -28,6 +28,7 @@ import { HolderWatch } from "./holder-watch.ts";
 import { JobDriver } from "./jobs/driver.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { JoinRequests } from "./membership/join-requests.ts";
+import { SeatRequests } from "./membership/seat-requests.ts";
 import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
@@ -58,6 +59,7 @@ type NodeDependencies = Pick<
   | "groupLeaseDurationMs"
   | "handoverOnApiLoss"
   | "limits"
+  | "locksOnly"
   | "priority"
   | "priorityTakeoverDelayMs"
   | "storage"
@@ -70,6 +72,8 @@ export interface ReplicaOptions {
   readonly pod: PodState;
   readonly snapshots: Pick<SnapshotTransfer, "prepare">;
   readonly supportsRevision: (revision: number, peer: Member) => boolean;
+  /** The recovery tickets that this pod last saw in the Lease. */
+  readonly publishedTickets: () => readonly string[];
   readonly self: Member;
   /** False for an incarnation that an older version created, because that version could resume it. */
   readonly supportsTickets: boolean;
@@ -102,6 +106,7 @@ export class Replica {
   readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
+  readonly seats: SeatRequests;
   readonly recoveryTiming: RecoveryTiming;
   readonly #options: ReplicaOptions;
   readonly #limits: CapacityLimits;
@@ -118,7 +123,7 @@ export class Replica {
   #isStopped = false;
 
   constructor(options: ReplicaOptions) {
-    const { node, pod, self, snapshot, observe, changed, fail } = options;
+    const { node, pod, snapshot, observe, changed, fail } = options;
     const { clock, storage, timing, drainTimeoutMs, transport } = node;
     const { groupId, tokenBase, configuration } = snapshot;
     this.groupId = groupId;
@@ -127,24 +132,16 @@ export class Replica {
     this.#limits = capacityLimits(node);
     this.#clock = clock;
     this.#transport = transport;
-    this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
+    this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration, node.locksOnly);
     this.recoveryTiming = recoveryTimingOf(node);
     const { pledgeMs } = this.recoveryTiming;
     const initialPolicy = { pledgeMs, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
     this.#ticketPolicy = options.supportsTickets ? initialPolicy : undefined;
     const core = createCore(options, this.#limits, this.#ticketPolicy);
     this.core = core;
-    this.joinRequests = new JoinRequests({
-      core,
-      self,
-      timing,
-      groupId,
-      acceptanceOf: (committed, to) =>
-        options.snapshots.prepare(to, { kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
-      sendTo: (name, message) => {
-        transport.sendTo(name, message);
-      },
-    });
+    const reconcile = (now: Now): void => this.reconcileMembership(now);
+    this.seats = new SeatRequests({ core, clock, timeoutMs: timing.leaseDurationMs, reconcile });
+    this.joinRequests = this.#createJoinRequests();
     this.#holderWatch = new HolderWatch(clock.monotonic(), this.#limits.maxHistory);
     this.#runner = new CoreRunner({
       core,
@@ -235,7 +232,7 @@ export class Replica {
 
   /** Proposes the next membership change, if this node is the Raft leader and one is due. */
   reconcileMembership(now: Now): void {
-    const change = this.joinRequests.reconcile(now);
+    const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
     if (change !== null) this.offer({ kind: "change", change });
   }
 
@@ -306,7 +303,7 @@ export class Replica {
 
   /** The group-lease duration that is configured, or else the one that suits the size of this group. */
   groupLeaseDurationMs({ monotonicMs }: Now): number {
-    return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs);
+    return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs, this.core.hasLocksOnlyMember);
   }
 
   /** Advertises whether the application is active, and hands the lock over if it is idle. */
@@ -364,8 +361,25 @@ export class Replica {
       core,
       lock,
       offer: (input) => this.offer(input),
-      requestSeat: (name) => Promise.resolve(core.committedConfiguration.voters.some((voter) => voter.name === name)),
+      requestSeat: (name) => this.seats.request(name),
       history: (now) => this.history(now),
+    });
+  }
+
+  #createJoinRequests(): JoinRequests {
+    const { node, self, snapshots } = this.#options;
+    const { core, seats, groupId, tokenBase } = this;
+    return new JoinRequests({
+      core,
+      self,
+      timing: node.timing,
+      groupId,
+      seats,
+      acceptanceOf: (committed, to) =>
+        snapshots.prepare(to, { kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
+      sendTo: (name, message) => {
+        this.#transport.sendTo(name, message);
+      },
     });
   }
 
@@ -419,6 +433,7 @@ export class Replica {
     this.#watchHolder(now);
     this.jobs.afterBatch(batch, now);
     this.#shutdown.wake();
+    this.seats.wake();
     // After a handover, this sends the lock table directly behind the handover message.
     this.namedLocks.step({ kind: "tick" });
     after(batch, now);
@@ -442,5 +457,15 @@ function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolic
   const base = { index, term, configuration };
   const [bootedAt, seed] = [clock.now(), entropy.seed()];
   const start = { ...state, base, tokenBase, lock, jobs, removed, bootedAt, groupLeaseEnd, promisedUntil };
-  return new Core({ self, timing, priority, seed, ...start, tokenCeiling, ticketPolicy, limits });
+  return new Core({
+    self,
+    timing,
+    priority,
+    locksOnly: node.locksOnly,
+    seed,
+    ...start,
+    tokenCeiling,
+    ticketPolicy,
+    limits,
+  });
 }

@@ -45,6 +45,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   transferFailed: { level: "warn", text: "handover failed; stepping down" },
   draining: { level: "info", text: "draining: holding the lease until the application has stopped" },
   drained: { level: "info", text: "drain complete: the application has stopped" },
+  leadershipRefused: { level: "warn", text: "this pod cannot become the leader because TENURE_LOCKS_ONLY is true" },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
   priorityChanged: { level: "info", text: "priority changed by the application" },
   configurationChanged: { level: "info", text: "group membership changed" },

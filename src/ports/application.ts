@@ -18,6 +18,7 @@ export const REASONS = [
   "no-group-lease",
   "draining",
   "ineligible",
+  "locks-only",
   "joining",
   "starting",
 ] as const;

@@ -69,6 +69,8 @@ export type NodeEvent =
       readonly timeoutMs: number;
     }
   | { readonly kind: "drained"; readonly confirmed: boolean }
+  /** The first request for leadership with a client ID in a locks-only pod. */
+  | { readonly kind: "leadershipRefused"; readonly client: string }
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
   | { readonly kind: "priorityChanged"; readonly priority: number }
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }

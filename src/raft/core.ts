@@ -169,6 +169,12 @@ export class Core {
     return true;
   }
 
+  /** Whether this node is locks-only, or leads a member that is. */
+  get hasLocksOnlyMember(): boolean {
+    const { locksOnly, leadership } = this.#state;
+    return locksOnly || [...(leadership?.progress.values() ?? [])].some((progress) => progress.locksOnly);
+  }
+
   /** The permanently removed incarnations, most recent first. */
   get removed(): readonly MemberId[] {
     return this.#state.removed;
@@ -278,12 +284,12 @@ export class Core {
       case "setTicketPolicy":
         return state.tickets.setPolicy(input.policy, now);
       case "setEligible":
-        state.eligible = input.eligible;
+        state.eligible = input.eligible && !state.locksOnly;
         return replyToLeader(state, now, out);
       case "setDemand":
         state.wantsLock = input.wantsLock;
         state.hasClientId = input.hasClientId;
-        return;
+        return replyToLeader(state, now, out);
       case "setPreference":
         state.priority = input.priority;
         state.hasApiAccess = input.hasApiAccess;

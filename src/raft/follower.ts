@@ -23,6 +23,7 @@ type LeaderMessage = Pick<AppendRequest, "term" | "round" | "holding"> & LeaseTe
 export function onAppendRequest(state: CoreState, from: Member, request: AppendRequest, now: Now, out: Outbox): void {
   if (!acceptLeaderMessage(state, from, request, now, out)) return;
   state.ineligible = request.ineligible ?? null;
+  state.isLeaderIdle = request.isIdle ?? false;
 
   const entries = entriesAfterSnapshot(state, request);
   if (entries !== null) storeEntries(state, entries, out);
@@ -93,7 +94,7 @@ export function promiseAndReply(
 
 /**
  * Sends an unsolicited reply, so that the leader learns immediately that this node is leaving or that its eligibility
- * has changed. Later replies repeat the flags. The reply carries round 0, so it does not renew the lease.
+ * or demand has changed. Later replies repeat the flags. The reply carries round 0, so it does not renew the lease.
  */
 export function replyToLeader(state: CoreState, now: Now, out: Outbox): void {
   const leader = state.log.members.find((member) => member.id === state.leader);
@@ -150,6 +151,7 @@ function reply(
   const origin = { bootId: state.bootId, at: now.holderMs };
   const status = {
     eligible,
+    ...(state.locksOnly && { locksOnly: state.locksOnly }),
     wantsLock,
     ...(hasClientId ? { hasClientId } : {}),
     ...(state.hasApiAccess !== null && { hasApiAccess: state.hasApiAccess }),

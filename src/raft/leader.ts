@@ -102,6 +102,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (progress === undefined) return;
   progress.lastContactAt = now.monotonicMs;
   progress.eligible = reply.eligible;
+  progress.locksOnly = reply.locksOnly ?? false;
   progress.wantsLock = reply.wantsLock;
   progress.hasClientId = reply.hasClientId ?? false;
   progress.hasApiAccess = reply.hasApiAccess ?? null;

@@ -97,6 +97,8 @@ export interface AppendRequest extends LeaseTerms {
   readonly holding: LogIndex | null;
   /** The ineligible members, so that followers can display them. Older versions do not send it. */
   readonly ineligible?: readonly MemberId[];
+  /** The leader's application is not polling for the lock, which followers display. Added in 0.7.0. */
+  readonly isIdle?: true;
   /** Absent if the group uses no tickets. */
   readonly pledge?: PledgeRequest;
 }
@@ -110,6 +112,8 @@ export interface AppendReply {
   readonly matchIndex: LogIndex;
   /** Whether the sender is eligible to become the leader. */
   readonly eligible: boolean;
+  /** The sender is never eligible, and should vote only if no other member can. Added in 0.7.0. */
+  readonly locksOnly?: true;
   /** Whether the sender's application is polling for the lock. A pod that is not is the last choice as a successor. */
   readonly wantsLock: boolean;
   /**

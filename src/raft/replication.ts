@@ -47,6 +47,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       sent: logIndex(0),
       lastContactAt: null,
       eligible: true,
+      locksOnly: false,
       wantsLock: false,
       hasClientId: false,
       hasApiAccess: null,
@@ -82,11 +83,13 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
     ...state.leaseTerms(now),
     holding: heldClaim(state, now),
     ineligible: ineligibleOf(state),
+    ...(!state.wantsLock && { isIdle: true }),
     ...pledgeRequestFor(state, progress, now),
   });
 }
 
-function ineligibleOf({ self, eligible, leadership }: CoreState): readonly MemberId[] {
-  const others = [...(leadership?.progress.values() ?? [])].filter((progress) => !progress.eligible);
-  return [...(eligible ? [] : [self.id]), ...others.map(({ member }) => member.id)];
+/** Omits locks-only members, because there may be many and the list is sent to every member in every round. */
+function ineligibleOf({ self, eligible, locksOnly, leadership }: CoreState): readonly MemberId[] {
+  const others = [...(leadership?.progress.values() ?? [])].filter((each) => !each.eligible && !each.locksOnly);
+  return [...(eligible || locksOnly ? [] : [self.id]), ...others.map(({ member }) => member.id)];
 }

@@ -40,6 +40,8 @@ export interface CoreOptions {
   readonly timing: LeaseTiming;
   /** From 0 to 100. Among candidates within the same election window, the highest priority goes first. */
   readonly priority: number;
+  /** This node is never eligible, and is the last choice as a voter. */
+  readonly locksOnly?: boolean | undefined;
   /** Any 32-bit integer. Seeds the election timeouts, and serves as the boot ID of this process. */
   readonly seed: number;
   readonly base: LogBase;
@@ -72,6 +74,7 @@ export interface Progress {
   sent: LogIndex;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;
+  locksOnly: boolean;
   wantsLock: boolean;
   hasClientId: boolean;
   hasApiAccess: boolean | null;
@@ -153,6 +156,7 @@ export class CoreState {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly limits: CoreLimits;
+  readonly locksOnly: boolean;
   readonly prng: Prng;
   readonly log: RaftLog;
   readonly tokenBase: number;
@@ -183,7 +187,7 @@ export class CoreState {
   priority: number;
   /** Whether this pod can reach the API server, or null if it does not monitor that. */
   hasApiAccess: boolean | null = null;
-  eligible = true;
+  eligible: boolean;
   /** Whether the local application is polling for the lock. */
   wantsLock = false;
   /** Whether one of the polling clients has a client ID. */
@@ -213,6 +217,8 @@ export class CoreState {
   leaderHolding: { readonly claim: LogIndex; readonly until: MonotonicMs } | null = null;
   /** The ineligible members as last reported by the leader, or null if it did not report them. */
   ineligible: readonly MemberId[] | null = null;
+  /** Whether the leader last reported that its application is not polling for the lock. */
+  isLeaderIdle = false;
   /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   handedOverTo: Member | null = null;
   campaign: Campaign | null = null;
@@ -224,6 +230,8 @@ export class CoreState {
     this.timing = options.timing;
     this.limits = options.limits ?? CORE_LIMITS;
     this.priority = options.priority;
+    this.locksOnly = options.locksOnly ?? false;
+    this.eligible = !this.locksOnly;
     this.prng = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);
     this.lock = new LockRegister(options.tokenBase, options.lock, this.limits.maxHistory);

@@ -139,7 +139,9 @@ function canTakeOver(state: CoreState, progress: Progress, to: string | null, no
   const { member, lastContactAt, eligible, leaving } = progress;
   const isRecent = lastContactAt === null || lastContactAt >= now.monotonicMs - state.electionTimeoutMs;
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
-  const isAcceptable = eligible || (state.leaving && to === null && !leaving);
+  // A locks-only leader cannot demote itself either.
+  const mustYield = state.leaving || (state.locksOnly && !progress.locksOnly);
+  const isAcceptable = eligible || (mustYield && to === null && !leaving);
   return isAcceptable && isRecent && (to === null || member.name === to);
 }
 

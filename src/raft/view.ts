@@ -34,6 +34,7 @@ export interface PeerView {
   /** Whether the member has acknowledged the latest round. */
   readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
+  readonly locksOnly: boolean;
   readonly wantsLock: boolean;
   readonly hasClientId: boolean;
   readonly hasApiAccess: boolean | null;
@@ -88,6 +89,8 @@ export interface CoreView extends LockView {
   readonly hasBacklog: boolean;
   /** The ineligible members as reported by the leader. Null if it reports none, or if this node is the leader. */
   readonly ineligible: readonly MemberId[] | null;
+  /** Whether this node follows a leader whose application is not polling for the lock. */
+  readonly isLeaderIdle: boolean;
   /** Newest first. */
   readonly history: readonly Tenure[];
 }
@@ -126,6 +129,7 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     isManual: leadership?.isManual ?? false,
     hasBacklog: hasBacklog(state, now),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
+    isLeaderIdle: leadership === null && state.leader !== null && state.isLeaderIdle,
     history: state.lock.state,
   };
 }
@@ -142,6 +146,7 @@ function peersOf({ self }: CoreState, { progress, lease }: Leadership): readonly
       durableStretch: lease.durableStretch(peer.member.id),
       hasAckedLatestRound: ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt,
       eligible: peer.eligible,
+      locksOnly: peer.locksOnly,
       wantsLock: peer.wantsLock,
       hasClientId: peer.hasClientId,
       hasApiAccess: peer.hasApiAccess,

@@ -67,6 +67,8 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["baseLeaseMs", 5],
   ["hasApiAccess", 5],
   ["isManual", 5],
+  ["locksOnly", 5],
+  ["isIdle", 5],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */

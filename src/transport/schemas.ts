@@ -46,6 +46,7 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     ...leaseTerms,
     holding: v.nullable(entryIndex),
     ineligible: v.exactOptional(list(memberId, 0, MAX_MEMBERS)),
+    isIdle: v.exactOptional(v.literal(true)),
     pledge: v.exactOptional(
       v.object({
         forMs: durationMs,
@@ -66,6 +67,7 @@ const appendReply: Schema<AppendReply> = v.object({
   accepted: flag,
   matchIndex: index,
   eligible: flag,
+  locksOnly: v.exactOptional(v.literal(true)),
   wantsLock: flag,
   hasClientId: v.exactOptional(v.literal(true)),
   hasApiAccess: v.exactOptional(flag),

@@ -193,6 +193,7 @@ export interface NodeSettings {
       NodeOptions,
       | "groupLeaseDurationMs"
       | "fastRecovery"
+      | "locksOnly"
       | "drainTimeoutMs"
       | "applicationTimeoutMs"
       | "renewalTimeoutMs"

@@ -14,6 +14,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
+import { describeLearnerTarget } from "../cluster-view.ts";
 import type { PodState } from "../pod-state.ts";
 import { type Drain, type DrainCause, Drainer } from "./drain.ts";
 import {
@@ -250,6 +251,10 @@ export class DefaultLock {
     if (to !== null && to === this.status(now).name) {
       throw new TenureError("unknown_target", `"${to}" is already the leader`);
     }
+    const { configuration, peers } = this.#core.view(now);
+    const learner = configuration.learners.findLast(({ name }) => name === to);
+    const peer = peers.find(({ member }) => member.id === learner?.id);
+    if (peer !== undefined) throw new TenureError("unknown_target", describeLearnerTarget(peer));
     const problem = to === null ? "there is no other voter" : `"${to}" is not another voter`;
     throw new TenureError("unknown_target", `${problem} that is connected and eligible`);
   }

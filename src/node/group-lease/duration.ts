@@ -30,15 +30,15 @@ export class GroupLeaseDuration {
   #pending: { readonly ms: number; readonly since: MonotonicMs } | null = null;
 
   /** @param fixedMs The configured duration, or null to choose one by the size of the group. */
-  constructor(fixedMs: number | null, configuration: Configuration) {
+  constructor(fixedMs: number | null, configuration: Configuration, hasLocksOnly = false) {
     this.#fixedMs = fixedMs;
-    this.#currentMs = durationOf(configuration);
+    this.#currentMs = durationOf(configuration, hasLocksOnly);
   }
 
   /** Returns the current duration. Call this regularly, because it also tracks how long the size has been stable. */
-  update(configuration: Configuration, now: MonotonicMs): number {
+  update(configuration: Configuration, now: MonotonicMs, hasLocksOnly = false): number {
     if (this.#fixedMs !== null) return this.#fixedMs;
-    const ms = durationOf(configuration);
+    const ms = durationOf(configuration, hasLocksOnly);
     if (ms === this.#currentMs) this.#pending = null;
     else if (this.#pending?.ms !== ms) this.#pending = { ms, since: now };
     else if (now - this.#pending.since >= STABILIZATION_MS) {
@@ -49,7 +49,9 @@ export class GroupLeaseDuration {
   }
 }
 
-function durationOf({ voters, learners }: Configuration): number {
+function durationOf({ voters, learners }: Configuration, hasLocksOnly: boolean): number {
   if (voters.length >= 3) return LARGE_GROUP_MS;
+  // A locks-only pod is no standby, so its arrival must not shorten the API server outage that the leader survives.
+  if (hasLocksOnly) return SMALL_GROUP_MS;
   return voters.length + learners.length === 2 && learners.length === 1 ? VOTER_AND_LEARNER_MS : SMALL_GROUP_MS;
 }

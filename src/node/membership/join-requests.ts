@@ -12,6 +12,7 @@ import type { MemberChange } from "../../raft/effect.ts";
 import { type CoreSnapshot, isMemberOf } from "../../raft/entry.ts";
 import type { CoreView } from "../../raft/view.ts";
 import { nextChange } from "./policy.ts";
+import type { SeatRequests } from "./seat-requests.ts";
 
 /** A join request expires after this long. A joining pod repeats its request more often than that. */
 const JOIN_REQUEST_TTL_MS = 1_500;
@@ -23,6 +24,7 @@ export interface JoinRequestsOptions {
   readonly self: Member;
   readonly timing: LeaseTiming;
   readonly groupId: string;
+  readonly seats: Pick<SeatRequests, "isAwaited" | "update">;
   /** Returns null if the acceptance is too large for one message, and is being sent in parts. */
   readonly acceptanceOf: (snapshot: CoreSnapshot, to: Member) => MembershipMessage | null;
   readonly sendTo: (name: string, message: MembershipMessage) => void;
@@ -72,9 +74,13 @@ export class JoinRequests {
     sendTo(from.name, { kind: "removed", groupId, member: from.id });
   }
 
-  /** Accepts the pending pods whose membership has been committed, and returns the next change to propose, if any. */
-  reconcile(now: Now): MemberChange | null {
-    const { core, self, timing } = this.#options;
+  /**
+   * Accepts the pending pods whose membership has been committed, and returns the next change to propose, if any.
+   *
+   * @param publishedTickets the recovery tickets that this node last saw in the Lease
+   */
+  reconcile(now: Now, publishedTickets: readonly string[] = []): MemberChange | null {
+    const { core, self, timing, seats } = this.#options;
     // Fast path: this runs after every heartbeat.
     if (this.#pending.size === 0 && core.isMembershipStable && now.monotonicMs < this.#settledUntilMs) return null;
     this.#expireRequests(now);
@@ -83,14 +89,15 @@ export class JoinRequests {
       this.#pending.delete(member.name);
       this.#accept(member);
     }
-    if (now.monotonicMs < this.#nextCheckAtMs || !core.mayChange(now)) return null;
+    if ((now.monotonicMs < this.#nextCheckAtMs && !seats.isAwaited) || !core.mayChange(now)) return null;
     const members = core.members;
     const joiners = [...this.#pending.values()]
       .map(({ member }) => member)
       .filter(({ id }) => !core.isRemoved(id) && members.every((known) => known.id !== id));
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
-    const wanted = nextChange({ view, self, timing, joiners, addedAt: this.#addedAt, votersSince, now });
+    const history = { addedAt: this.#addedAt, votersSince, claims: seats.update(view.peers, now) };
+    const wanted = nextChange({ view, self, timing, joiners, ...history, publishedTickets, now });
     const supportsTickets =
       wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
     const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;

@@ -11,10 +11,19 @@ import { majoritySize } from "../../lease/majority.ts";
 import { type LeaseTiming, usableLeaseMs } from "../../lease/timing.ts";
 import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
+import { ownerOf } from "../../raft/tickets.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
 /** A fraction of the usable lease, chosen to be just below three heartbeat intervals at the default timing. */
 const SYNC_TIMEOUT_FRACTION = 0.7;
+
+/** The claims of members to a voter's seat, beyond their current status. */
+export interface SeatClaims {
+  /** The member that the leader wants to hand over to. */
+  readonly requested: MemberId | null;
+  /** The highest `demandOf` that the member has reported lately. */
+  readonly recentDemandOf: (id: MemberId) => number;
+}
 
 export interface MembershipInput {
   /** The view of a Raft leader that is currently allowed to change the membership. */
@@ -27,6 +36,9 @@ export interface MembershipInput {
   readonly addedAt: ReadonlyMap<MemberId, MonotonicMs>;
   /** When the number of voters last changed, as far as this leader knows. */
   readonly votersSince: MonotonicMs;
+  readonly claims: SeatClaims;
+  /** The recovery tickets that this node last saw in the Lease. */
+  readonly publishedTickets: readonly string[];
   readonly now: Now;
 }
 
@@ -37,6 +49,8 @@ interface PeerState extends PeerView {
   readonly isResponsive: boolean;
   /** Responsive, and has every committed entry. */
   readonly isCaughtUp: boolean;
+  readonly isRequested: boolean;
+  readonly recentDemand: number;
 }
 
 interface Group extends MembershipInput {
@@ -57,11 +71,20 @@ export function nextChange(input: MembershipInput): MemberChange | null {
     promoteSuccessor(group) ??
     removeLost(group) ??
     promoteStandby(group) ??
+    promoteLastResort(group) ??
     removeLeaver(group) ??
+    demoteLocksOnly(group) ??
+    swapVoter(group) ??
     addJoiner(group) ??
     demoteSurplus(group)
   );
 }
+
+/** 2 if a client with an ID requests leadership, 1 if the requests are anonymous and may be a health check, else 0. */
+export function demandOf({ eligible, wantsLock, hasClientId }: Pick<PeerView, Demand>): number {
+  return eligible ? Number(wantsLock) + Number(hasClientId) : 0;
+}
+type Demand = "eligible" | "wantsLock" | "hasClientId";
 
 /**
  * Demotes the voter that has been unresponsive the longest, if the rest form a quorum without it. This lets a group
@@ -85,7 +108,7 @@ function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | nul
   const [successor] = standbys;
   if (mayHold(view) || successor?.eligible !== true || !successor.hasAckedLatestRound) return null;
   if (voters.some(({ isResponsive, eligible }) => isResponsive && eligible)) return null;
-  if (voters.length + 1 < MAX_VOTERS) return { kind: "promote", id: successor.member.id };
+  if (voters.length + 1 <= MAX_VOTERS) return { kind: "promote", id: successor.member.id };
   return demoteLast(voters);
 }
 
@@ -110,12 +133,72 @@ function removeLost({ view, self, others, voters, timing }: Group): MemberChange
  * but only once both have the configuration, so the second must have acknowledged the latest round.
  */
 function promoteStandby({ voters, standbys }: Group): MemberChange | null {
-  const staying = 1 + voters.filter(({ leaving }) => !leaving).length;
+  const staying = 1 + voters.filter(({ leaving, locksOnly }) => !leaving && !locksOnly).length;
   const [first] = standbys;
   const missing =
     staying % 2 === 0 || (staying === 1 && first?.hasAckedLatestRound === true && !first.isLegacy) ? 1 : 2;
   if (first === undefined || standbys.length < missing || voters.length + 1 >= MAX_VOTERS) return null;
   return { kind: "promote", id: first.member.id };
+}
+
+/** A locks-only member votes only if the leader is leaving and the group would be left without a voter. */
+function promoteLastResort({ view, others, voters, timing }: Group): MemberChange | null {
+  if (!view.leaving || voters.length + 1 > MAX_VOTERS) return null;
+  const staying = others.filter((other) => !other.leaving && other.sinceContactMs <= responseTimeoutMs(timing));
+  if (staying.some(({ isVoter, locksOnly }) => isVoter || !locksOnly)) return null;
+  const newest = staying.findLast(({ isCaughtUp, hasAckedLatestRound }) => isCaughtUp && hasAckedLatestRound);
+  return newest === undefined ? null : { kind: "promote", id: newest.member.id };
+}
+
+/** Such a voter led the group while it was alone, or was promoted by a leader of version 0.6.0 or older. */
+function demoteLocksOnly({ view, voters }: Group): MemberChange | null {
+  const surplus = voters.find((voter) => voter.locksOnly && !voter.leaving && canDrop(voters, voter));
+  return surplus === undefined || view.leaving ? null : { kind: "demote", id: surplus.member.id };
+}
+
+/**
+ * Gives a seat to a learner with a better claim than a voter. The promotion comes first, because an even number of
+ * voters tolerates as many failures as one voter fewer. With four voters, `demoteSurplus` completes the swap.
+ */
+function swapVoter(group: Group): MemberChange | null {
+  const { view, voters } = group;
+  const claimant = claimantOf(group);
+  if (voters.length + 1 <= MAX_VOTERS)
+    return claimant?.hasAckedLatestRound === true ? { kind: "promote", id: claimant.member.id } : null;
+  // A leader that is about to hand over may be leaving, which frees a seat.
+  const isDue = (mayHold(view) || claimant !== null) && !awaitsTicket(group);
+  return isDue ? demoteLast(voters) : null;
+}
+
+/**
+ * The learner that should replace a voter, if any. Demand earns a seat until a quorum of the voters have as much, so
+ * that one of those survives any failure that the group survives. Recent demand counts too, which keeps the seats from
+ * following every pause of an application, unless no voter is left to hand over to.
+ */
+function claimantOf({ view, voters, standbys, timing }: Group): PeerState | null {
+  const best = standbys.find((standby) => standby.isRequested || demandOf(standby) > 0);
+  const last = voters.toSorted(byPreference).at(-1);
+  if (best === undefined || last === undefined || voters.length + 1 < 3 || byPreference(best, last) >= 0) return null;
+  if (best.isRequested) return best;
+  // A new leader knows the demand of a voter only from its first response.
+  if (voters.some((voter) => !voter.isResponsive && voter.sinceContactMs <= responseTimeoutMs(timing))) return null;
+  const [demand, staying] = [demandOf(best), voters.filter(({ leaving }) => !leaving)];
+  const own = Number(demandOf(view) >= demand);
+  const current = own + staying.filter((voter) => voter.isResponsive && demandOf(voter) >= demand).length;
+  const recent = own + staying.filter(({ recentDemand }) => recentDemand >= demand).length;
+  const quorum = majoritySize(oddAtMost(voters.length + 1));
+  return current === 0 || recent < quorum ? best : null;
+}
+
+function oddAtMost(count: number): number {
+  return count % 2 === 1 ? count : count - 1;
+}
+
+/** Whether a demotion now would give up a published recovery ticket before the new voter has one. */
+function awaitsTicket({ view, voters, publishedTickets }: Group): boolean {
+  const listed = view.configuration.tickets ?? [];
+  const owners = new Set(listed.filter((ticket) => publishedTickets.includes(ticket)).map(ownerOf));
+  return owners.size > 0 && owners.size <= MAX_VOTERS && voters.every(({ isResponsive }) => isResponsive);
 }
 
 function removeLeaver(group: Group): MemberChange | null {
@@ -165,11 +248,15 @@ function hasResponsiveQuorum(voters: readonly PeerState[]): boolean {
   return 1 + voters.filter(({ isResponsive }) => isResponsive).length >= majoritySize(voters.length + 1);
 }
 
-/** Prefers responsive members, then eligible ones, then higher priorities. Ties keep the configuration order. */
+/** Orders members by their claim to a seat, the best first. */
 function byPreference(a: PeerState, b: PeerState): number {
   return (
     Number(b.isResponsive) - Number(a.isResponsive) ||
+    Number(a.locksOnly) - Number(b.locksOnly) ||
     Number(b.eligible) - Number(a.eligible) ||
+    Number(b.isRequested) - Number(a.isRequested) ||
+    b.recentDemand - a.recentDemand ||
+    demandOf(b) - demandOf(a) ||
     b.priority - a.priority
   );
 }
@@ -211,12 +298,14 @@ function groupOf(input: MembershipInput): Group {
   const hasVoter = (name: string): boolean => name === self.name || voters.some(({ member }) => member.name === name);
   const standbys = others
     .filter((other) => other.isCaughtUp && !other.leaving && newestLearner(others, other) === other)
-    .filter(({ member }) => !hasVoter(member.name))
+    .filter(({ member, locksOnly }) => !locksOnly && !hasVoter(member.name))
+    // On a tie the newest wins, so that a rolling update does not give seats to the pods that it stops next.
+    .toReversed()
     .toSorted(byPreference);
   return { ...input, others, voters, standbys };
 }
 
-function peerStateOf({ view, timing, now, addedAt }: MembershipInput, peer: PeerView): PeerState {
+function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, peer: PeerView): PeerState {
   const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
   // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
@@ -225,5 +314,7 @@ function peerStateOf({ view, timing, now, addedAt }: MembershipInput, peer: Peer
   // one.
   const isResponsive = ackedRoundSentAt !== null && now.holderMs - ackedRoundSentAt <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
-  return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp: isResponsive && matchIndex >= view.commitIndex };
+  const isCaughtUp = isResponsive && matchIndex >= view.commitIndex;
+  const [isRequested, recentDemand] = [claims.requested === member.id, claims.recentDemandOf(member.id)];
+  return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp, isRequested, recentDemand };
 }

@@ -38,7 +38,9 @@ async function transfer(
   token: FencingToken,
   to: string | null,
 ): Promise<OperatorResult> {
-  if (replica === null || replica.core.lockView(options.clock.now()).held?.tenure.token !== token) return ENDED;
+  const isHeld = (): boolean => replica?.core.lockView(options.clock.now()).held?.tenure.token === token;
+  if (to !== null && isHeld() && replica?.seats.needsSeat(to) === true) await replica.seats.request(to);
+  if (replica === null || !isHeld()) return ENDED;
   const wasDraining = replica.lock.draining;
   const outcome = replica.lock.transfer(to).then(
     (): OperatorResult => PENDING,

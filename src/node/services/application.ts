@@ -40,6 +40,7 @@ export class NodeApplication implements Application {
   #index: number;
   #isNotifyQueued = false;
   #ready = false;
+  #hasRefused = false;
 
   constructor(node: TenureNode) {
     this.#node = node;
@@ -49,13 +50,16 @@ export class NodeApplication implements Application {
   }
 
   leader(client: string | null = null, terms?: PollTerms): LeaderResponse {
-    const { pod, replica, isOutsideGroup, options } = this.#node;
+    const { pod, replica, options } = this.#node;
     const { activity } = pod;
     activity.touch();
+    if (client !== null && pod.locksOnly && !this.#hasRefused) {
+      this.#hasRefused = true;
+      this.#node.observe({ kind: "leadershipRefused", client });
+    }
     if (client !== null) activity.sessions.touch(client);
     const status = this.#recordStatus(
-      replica?.lock.issueStatus(options.clock.now(), client, terms?.acceptsStretch) ??
-        statusWithoutGroup(isOutsideGroup),
+      replica?.lock.issueStatus(options.clock.now(), client, terms?.acceptsStretch) ?? statusWithoutGroup(this.#node),
     );
     if (client === null) return this.#toResponse(status);
     const own = statusForClient(client, status);
@@ -162,6 +166,7 @@ export class NodeApplication implements Application {
   async transfer(to: string | null): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
+    if (to !== null && replica.seats.needsSeat(to)) await replica.seats.request(to);
     await replica.lock.transfer(to);
   }
 
@@ -189,12 +194,14 @@ export class NodeApplication implements Application {
   }
 
   #currentStatus(now?: Now): LeaderStatus {
-    const { replica, isOutsideGroup, options } = this.#node;
-    return this.#recordStatus(replica?.lock.status(now ?? options.clock.now()) ?? statusWithoutGroup(isOutsideGroup));
+    const { replica, options } = this.#node;
+    return this.#recordStatus(replica?.lock.status(now ?? options.clock.now()) ?? statusWithoutGroup(this.#node));
   }
 
   /** Increments the index and notifies listeners if the status differs from the previous one. */
-  #recordStatus(status: LeaderStatus): LeaderStatus {
+  #recordStatus(ofLock: LeaderStatus): LeaderStatus {
+    // Any other reason would suggest that waiting can help.
+    const status: LeaderStatus = this.#node.pod.locksOnly ? { ...ofLock, reason: "locks-only" } : ofLock;
     const last = this.#last;
     const address = status.name === null ? null : this.#node.options.transport.hostOf(status.name);
     const isUnchanged =
@@ -230,7 +237,7 @@ export class NodeApplication implements Application {
   }
 }
 
-function statusWithoutGroup(isOutsideGroup: boolean): LeaderStatus {
+function statusWithoutGroup({ isOutsideGroup }: TenureNode): LeaderStatus {
   const reason = isOutsideGroup ? "joining" : "starting";
   return {
     isLeader: false,

@@ -76,7 +76,7 @@ export class NodeOverview implements Overview {
     }
     const view = replica.core.view(now);
     const members = membersOf(view, { self, version, peers }, pod.eligible, now);
-    const hasLeader = view.leader !== null && status.reason !== "no-quorum";
+    const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
     return {
       ...base,
       term: view.term,

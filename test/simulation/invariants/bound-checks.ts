@@ -16,7 +16,7 @@ const UNCOMMITTED = 64;
 export class BoundChecks {
   onStep({ machine, clock, mirror, core, limits, operatorRequests }: NodeProcess, { view }: ObservedStep): void {
     const voters = view.configuration.voters.length;
-    check(voters <= MAX_VOTERS, "bounds", () => `n${machine.position} counts ${voters} voters`);
+    check(voters <= MAX_VOTERS + 1, "bounds", () => `n${machine.position} counts ${voters} voters`);
     const entries = mirror?.length ?? 0;
     const compactAfter = limits.compactAfterEntries + COMPACT_ENTRIES_PER_JOB * (core?.jobs.size ?? 0);
     check(

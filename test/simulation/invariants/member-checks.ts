@@ -57,9 +57,9 @@ export class MemberChecks {
     );
     const isGrowing = next.length > old.length;
     check(
-      !isGrowing || next.length <= MAX_VOTERS,
+      !isGrowing || next.length <= MAX_VOTERS + 1,
       "change",
-      () => `n${position} configures ${next.length} voters; the limit is ${MAX_VOTERS}`,
+      () => `n${position} configures ${next.length} voters; the limit is ${MAX_VOTERS} and one for a swap`,
     );
   }
 

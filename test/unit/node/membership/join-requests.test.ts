@@ -30,6 +30,7 @@ function fixtureOf(node: CoreFixture): Fixture {
     self: memberAt(node.self),
     timing: TIMING,
     groupId: GROUP_ID,
+    seats: { isAwaited: false, update: () => ({ requested: null, recentDemandOf: () => 0 }) },
     acceptanceOf: (snapshot) => ({ kind: "joinAccepted", snapshot: { ...snapshot, groupId: GROUP_ID, tokenBase: 7 } }),
     sendTo: (to, message) => void sent.push({ to, message }),
   });
@@ -184,8 +185,8 @@ describe("JoinRequests.reconcile", () => {
     }
     node.ack(1);
     node.ack(2);
-    expect(fixture.reconcile()).toEqual({ kind: "promote", id: memberAt(1).id });
-    node.change({ kind: "promote", id: memberAt(1).id });
+    expect(fixture.reconcile()).toEqual({ kind: "promote", id: memberAt(2).id });
+    node.change({ kind: "promote", id: memberAt(2).id });
     expect(node.view.held).not.toBeNull();
   });
 

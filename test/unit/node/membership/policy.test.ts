@@ -24,6 +24,7 @@ const dead = noContactFor(MINUTE + 1);
 const unresponsive = noContactFor(RESPONSE_TIMEOUT_MS + 1);
 const leaving: Peer = { leaving: true, eligible: false };
 const ineligible: Peer = { eligible: false };
+const idle: Peer = { wantsLock: false };
 const legacy: Peer = { isLegacy: true };
 
 /** A case without steps expects no change. */
@@ -47,16 +48,16 @@ describe("nextChange: number of voters", () => {
       "keeps the second pod a learner if it runs a legacy version",
       { voters: "a", learners: "b", peers: { b: legacy } },
     ],
-    ["makes three pods voters", { voters: "a", learners: "b c" }, "promote b, promote c"],
+    ["makes three pods voters", { voters: "a", learners: "b c" }, "promote c, promote b"],
     ["keeps the fourth pod a learner", { voters: "a b c", learners: "d" }],
-    ["makes five pods voters", { voters: "a b c", learners: "d e" }, "promote d, promote e"],
+    ["makes five pods voters", { voters: "a b c", learners: "d e" }, "promote e, promote d"],
     ["keeps pods beyond the fifth as learners", { voters: "a b c d e", learners: "f g" }],
     [
       "adds and promotes joining pods one at a time",
       { voters: "a", joiners: "b c" },
       "add b, promote b, add c, promote c",
     ],
-    ["promotes one learner to reach an odd number", { voters: "a b", learners: "c d" }, "promote c"],
+    ["promotes the newest learner to reach an odd number", { voters: "a b", learners: "c d" }, "promote d"],
     ["keeps two voters indefinitely", { voters: "a b", votersStableMs: 1e6 }],
     [
       "keeps two voters for a minute if one runs a legacy version, as in a rolling update",
@@ -156,7 +157,7 @@ describe("nextChange: lost members", () => {
     [
       "replaces two of five voters one change at a time",
       { voters: "a b c d e", learners: "f g", peers: { b: dead, c: dead } },
-      "remove b, remove c, promote f, promote g",
+      "remove b, remove c, promote g, promote f",
     ],
     [
       "removes all members behind a network partition if a quorum remains",
@@ -310,7 +311,7 @@ describe("nextChange on a leader that may not hold the lock", () => {
   check([
     [
       "changes nothing if an eligible voter can take over",
-      { voters: "a b c", learners: "d", eligible: false, peers: { b: ineligible } },
+      { voters: "a b c", learners: "d", eligible: false, peers: { b: ineligible, d: idle } },
     ],
     ["promotes a learner as its successor", { voters: "a", learners: "b", eligible: false }, "promote b"],
     [
@@ -327,14 +328,14 @@ describe("nextChange on a leader that may not hold the lock", () => {
       "promote d",
     ],
     [
-      "demotes one of five ineligible voters to promote a successor",
+      "adds a successor to five ineligible voters",
       {
         voters: "a b c d e",
         learners: "f",
         eligible: false,
         peers: { b: ineligible, c: ineligible, d: ineligible, e: ineligible },
       },
-      "demote e, promote f",
+      "promote f",
     ],
     [
       "keeps an even number of voters until it has handed over",
@@ -360,7 +361,7 @@ describe("nextChange during a rolling update", () => {
     [
       "promotes two of the three extra pods of maxSurge 100%",
       { voters: "a b c", learners: "d e f" },
-      "promote d, promote e",
+      "promote f, promote e",
     ],
     [
       "removes all old pods once a new pod leads",
@@ -389,6 +390,8 @@ describe("nextChange in random scenarios", () => {
     behind: fc.constantFrom(0, 0, 0, 1),
     leaving: fc.constantFrom(false, false, true),
     eligible: fc.boolean(),
+    locksOnly: fc.constantFrom(false, false, false, true),
+    wantsLock: fc.boolean(),
     priority: fc.nat(2),
   });
   const names = fc.shuffledSubarray([...PODS], { minLength: 1 });
@@ -396,7 +399,12 @@ describe("nextChange in random scenarios", () => {
     .tuple(names, fc.integer({ min: 1, max: MAX_VOTERS }), fc.array(peer, { minLength: 8, maxLength: 8 }), fc.boolean())
     .map(([ids, voterCount, peers, eligible]): Scenario => {
       const [voters, learners] = [ids.slice(0, voterCount), ids.slice(voterCount)];
-      const named = Object.fromEntries(PODS.map((name, at) => [name, peers[at] ?? {}]));
+      const named = Object.fromEntries(
+        PODS.map((name, at) => [
+          name,
+          peers[at]?.locksOnly === true ? { ...peers[at], eligible: false } : (peers[at] ?? {}),
+        ]),
+      );
       return {
         voters: voters.join(" "),
         learners: learners.join(" "),
@@ -409,7 +417,7 @@ describe("nextChange in random scenarios", () => {
   const responsiveVoters = ({ voters, peers = {} }: Scenario): readonly string[] =>
     voters.split(" ").filter((id, at) => at === 0 || (peers[id]?.sinceContactMs ?? 0) <= RESPONSE_TIMEOUT_MS);
 
-  it("converges, proposes only changes that can commit, and never exceeds five voters", () => {
+  it("converges, proposes only changes that can commit, and exceeds five voters only for a swap", () => {
     fc.assert(
       fc.property(scenarios, (scenario) => {
         const steps = stepsOf(scenario);
@@ -419,7 +427,7 @@ describe("nextChange in random scenarios", () => {
         for (const { label, scenario: after } of [...steps, ...later]) {
           const count = after.voters.split(" ").length;
           expect(responsiveVoters(after).length, label).toBeGreaterThanOrEqual(majoritySize(count));
-          expect(count, label).toBeLessThanOrEqual(MAX_VOTERS);
+          expect(count, label).toBeLessThanOrEqual(MAX_VOTERS + 1);
           expect(after.voters.split(" ")[0], "the leader remains a voter").toBe(scenario.voters.split(" ")[0]);
         }
       }),

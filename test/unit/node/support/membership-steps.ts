@@ -12,7 +12,7 @@ import {
   monotonicMs,
   term,
 } from "../../../../src/base/types.ts";
-import { nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
+import { demandOf, nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
 import type { MemberChange } from "../../../../src/raft/effect.ts";
 import { allMembers, type Configuration } from "../../../../src/raft/entry.ts";
 import type { CoreView, PeerView } from "../../../../src/raft/view.ts";
@@ -39,6 +39,11 @@ export interface Peer {
   readonly behind?: number;
   readonly leaving?: boolean;
   readonly eligible?: boolean;
+  readonly locksOnly?: boolean;
+  readonly wantsLock?: boolean;
+  readonly hasClientId?: boolean;
+  /** By default, the current demand. */
+  readonly recentDemand?: number;
   readonly priority?: number;
   /** The peer runs a version without the rules for two voters. */
   readonly isLegacy?: boolean;
@@ -53,6 +58,12 @@ export interface Scenario {
   readonly peers?: Readonly<Record<string, Peer>>;
   /** Whether the leader is eligible. */
   readonly eligible?: boolean;
+  /** Whether the leader's application requests leadership. */
+  readonly wantsLock?: boolean;
+  /** The pod that the leader wants to hand over to. */
+  readonly requested?: string;
+  /** The pods whose recovery tickets are in the Lease. Those of all voters are listed. */
+  readonly published?: string;
   /** The leader has resigned and is waiting to hand over. */
   readonly revoked?: boolean;
   /** The leader is shutting down. */
@@ -64,12 +75,13 @@ export interface Scenario {
 }
 
 const podsOf = (ids: string): readonly Member[] => ids.split(" ").flatMap((id) => (id === "" ? [] : [pod(id)]));
+const ticketsOf = (ids = ""): readonly string[] => podsOf(ids).map(({ id }) => `${id}.1.0`);
 export const ago = (ms: number): MonotonicMs => monotonicMs(NOW - ms);
 
 export function inputOf(scenario: Scenario): MembershipInput {
   const { voters, learners = "", joiners = "", peers = {}, votersStableMs = 0, leaderForMs = 1e6 } = scenario;
   const { eligible = true, revoked = false, leaving = false } = scenario;
-  const configuration = { voters: podsOf(voters), learners: podsOf(learners) };
+  const configuration = { voters: podsOf(voters), learners: podsOf(learners), tickets: ticketsOf(voters) };
   const [self, ...others] = allMembers(configuration);
   if (self === undefined) throw new Error("a scenario needs at least one voter");
   const view: CoreView = {
@@ -85,14 +97,15 @@ export function inputOf(scenario: Scenario): MembershipInput {
     leaderSeenAt: ago(leaderForMs),
     leaderLeaseMs: D,
     eligible,
-    wantsLock: true,
-    hasClientId: false,
     leaving,
     commitIndex: logIndex(COMMIT),
     lastIndex: logIndex(COMMIT),
     configuration,
     ineligible: null,
     isManual: false,
+    isLeaderIdle: false,
+    wantsLock: scenario.wantsLock ?? true,
+    hasClientId: false,
     hasBacklog: false,
     // The core's order of peers can differ from that of the configuration.
     peers: others.toReversed().map((member): PeerView => {
@@ -107,6 +120,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         durableStretch: 1,
         hasAckedLatestRound: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
+        locksOnly: false,
         wantsLock: true,
         hasClientId: false,
         hasApiAccess: null,
@@ -127,6 +141,14 @@ export function inputOf(scenario: Scenario): MembershipInput {
     joiners: podsOf(joiners),
     addedAt: new Map(),
     votersSince: ago(votersStableMs),
+    claims: {
+      requested: scenario.requested === undefined ? null : pod(scenario.requested).id,
+      recentDemandOf: (id) => {
+        const peer = view.peers.find(({ member }) => member.id === id);
+        return peer === undefined ? 0 : (peers[idOf(peer.member)]?.recentDemand ?? demandOf(peer));
+      },
+    },
+    publishedTickets: ticketsOf(scenario.published),
     now: nowOf(NOW),
   };
 }

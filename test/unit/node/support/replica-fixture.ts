@@ -72,6 +72,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
     }),
     snapshots: { prepare: (_to, message) => message },
     supportsRevision: () => true,
+    publishedTickets: () => [],
     self: memberOf(0),
     supportsTickets: true,
     snapshot: { ...defaults, tokenBase: TOKEN_BASE, ...snapshot },
