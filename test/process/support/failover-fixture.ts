@@ -86,7 +86,7 @@ export async function startFailoverFixture(
 }
 
 /** Stays below the ephemeral range, from which the kernel could assign the port while its sidecar is not running. */
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const port = randomInt(20_000, 32_000);
   const server = createServer();
   const isFree = await new Promise<boolean>((resolve) => {
